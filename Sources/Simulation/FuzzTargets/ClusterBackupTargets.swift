@@ -13,6 +13,13 @@ private func fuzzClusterBackup(_ input: RawSpan) {
     for token in objects.owners {
         require(OwnerConfig("\(token)")?.token == token, "a token changed in a round trip")
     }
+    for mark in objects.marks where mark.term >= 0 && mark.offset >= 0 {
+        let again = ClusterObjects([ListedObject(key: mark.key, size: 0)])
+        require(again.marks == [mark], "a mark changed in a round trip")
+    }
+    if let history = HistoryConfig(text) {
+        require(history.next(id: .zero).term > history.term, "a term did not advance")
+    }
     guard let members = (try? JSONValue(parsing: text))?.object?.members else { return }
     let bytes = StoredJSON.encode(members.map { ($0.name, $0.value) })
     let token = OwnerToken(generation: 0, id: .zero)

@@ -20,6 +20,8 @@ package struct PartitionTierStatus: Equatable, Sendable {
     package var lagBytes: Int64 = 0
     /// The time in ms for which the oldest of those segments has been due for upload.
     package var lagMs: Int64 = 0
+    /// The error that stops the uploads until an operator acts, with its remedy.
+    package var problem: String?
 
     /// Creates the status of an empty partition.
     package init(_ partition: TopicPartition) { self.partition = partition }
@@ -30,7 +32,7 @@ package struct PartitionTierStatus: Equatable, Sendable {
             "topic": .string(partition.topic), "partition": .integer(partition.partition),
             "remoteBytes": remoteBytes.map { .integer($0) } ?? .null,
             "copyBytes": .integer(copyBytes), "lagBytes": .integer(lagBytes),
-            "lagMs": .integer(lagMs),
+            "lagMs": .integer(lagMs), "problem": problem.map(JSONValue.string) ?? .null,
         ]
         return value.description
     }
@@ -47,6 +49,7 @@ package struct PartitionTierStatus: Equatable, Sendable {
         else { return nil }
         self.init(TopicPartition(topic: topic, partition: index))
         self.copyBytes = copyBytes
+        problem = object["problem"]?.string
         remoteBytes = number("remoteBytes")
         (lagBytes, lagMs) = (number("lagBytes") ?? 0, number("lagMs") ?? 0)
     }

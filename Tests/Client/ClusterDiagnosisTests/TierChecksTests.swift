@@ -6,7 +6,14 @@ import TierStatus
 
 /// Tests the check of upload lag, and the status that it reads.
 @Suite struct TierChecksTests {
-    static let plants = [DoctorChecksTests.Plant("upload-lag") { delay(&$0, 0, byMs: 300_000) }]
+    static let plants = [
+        DoctorChecksTests.Plant("upload-lag") { delay(&$0, 0, byMs: 300_000) },
+        DoctorChecksTests.Plant("remote-store") { snapshot in
+            var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: 0))
+            status.problem = "mount the store"
+            snapshot.tiers[status.partition] = status
+        },
+    ]
 
     private static func delay(_ snapshot: inout ClusterSnapshot, _ number: Int32, byMs lag: Int64) {
         var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: number))

@@ -101,9 +101,10 @@ import Testing
     }
 
     @Test func rejectsUnsupportedDynamicConfig() throws {
-        // `TieringRuleTests` covers the two keys that depend on a remote store.
+        // `TieringRuleTests` covers the keys that depend on a remote store.
         let taken = Set(
-            Self.taken.map(\.key) + ["martlet.remote.new.topics", "martlet.remote.owner"])
+            Self.taken.map(\.key)
+                + ["history", "new.topics", "owner"].map { "martlet.remote.\($0)" })
         var cluster = try TestCluster()
         for definition in BrokerConfigs.all where !definition.isReadOnly {
             let key = definition.name

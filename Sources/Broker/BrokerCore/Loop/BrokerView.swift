@@ -48,6 +48,8 @@ public final class BrokerView: Sendable {
     let shares: ShareRegistry?
     /// The metrics of tiered storage; `nil` if the node has no remote store.
     let tieringMetrics: TieringMetrics?
+    /// The position of `image` that tiered storage compares with the remote store.
+    let history: HistoryPosition
     /// The cluster metadata and settings used by group coordinators.
     let groupEnvironment: GroupEnvironment
     /// The transaction coordinator's configs and the `transaction.version` feature level.
@@ -68,7 +70,7 @@ public final class BrokerView: Sendable {
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
         coordinators: CoordinatorCells = CoordinatorCells(),
         shares: ShareRegistry? = nil,
-        tieringMetrics: TieringMetrics? = nil,
+        tieringMetrics: TieringMetrics? = nil, history: HistoryPosition = HistoryPosition(),
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
         coordination: CoordinationSettings? = nil
@@ -93,6 +95,7 @@ public final class BrokerView: Sendable {
         self.coordinators = coordinators
         self.shares = shares
         self.tieringMetrics = tieringMetrics
+        self.history = history
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions
         groupEnvironment = GroupEnvironment(

@@ -33,6 +33,8 @@ package final class TieringMetrics: @unchecked Sendable {
         /// The segments in the catalog.
         package var remoteBytes = 0
         package var remoteSegments = 0
+        /// The error that stops the uploads until an operator acts, with its remedy.
+        package var problem: String?
 
         package init() {}
     }

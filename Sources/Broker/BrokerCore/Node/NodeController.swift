@@ -61,6 +61,8 @@ public final class NodeController {
     var nextQuorumTicket: UInt64 = 0
     /// The most recent leader of the quorum.
     var lastLeader: BrokerID?
+    /// The position that tiered storage compares with the remote store.
+    var history = HistoryPosition()
     /// A metadata transaction whose end is not committed yet.
     var openTransaction: MetadataRun?
     /// The active controller; `nil` unless this node has that role.
@@ -329,7 +331,7 @@ public final class NodeController {
             fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
-            topicChanges: topicChanges,
+            history: history, topicChanges: topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
             coordination: settings.coordination)
     }

@@ -25,6 +25,7 @@ extension BrokerView {
                 if let gauge = gauges[cell.topicPartition] {
                     let isKnown = cell.remote != nil || gauge.remoteBytes > 0
                     status.remoteBytes = isKnown ? Int64(gauge.remoteBytes) : nil
+                    status.problem = gauge.problem
                     status.lagBytes = Int64(gauge.copyLagBytes)
                     status.lagMs = gauge.copyDueSinceMs.map { max(0, now - $0) } ?? 0
                 } else if let segments = cell.remote?.catalog.segments {

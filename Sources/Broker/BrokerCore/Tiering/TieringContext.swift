@@ -21,6 +21,9 @@ final class TieringContext {
         random = SplitMix64(seed: seed)
     }
 
+    /// The time by which remote segments expire, in ms since 1970.
+    var retentionNowMs: Int64 { scheduler.wallMs }
+
     /// Returns the current value of a numeric broker config.
     func number(_ key: String) -> Int64 { view.controller.brokerConfigs.number(key) }
 

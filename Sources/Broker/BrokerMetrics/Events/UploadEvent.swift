@@ -11,6 +11,10 @@ public enum UploadEvent: Sendable {
     /// The leader's log start offset was raised past offsets that are in neither tier.
     case startRaised(TopicPartition, Range<Offset>)
     case removed(TopicPartition)
+    /// Total retention has raised the log start offset past these offsets.
+    case expired(TopicPartition, Range<Offset>, retentionMs: Int64, retentionBytes: Int)
+    /// A catalog has dropped segments that were set aside.
+    case abandonedExpired(TopicPartition, count: Int, firstKey: String)
 
     var message: EventMessage {
         switch self {
@@ -29,8 +33,8 @@ public enum UploadEvent: Sendable {
             EventMessage(
                 "remote-segments-abandoned", .storage, .warn,
                 "the uploaded offsets \(Self.text(offsets)) of \(partition) are not in this "
-                    + "leader's log, because of an unclean election or a lost disk; they are no "
-                    + "longer served, and stay in the remote store until retention or "
+                    + "leader's log, because of an unclean election, a lost disk or a rollback; "
+                    + "they are no longer served, and stay in the remote store until retention or "
                     + "DeleteRecords passes them, or for 7 days if the topic is compacted; "
                     + "docs/operations/restore.md describes how to recover them",
                 [("partition", "\(partition)"), ("offsets", Self.text(offsets))])
@@ -46,8 +50,21 @@ public enum UploadEvent: Sendable {
                 "remote-start-raised", .storage, .error,
                 "raised the log start offset of \(partition) past offsets \(Self.text(offsets)), "
                     + "which are neither on this node nor in the remote store: they expired "
-                    + "after an unclean election, or were deleted while the topic was not tiered",
+                    + "after an unclean election, were deleted while the topic was not tiered, or "
+                    + "were in a store that martlet remote-storage claim has replaced",
                 [("partition", "\(partition)"), ("offsets", Self.text(offsets))])
+        case .expired(let partition, let offsets, let ms, let bytes):
+            EventMessage(
+                "remote-retention-deleted", .storage, .info,
+                "deleting offsets \(Self.text(offsets)) of \(partition) from both tiers, because "
+                    + "of retention.ms=\(ms) and retention.bytes=\(bytes)",
+                [("partition", "\(partition)"), ("offsets", Self.text(offsets))])
+        case .abandonedExpired(let partition, let count, let key):
+            EventMessage(
+                "remote-abandoned-deleted", .storage, .info,
+                "deleting \(count) abandoned segments of \(partition), starting with \(key).log, "
+                    + "because they are past retention or below the log start offset",
+                [("partition", "\(partition)"), ("count", "\(count)"), ("key", key)])
         case .removed(let partition):
             EventMessage(
                 "remote-segments-removed", .storage, .info,

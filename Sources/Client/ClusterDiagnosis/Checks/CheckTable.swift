@@ -52,6 +52,10 @@ extension Check {
             needs: .settings
         ) { $0.laggingUploads() },
         Check(
+            "remote-store", "a leader whose remote store lacks objects or cannot be used",
+            needs: .settings
+        ) { $0.unusableStores() },
+        Check(
             "shared-disk", "two log directories on one disk", needs: .metrics
         ) { $0.sharedDisks() },
         Check(

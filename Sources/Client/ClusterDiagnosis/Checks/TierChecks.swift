@@ -30,6 +30,25 @@ extension ClusterSnapshot {
         }
     }
 
+    /// Returns a finding for each broker that leads partitions whose tiering needs an operator.
+    func unusableStores() -> [Finding] {
+        let stopped = tiers.values.filter { $0.problem != nil }
+            .sorted { $0.partition < $1.partition }
+        let byLeader = Dictionary(grouping: stopped) { now.partitions[$0.partition]?.leader }
+        return brokers.compactMap { broker in
+            guard let statuses = byLeader[broker.id], let first = statuses.first,
+                let problem = first.problem
+            else { return nil }
+            return Finding(
+                subject: "broker \(broker.id)",
+                cause: "tiered storage has stopped for "
+                    + "\(Formatting.count(statuses.count, "partition")), such as "
+                    + "\(first.partition)",
+                effect: "consumers may be unable to read older records, and the disks fill up",
+                remedy: problem)
+        }
+    }
+
     private func uploadQuota(of broker: Broker) -> Int64? {
         broker.settings["remote.log.manager.copy.max.bytes.per.second"].flatMap { Int64($0) }
             .flatMap { $0 == .max ? nil : $0 }

@@ -7,12 +7,12 @@ import KafkaWire
 extension Controller {
     private static let enableKey = "remote.storage.enable"
     private static let sourceKey = "martlet.remote.source.topic"
-    private static let ownerKey = "martlet.remote.owner"
+    private static let stateKeys = ["martlet.remote.owner", "martlet.remote.history"]
     private static let newTopicsKey = "martlet.remote.new.topics"
 
     /// Returns whether the legacy AlterConfigs keeps a key that the request omits. Operators cannot
     /// change these keys.
-    static func isPreserved(_ key: String) -> Bool { key == sourceKey || key == ownerKey }
+    static func isPreserved(_ key: String) -> Bool { key == sourceKey || stateKeys.contains(key) }
 
     /// The reason why no topic can enable tiered storage, with the remedy; `nil` if there is none.
     var tieringObstacle: String? {
@@ -94,10 +94,10 @@ extension Controller {
         _ configs: ConfigSet, ofBroker resource: ConfigResource
     ) throws(DecisionFailure) {
         let existing = image.configs[resource]
-        if configs[Self.ownerKey] != existing[Self.ownerKey] {
+        if let key = Self.stateKeys.first(where: { configs[$0] != existing[$0] }) {
             throw .init(
                 .invalidRequest,
-                "\(Self.ownerKey) is maintained by the controller and cannot be altered.")
+                "\(key) is maintained by the controller and cannot be altered.")
         }
         if configs.value(Self.newTopicsKey) == .boolean(true),
             configs[Self.newTopicsKey] != existing[Self.newTopicsKey],

@@ -1,3 +1,4 @@
+import KafkaRecords
 import KafkaWire
 
 /// A segment that no longer accepts records.
@@ -8,6 +9,23 @@ package struct ClosedSegment: Sendable, Equatable {
     package let size: Int
     /// Whether the segment is on disk. Otherwise a flush is due (`needsFlushForTiering`).
     package let isDurable: Bool
+}
+
+/// Checks the offsets of an exported segment's batches in sequence, which their CRCs do not cover.
+package struct ExportOrder: Sendable {
+    fileprivate var next: Offset
+    fileprivate let end: Offset
+    fileprivate let allowsGaps: Bool
+
+    /// Advances past a batch if it can follow the previous one. Returns whether it can.
+    package mutating func accept(_ header: RecordBatchHeader) -> Bool {
+        defer { next = header.nextOffset }
+        return header.nextOffset <= end
+            && (allowsGaps ? header.baseOffset >= next : header.baseOffset == next)
+    }
+
+    /// Whether the segment may end after the accepted batches.
+    package var isComplete: Bool { allowsGaps || next == end }
 }
 
 /// The files of a closed segment, for an upload. They can be read without the log's lock, even
@@ -25,6 +43,7 @@ package struct SegmentExport: Sendable {
     package let epochs: [EpochStart]
     /// The producer state at the segment's end.
     package let producers: SnapshotSource
+    package let order: ExportOrder
     fileprivate let cleaningCount: Int
 
     /// Returns `epochs` in the format of `leader-epoch-checkpoint`.
@@ -84,7 +103,10 @@ extension PartitionLog {
                 offsetIndex: try slice(.offsetIndex, indexes.offset.count * OffsetIndex.entrySize),
                 timeIndex: try slice(.timeIndex, indexes.time.count * TimeIndex.entrySize),
                 transactionIndex: aborts, epochs: epochs.entries.filter { $0.startOffset < end },
-                producers: snapshotSource(at: end), cleaningCount: tier.cleaningCount)
+                producers: snapshotSource(at: end),
+                order: ExportOrder(
+                    next: baseOffset, end: end, allowsGaps: config.compact || gapLimit != nil),
+                cleaningCount: tier.cleaningCount)
         }
     }
 

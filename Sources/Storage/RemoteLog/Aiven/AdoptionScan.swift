@@ -99,6 +99,12 @@ package final class AdoptionScan {
         }
     }
 
+    /// Returns whether the last scan found the remains of a segment that starts at or before
+    /// `offset`, which Kafka leaves when it stops during an expiry.
+    package func foundInterruptedDeletion(at offset: Offset) -> Bool {
+        previous.unusable.contains { $0.isIncomplete && $0.baseOffset <= offset }
+    }
+
     /// Reads the leader epochs of the log from which a segment was uploaded.
     private func history(of segment: RemoteSegment, then: @escaping StoreClient.Then<[EpochStart]>)
     {

@@ -62,6 +62,11 @@ package struct BucketLayout: Hashable, Sendable {
         return String(key[..<dot])
     }
 
+    /// Returns the base offset of a segment's object; `nil` for any other key.
+    package static func baseOffset(ofObject key: String) -> Offset? {
+        segmentKey(ofObject: key).flatMap { Int64($0.suffix(43).prefix(20)) }.map { Offset($0) }
+    }
+
     // MARK: Claims and catalogs
 
     /// Returns the prefix of the claims, catalogs and pages of all partitions of a topic.

@@ -38,6 +38,20 @@ package final class Catalog: Sendable {
         self.discardedEnd = discardedEnd
     }
 
+    /// Creates the catalog with which an operator accepts the loss of all of a partition's objects.
+    package static func acceptingLoss(
+        topic: String, _ layout: BucketLayout, generation: Int32
+    ) -> Catalog {
+        Catalog(
+            topic: topic, topicID: layout.topicID, partition: layout.partition,
+            version: CatalogVersion(writer: .restore(generation: generation), sequence: 0),
+            writtenMs: 0, logStartOffset: .zero, epochs: [], segments: [],
+            discardedEnd: Offset(.max))
+    }
+
+    /// Whether this is the result of `acceptingLoss`.
+    package var acceptsLoss: Bool { discardedEnd == Offset(.max) }
+
     /// The keys of the partition's objects.
     package var layout: BucketLayout { BucketLayout(topicID: topicID, partition: partition) }
 
@@ -79,6 +93,12 @@ package struct CatalogPage: Equatable, Sendable {
 }
 
 extension [RemoteSegment] {
+    /// The first offset at which an entry does not continue the previous one; `nil` if all do.
+    var discontinuity: Offset? {
+        zip(self, dropFirst()).first { $0.0.used.upperBound != $0.1.used.lowerBound }?.0.used
+            .upperBound
+    }
+
     /// Returns the index of the segment that is used for `offset`. The segments must be ascending.
     func index(holding offset: Offset) -> Int? {
         let index = prefixLength { $0.used.upperBound <= offset }

@@ -91,9 +91,8 @@ package struct CatalogDecoding {
             }
         }
         budget -= segments.count
-        for (a, b) in zip(segments, segments.dropFirst())
-        where a.used.upperBound != b.used.lowerBound {
-            throw list.corrupt("its segments are not contiguous at offset \(a.used.upperBound)")
+        if let offset = segments.discontinuity {
+            throw list.corrupt("its segments are not contiguous at offset \(offset)")
         }
         return segments
     }

@@ -17,9 +17,25 @@ package struct CatalogDraft {
     package private(set) var discarded: Range<Offset>?
     /// The offsets that the store should hold but does not. The draft must then not be written.
     package private(set) var gap: Range<Offset>?
+    /// The offset that an appended segment should have contained.
+    private var skipped: Offset?
     private var discardedEnd: Offset
     private let base: Catalog
-    private let lineage: Lineage
+    private var lineage: Lineage
+
+    /// The epochs of a branch that no log can revive.
+    private static let foreignEpochs = [EpochStart(epoch: LeaderEpoch(.max), startOffset: .zero)]
+
+    /// Aligns a catalog from before a rollback with a log (ADR 52). Its epochs may repeat, so
+    /// only the records that the replica had already deleted locally are known to be the log's.
+    package init(undone base: Catalog, for lineage: Lineage, nowMs: Int64) {
+        var head = lineage
+        head.endOffset = lineage.localStartOffset
+        self.init(base, for: head, nowMs: nowMs)
+        self.lineage = lineage
+        discardedEnd = min(discardedEnd, lineage.localStartOffset)
+        for index in abandoned.indices { abandoned[index].epochs = Self.foreignEpochs }
+    }
 
     /// Aligns `base` with a log.
     ///
@@ -27,10 +43,9 @@ package struct CatalogDraft {
     package init(_ base: Catalog, for lineage: Lineage, nowMs: Int64) {
         (self.base, self.lineage) = (base, lineage)
         logStartOffset = lineage.logStartOffset
-        // While nothing is uploaded, each replica may delete records by its own retention.
-        let isUnused = base.segments.isEmpty && base.abandoned.isEmpty
-        discardedEnd = max(
-            base.discardedEnd, base.logStartOffset, isUnused ? lineage.endOffset : .zero)
+        let isLost =
+            base.acceptsLoss || PlantedBug.tierTrustedAbsence.isPlanted && base.segments.isEmpty
+        discardedEnd = isLost ? lineage.endOffset : max(base.discardedEnd, base.logStartOffset)
         let main = CatalogBranch(sinceMs: nowMs, epochs: base.epochs, segments: base.segments)
         let (shared, rest) = main.split(
             by: lineage, from: base.logStartOffset, acceptsUnknown: base.isBackup)
@@ -72,9 +87,10 @@ package struct CatalogDraft {
 
     // MARK: Changes
 
-    /// Adds the segment that contains `endOffset`, and uses it from there.
+    /// Adds the segment that contains `endOffset`, and uses it from there. Any other segment makes
+    /// the draft invalid (`flaw`).
     package mutating func append(_ segment: RemoteSegment) {
-        precondition(segment.offsets.contains(endOffset), "a catalog must be contiguous")
+        guard segment.offsets.contains(endOffset) else { return skipped = skipped ?? endOffset }
         var entry = segment
         entry.used = endOffset..<segment.offsets.upperBound
         segments.append(entry)
@@ -105,13 +121,26 @@ package struct CatalogDraft {
         for var branch in abandoned {
             let since = branch.sinceMs
             let last = branch.segments.dropPrefix { isExpired($0, since) }
-            discardedEnd = max(discardedEnd, last?.used.upperBound ?? .zero)
+            if branch.epochs != Self.foreignEpochs {
+                discardedEnd = max(discardedEnd, last?.used.upperBound ?? .zero)
+            }
             if !branch.segments.isEmpty { kept.append(branch) }
         }
         abandoned = kept
     }
 
     // MARK: Results
+
+    /// The reason why the draft must not be written; `nil` if its segments are contiguous.
+    package var flaw: StoreError? {
+        let runs = [segments] + abandoned.map(\.segments)
+        let hole = runs.compactMap(\.discontinuity).first
+        guard let offset = gap?.lowerBound ?? skipped ?? hole else { return nil }
+        return StoreError(
+            .corrupt,
+            "the next catalog would not be contiguous at offset \(offset); make another replica "
+                + "the leader, and run martlet remote-storage verify")
+    }
 
     /// Returns the draft as a catalog.
     package func catalog(version: CatalogVersion, writtenMs: Int64, isBackup: Bool) -> Catalog {

@@ -25,6 +25,25 @@ package struct CatalogListing: Sendable {
         }.max()
     }
 
+    /// Returns whether an object is listed.
+    package func contains(_ entry: BucketLayout.Entry) -> Bool {
+        entries.contains { $0.entry == entry }
+    }
+
+    /// Returns whether the listing has this catalog, or a later one of the same writer.
+    package func reaches(_ version: CatalogVersion) -> Bool {
+        entries.contains { listed in
+            guard case .catalog(let found) = listed.entry else { return false }
+            return found.writer == version.writer && found >= version
+        }
+    }
+
+    /// Returns whether the writer's claim is the greatest. A catalog without its claim was written
+    /// to another store, such as an empty mount point.
+    package func confirms(_ writer: WriterID) -> Bool {
+        !fences(writer) && (contains(.claim(writer)) || PlantedBug.tierTrustedAbsence.isPlanted)
+    }
+
     /// Returns whether a later writer has claimed the partition.
     package func fences(_ writer: WriterID) -> Bool {
         entries.contains { $0.entry.writer > writer }
@@ -71,7 +90,7 @@ package struct CatalogLoader {
             else { return confirm(result, then: then) }
             // This listing began after the catalog was first seen.
             found.isConfirmed =
-                earlier?.isConfirmed == true || !found.listing.fences(catalog.version.writer)
+                earlier?.isConfirmed == true || found.listing.confirms(catalog.version.writer)
             then(.success(found))
         }
     }
@@ -142,7 +161,7 @@ package struct CatalogLoader {
             then(
                 result.map {
                     Found(
-                        catalog: catalog, isConfirmed: !$0.fences(catalog.version.writer),
+                        catalog: catalog, isConfirmed: $0.confirms(catalog.version.writer),
                         listing: $0)
                 })
         }

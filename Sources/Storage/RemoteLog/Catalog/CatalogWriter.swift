@@ -26,6 +26,8 @@ package final class CatalogWriter {
     private let claim: Claim
     private let pageSize: Int
     private var sequence: Int64 = 0
+    /// The last catalog that this writer has found or confirmed.
+    private var anchor: CatalogVersion?
     private var storedPages: [CatalogPage] = []
     private var dropped: [RemoteSegment] = []
 
@@ -46,6 +48,7 @@ package final class CatalogWriter {
                     then(
                         result.tryMap { found throws(StoreError) -> Catalog? in
                             try check(found.listing)
+                            anchor = found.catalog?.version
                             storedPages = found.catalog?.pages ?? []
                             return found.catalog
                         })
@@ -61,7 +64,7 @@ package final class CatalogWriter {
     package func commit(
         _ draft: CatalogDraft, isBackup: Bool, then: @escaping StoreClient.Then<Commit>
     ) {
-        precondition(draft.gap == nil, "a catalog must reach the local log")
+        if let flaw = draft.flaw { return then(.failure(flaw)) }
         sequence += 1
         let store = loader.store
         let next = draft.catalog(
@@ -98,6 +101,32 @@ package final class CatalogWriter {
         }
     }
 
+    /// Fails unless the store still shows this writer's claim and catalog. It may run beside
+    /// another operation.
+    package func checkStore(then: @escaping StoreClient.Then<Void>) {
+        loader.list { [self, anchor] result in
+            then(
+                result.tryMap { listing throws(StoreError) in
+                    try check(listing)
+                    guard let anchor else { return }
+                    try require(anchor, isListed: listing.newest.map { $0 >= anchor } == true)
+                })
+        }
+    }
+
+    /// Fails if the claim is missing. A read costs less than the listing of `checkStore`.
+    package func checkClaim(then: @escaping StoreClient.Then<Void>) {
+        loader.store.loadClaim(loader.layout.claimKey(id)) { [self] result in
+            if case .success(_?) = result { then(.success(())) } else { checkStore(then: then) }
+        }
+    }
+
+    private func require(_ version: CatalogVersion, isListed: Bool) throws(StoreError) {
+        guard !isListed, !PlantedBug.tierTrustedAbsence.isPlanted else { return }
+        isFenced = true
+        throw .vanished(loader.layout.catalogKey(version))
+    }
+
     /// A catalog that no node can read would strand all segments. The first one may contain adopted
     /// entries, so it is parsed; later ones can only outgrow the limits.
     private func checkReadable(_ encoding: CatalogEncoding) throws(StoreError) {
@@ -115,7 +144,10 @@ package final class CatalogWriter {
             then(
                 result.tryMap { listing throws(StoreError) -> Commit in
                     try check(listing)
-                    isConfirmed = true
+                    for case let version? in [anchor, catalog.version] {
+                        try require(version, isListed: listing.contains(.catalog(version)))
+                    }
+                    (isConfirmed, anchor) = (true, catalog.version)
                     defer { dropped = [] }
                     return Commit(
                         found: .init(catalog: catalog, isConfirmed: true, listing: listing),
@@ -126,11 +158,9 @@ package final class CatalogWriter {
 
     private func check(_ listing: CatalogListing) throws(StoreError) {
         if PlantedBug.tierUnconfirmedCatalog.isPlanted { return }
-        let isListed = listing.entries.contains { $0.entry == .claim(id) }
-        guard listing.fences(id) || !isListed else { return }
+        guard listing.fences(id) || !listing.contains(.claim(id)) else { return }
         isFenced = true
-        throw listing.fencing(id)
-            ?? StoreError(.unavailable, "the claim \(loader.layout.claimKey(id)) was deleted")
+        throw listing.fencing(id) ?? .vanished(loader.layout.claimKey(id))
     }
 }
 

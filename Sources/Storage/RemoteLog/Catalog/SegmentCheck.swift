@@ -8,26 +8,30 @@ package struct SegmentCheck: Sendable {
     private let log: FileSlice
     private let offsets: Range<Offset>
     private var position: Int
-    private var nextOffset = Offset.zero
+    private var order: ExportOrder
 
-    package init(_ log: FileSlice, offsets: Range<Offset>) {
-        (self.log, self.offsets) = (log, offsets)
+    package init(_ export: SegmentExport) {
+        (log, offsets, order) = (export.log, export.segment.offsets, export.order)
         position = log.position
     }
 
-    /// Whether all batches have been verified.
-    package var isFinished: Bool { position >= end }
+    /// Whether all batches have been verified, and none is missing.
+    package var isFinished: Bool { position >= end && order.isComplete }
 
     private var end: Int { log.position + log.count }
 
     /// Returns the state after the batches that start in the next `bytes`. Blocks.
     ///
-    /// The error is `corrupt`, with the position, if a batch is damaged.
+    /// The error is `corrupt`, with the position, if a batch is damaged or missing.
     package func advanced(bytes: Int = 8 << 20) -> Result<SegmentCheck, StoreError> {
         var next = self
         var batches = BatchBuffer(log.file, size: end)
         while !next.isFinished, next.position - position < bytes {
             do throws(StoreError) {
+                guard next.position < end else {
+                    throw StoreError(
+                        .corrupt, "the file was shortened, or the next segment is missing")
+                }
                 try next.pass(try batches.verifiedHeader(at: next.position))
             } catch {
                 return .failure(
@@ -35,7 +39,8 @@ package struct SegmentCheck: Sendable {
                         error.kind,
                         "the local segment with base offset \(offsets.lowerBound) is unreadable at "
                             + "byte \(next.position): \(error); make another replica the leader, "
-                            + "so that its copy is uploaded"))
+                            + "so that its copy is uploaded, or accept the loss by deleting the "
+                            + "records before offset \(offsets.upperBound)"))
             }
         }
         return .success(next)
@@ -43,10 +48,9 @@ package struct SegmentCheck: Sendable {
 
     /// The CRC does not cover a batch's base offset.
     private mutating func pass(_ header: RecordBatchHeader) throws(StoreError) {
-        guard header.baseOffset >= nextOffset, offsets.contains(header.lastOffset) else {
+        guard order.accept(header) else {
             throw StoreError(.corrupt, "a batch has the unexpected offset \(header.baseOffset)")
         }
-        nextOffset = header.nextOffset
         position += header.sizeInBytes
     }
 }

@@ -42,6 +42,8 @@ package struct ClusterObjects: Sendable {
     package static let prefix = BucketLayout.clusterPrefix
     /// The prefix of the owner objects alone.
     package static let ownerPrefix = prefix + "owners/"
+    /// The prefix of the marks and probes (ADR 52).
+    package static let historyPrefix = prefix + "history/"
     /// The prefix of the metadata backups.
     static let backupPrefix = prefix + "metadata/"
     /// The content of an object whose key is all that matters.
@@ -52,12 +54,17 @@ package struct ClusterObjects: Sendable {
     /// The backups, oldest first.
     package private(set) var backups: [Backup] = []
     package private(set) var deletions: [Deletion] = []
+    /// The marks of all owners, ascending.
+    package private(set) var marks: [HistoryMark] = []
+    /// The keys of the probes, each of which requests a new mark from the active controller.
+    package private(set) var probes: [String] = []
     private var restored: Set<String> = []
 
     /// Parses a listing of `prefix`, or of a part of it.
     package init(_ listing: [ListedObject]) {
         for object in listing where object.key.hasPrefix(Self.prefix) { add(object.key) }
         owners.sort()
+        marks.sort()
         backups.sort { ($0.owner, $0.offset, $0.writtenMs) < ($1.owner, $1.offset, $1.writtenMs) }
     }
 
@@ -77,9 +84,31 @@ package struct ClusterObjects: Sendable {
                 let written = Int64(fields[2])
             else { return }
             deletions.append(Deletion(topicID: id, generation: generation, writtenMs: written))
+        case ("history", 3, 3):
+            guard let owner = OwnerToken(path[1]), let term = Int64(fields[0]),
+                let offset = Int64(fields[1]), let id = KafkaUUID(String(fields[2]))
+            else { return }
+            marks.append(HistoryMark(owner: owner, term: term, offset: offset, id: id))
+        case ("history", 2, 2) where fields[0] == "probe": probes.append(key)
         case ("restored", _, _): restored.insert(key)
         default: break
         }
+    }
+
+    /// Returns the key of a probe with a random id.
+    package static func probeKey(_ id: KafkaUUID) -> String { historyPrefix + "probe.\(id)" }
+
+    /// The probe with which `martlet remote-storage claim` vouches for an incomplete store.
+    package static let claimProbeKey = probeKey(.zero)
+
+    /// Whether the store has its first mark, or the two that are always kept. A single later one
+    /// may have been written to a mount point just after it became empty.
+    package var hasHistory: Bool { marks.count >= 2 || marks.first?.offset == 0 }
+
+    /// Returns whether a running cluster has written to the store as `owner`.
+    package func isUsed(by owner: OwnerToken) -> Bool {
+        marks.contains { $0.owner == owner && $0.offset > 0 }
+            || backups.contains { $0.owner == owner && !$0.isPlan }
     }
 
     /// Returns the key of an owner object (`StoreOwner`).

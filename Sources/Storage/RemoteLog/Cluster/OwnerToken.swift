@@ -5,7 +5,8 @@ import KafkaWire
 /// Identifies the cluster that may write to a store. Both the store and the cluster's metadata hold
 /// it, so a cluster that was formatted again with the same cluster id does not have it (ADR 46).
 package struct OwnerToken: Hashable, Comparable, Sendable, CustomStringConvertible {
-    /// The number of times that a cluster was restored from the store.
+    /// The number of times that a cluster was restored from the store, or claimed it after a
+    /// rollback.
     package let generation: Int32
     /// A random id.
     package let id: KafkaUUID
@@ -36,7 +37,7 @@ package struct OwnerConfig: Equatable, Sendable, CustomStringConvertible {
     package static let key = "martlet.remote.owner"
     private static let pendingSuffix = ":pending"
     /// Kafka's id for the config resource type `BROKER`.
-    private static let brokerResource: Int8 = 4
+    static let brokerResource: Int8 = 4
 
     package let token: OwnerToken
     /// Whether the active controller has yet to write the token to the store.

@@ -10,6 +10,10 @@ package enum OwnershipConflict: Equatable, Sendable {
     case replaced(by: String)
     /// The restored cluster needs this node's replicas or metadata, but it was formatted instead.
     case nodeNotRestored
+    /// The store has the owner object, but lacks the cluster's newest mark.
+    case incomplete
+    /// The store was written with metadata that this cluster does not have.
+    case ahead
 
     /// Creates the conflict of a cluster with the store's newest owner.
     ///
@@ -18,7 +22,9 @@ package enum OwnershipConflict: Equatable, Sendable {
     ///   - token: The token in the cluster's metadata, if that is known to have been in a store.
     package init(clusterID: String?, token: OwnerToken?, owner: StoreOwner) {
         if let token, token.generation < owner.token.generation {
-            self = .replaced(by: owner.clusterID)
+            // Only a restore assigns replicas to brokers.
+            let isTakeover = owner.brokers.isEmpty && owner.clusterID == clusterID
+            self = isTakeover ? .ahead : .replaced(by: owner.clusterID)
         } else {
             self = clusterID == owner.clusterID ? .formattedAgain : .otherCluster(owner.clusterID)
         }
@@ -36,6 +42,16 @@ package enum OwnershipConflict: Equatable, Sendable {
                 + "that all nodes use the same location and that a shared directory is mounted. If "
                 + "the store has moved, copy all its objects; if it is lost, run martlet "
                 + "remote-storage claim to continue with an empty one"
+        case .incomplete:
+            return "the remote store \(location) lacks this cluster's newest objects under "
+                + "\(ClusterObjects.historyPrefix). Check that this node sees the whole, current "
+                + "store. If those objects are lost, run martlet remote-storage claim"
+        case .ahead:
+            return "the remote store \(location) is ahead of this cluster's metadata: the disks "
+                + "were rolled back, or are a copy of another cluster's. Give a copy its own copy "
+                + "of the store. To continue from these disks and set the store's newer records "
+                + "aside, stop any other cluster that uses the store, and run martlet "
+                + "remote-storage claim --after-rollback --config FILE on one controller"
         case .otherCluster(let id):
             return "the remote store \(location) belongs to cluster \(id). \(choice)"
         case .formattedAgain:

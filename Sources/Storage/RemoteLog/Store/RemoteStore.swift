@@ -109,6 +109,14 @@ extension StoreError {
         StoreError(.notFound, "the object \(object) does not exist")
     }
 
+    /// Returns the error for an object that was written, but that a listing does not show.
+    package static func vanished(_ object: String, remedy: String = "") -> StoreError {
+        StoreError(
+            .notFound,
+            "the remote store no longer has \(object); check that it is mounted, and that this "
+                + "node sees all of it\(remedy)")
+    }
+
     /// Returns the error for an object that ends before a requested range does.
     package static func tooShort(_ object: String, for range: Range<Int>) -> StoreError {
         StoreError(.corrupt, "the object \(object) ends before byte \(range.upperBound)")

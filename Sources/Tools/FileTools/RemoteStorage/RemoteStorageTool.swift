@@ -64,7 +64,13 @@ enum RemoteStorageTool: Tool {
         Verb(
             name: "claim",
             summary: "Make an empty store the store of this node's cluster, after the previous "
-                + "one was lost; or undo a restore whose cluster has not started.", options: node),
+                + "one was lost; or undo a restore whose cluster has not started.",
+            options: node + [
+                .flag(
+                    StoreClaim.rollbackOption,
+                    help: "Take a store that is ahead of this cluster's disks, and set its newer "
+                        + "records aside. Any other cluster that uses the store loses it.")
+            ]),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -74,7 +80,7 @@ enum RemoteStorageTool: Tool {
         switch verb {
         case "describe": try StoreReports.describe(store, topic: options.value("--topic"), console)
         case "verify": return try StoreReports.verify(store, options, console)
-        case "claim": try StoreClaim.run(store, console)
+        case "claim": try StoreClaim.run(store, options, console)
         default: try RestoreCommand(store, options, console).run()
         }
         return 0

@@ -1,3 +1,7 @@
+import ClusterController
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
 import LogStorage
 import MetadataQuorum
 import PosixFiles
@@ -6,13 +10,18 @@ import ToolSupport
 
 /// `martlet remote-storage claim`.
 enum StoreClaim {
+    static let rollbackOption = "--after-rollback"
+
     /// Makes the node's cluster the owner of a store that has none, or undoes the restores that
     /// have taken the store away from it.
-    static func run(_ store: NodeStore, _ console: Console) throws {
+    static func run(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
         let (directory, fileSystem) = (store.node.metadataDirectory, PosixFileSystem())
-        var stored: OwnerConfig?
-        try StoredRecords.forEach(in: directory, fileSystem) { stored = OwnerConfig($0) ?? stored }
-        guard let config = stored, !config.isPending,
+        var records: [MetadataRecord] = []
+        try StoredRecords.forEach(in: directory, fileSystem) { records.append($0) }
+        var image = MetadataImage.empty
+        try image.replay(records)
+        let configs = image.configs[.allBrokers]
+        guard let config = configs[OwnerConfig.key].flatMap({ OwnerConfig($0) }), !config.isPending,
             let clusterID = try MetaProperties.read(from: directory, in: fileSystem)?.clusterID
         else {
             throw Failure(
@@ -21,7 +30,16 @@ enum StoreClaim {
         }
         let token = config.token
         let objects = try store.run { $0.listCluster(then: $1) }
-        if objects.owners.isEmpty {
+        if options.has(rollbackOption), objects.owners.contains(token) {
+            let history = HistoryConfig.stored(configs[HistoryConfig.key], of: token)
+            try takeOver(objects, as: history, from: token, clusterID: clusterID, store)
+            console.print("Each partition's leader sets the records of the other history aside.")
+        } else if objects.owners.isEmpty, !options.has(rollbackOption) {
+            let count = try acceptLoss(of: image, generation: token.generation, store)
+            console.print(
+                "Accepted the loss of the remote records of "
+                    + "\(Formatting.count(count, "partition"))."
+            )
             try store.run { $0.put(StoreOwner(token: token, clusterID: clusterID), then: $1) }
         } else if objects.owners.contains(token) {
             if try undoRestores(after: token, objects, store) {
@@ -33,7 +51,59 @@ enum StoreClaim {
             }
             throw Failure("Cannot claim the store: \(conflict.message(store.location)).")
         }
+        // The active controller responds with a mark, without which the store is incomplete.
+        try StoredPlan.put(
+            [(key: ClusterObjects.claimProbeKey, bytes: ClusterObjects.marker)], store)
         console.print("The remote store \(store.location) belongs to cluster \(clusterID).")
+    }
+
+    /// Writes the owner object that the active controller of `history` adopts (ADR 52).
+    private static func takeOver(
+        _ objects: ClusterObjects, as history: HistoryConfig, from token: OwnerToken,
+        clusterID: String, _ store: NodeStore
+    ) throws {
+        guard history.pendingTakeover(in: objects, from: token) == nil else { return }
+        for later in objects.owners where later.generation > token.generation {
+            let owner = try store.run { $0.loadOwner(later, then: $1) }
+            let conflict = OwnershipConflict(clusterID: clusterID, token: token, owner: owner)
+            guard conflict == .ahead else {
+                throw Failure("Cannot claim the store: \(conflict.message(store.location)).")
+            }
+        }
+        guard let next = history.takeover(of: objects) else {
+            throw Failure("The remote store \(store.location) has reached its last generation.")
+        }
+        try store.run { $0.put(StoreOwner(token: next, clusterID: clusterID), then: $1) }
+    }
+
+    /// Writes a catalog that accepts the loss for each uploaded partition that has neither a
+    /// catalog nor a segment in the store. Returns their number.
+    private static func acceptLoss(
+        of image: MetadataImage, generation: Int32, _ store: NodeStore
+    ) throws -> Int {
+        let withSegments = try store.run { $0.listTopics(then: $1) }.names
+        var cataloged: Set<BucketLayout> = []
+        for object in try store.run({ $0.list(BucketLayout.partitionsPrefix, then: $1) }) {
+            guard let (layout, entry) = BucketLayout.parse(object.key), case .catalog = entry else {
+                continue
+            }
+            cataloged.insert(layout)
+        }
+        var catalogs: [(key: String, bytes: [UInt8])] = []
+        for topic in image.topics.sorted where withSegments[topic.id] == nil {
+            let isTiered =
+                image.configs[.topic(topic.name)].value("remote.storage.enable") == .boolean(true)
+            guard isTiered || TopicName.backedUp.contains(topic.name) else { continue }
+            for partition in topic.partitions {
+                let layout = BucketLayout(topicID: topic.id, partition: partition.id)
+                guard !cataloged.contains(layout) else { continue }
+                let encoding = CatalogEncoding(
+                    .acceptingLoss(topic: topic.name, layout, generation: generation))
+                catalogs.append((encoding.key, encoding.bytes))
+            }
+        }
+        try StoredPlan.put(catalogs, store)
+        return catalogs.count
     }
 
     /// Deletes the objects of later generations, and returns whether there were any. Until its
@@ -44,7 +114,9 @@ enum StoreClaim {
         let generation = token.generation
         var keys: [String] = []
         let backups = objects.backups.filter { $0.owner.generation > generation }
-        var hasStarted = backups.contains { !$0.isPlan }
+        var hasStarted =
+            backups.contains { !$0.isPlan }
+            || objects.marks.contains { $0.owner.generation > generation }
         for object in try store.run({ $0.list(BucketLayout.partitionsPrefix, then: $1) }) {
             guard let writer = BucketLayout.parse(object.key)?.entry.writer,
                 writer.generation > generation

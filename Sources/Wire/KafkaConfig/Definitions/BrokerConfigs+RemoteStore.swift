@@ -47,6 +47,11 @@ extension BrokerConfigs {
             "Milliseconds between checks for new records of a read-only partition that is being "
                 + "read."),
         implemented(
+            "martlet.remote.history", .string, nil, .any, .low, .clusterWide,
+            "State that the active controller keeps to detect a remote store that is ahead of the "
+                + "metadata."
+        ).hidden,
+        implemented(
             "martlet.remote.owner", .string, nil, .any, .low, .clusterWide,
             "State that the active controller keeps to identify this cluster's objects in the "
                 + "remote store."

@@ -24,7 +24,7 @@ public enum BrokerConfigs {
     /// The keys that can only be set dynamically. They are ignored in a config file.
     public static let dynamicOnly = [
         "leader.replication.throttled.rate", "follower.replication.throttled.rate",
-        "martlet.internal.topics", "martlet.remote.owner",
+        "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
         "replica.alter.log.dirs.io.max.bytes.per.second",
     ]
 

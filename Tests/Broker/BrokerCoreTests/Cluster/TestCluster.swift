@@ -95,6 +95,9 @@ final class TestCluster {
         Voter(key: MemberKey(BrokerID(id)), listeners: [listener(id)])
     }
 
+    /// Replaces the disk of a node that is down.
+    func roll(_ id: Int32, backTo disk: MemoryFileSystem) { disks[id] = disk.afterKill() }
+
     /// Kills a node's process immediately and closes its connections.
     func kill(_ id: Int32) {
         guard let node = nodes.removeValue(forKey: id) else { return }

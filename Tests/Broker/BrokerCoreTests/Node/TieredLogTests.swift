@@ -78,6 +78,7 @@ import Testing
 
     /// Martlet 0.1.0 accepted `remote.storage.enable=true` and kept all records locally. After a
     /// kill, the leader epochs on disk still cover the segment that retention has deleted.
+    /// The store's lack of that segment proves nothing, so the operator confirms the deletion.
     @Test(arguments: [true, false])
     func tiersTopicThatWasCreatedWithoutStore(isKilled: Bool) throws {
         let old = try TestNode()
@@ -97,6 +98,12 @@ import Testing
         let stores = TestStores()
         let tiered = try TestNode(
             on: old.fileSystem.afterKill(), clock: old.clock, seed: 6, stores: stores)
+        if isKilled {
+            let request = DeleteRecordsRequest(
+                topics: [.init(name: "t", partitions: [.init(partitionIndex: 0, offset: 1)])],
+                timeoutMs: 1000)
+            #expect(try tiered.connect().call(request).topics[0].partitions[0].lowWatermark == 1)
+        }
         tiered.uploadAndTrim()
         #expect(try starts(tiered) == [1, 3])
         let catalog = try #require(try stores.catalog(id))

@@ -168,7 +168,8 @@ final class TestNode {
         return try again(on: fileSystem)
     }
 
-    private func again(on fileSystem: MemoryFileSystem) throws -> TestNode {
+    /// Returns the node as started on another disk.
+    func again(on fileSystem: MemoryFileSystem) throws -> TestNode {
         let options = self.options
         return try TestNode(
             on: fileSystem, clock: clock, loops: Int32(loops.count), seed: seed + 1, stores: stores

@@ -15,7 +15,7 @@ final class TestStores {
     /// The error of a store that is down.
     static let down = StoreError(.unavailable, "the store is down")
 
-    let own: MemoryStore?
+    var own: MemoryStore?
     let source: MemoryStore?
     /// Every request that the node has sent.
     var requests: [StoreRequest] = []

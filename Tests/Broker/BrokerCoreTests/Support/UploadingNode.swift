@@ -63,6 +63,9 @@ final class UploadingNode {
 
     func kill() throws { node = try node.restartedAfterKill() }
 
+    /// Restarts the node on a copy of `disk`.
+    func roll(backTo disk: MemoryFileSystem) throws { node = try node.again(on: disk.afterKill()) }
+
     func hasReported(_ text: String) -> Bool { node.reports.all.contains { $0.contains(text) } }
 
     func alter(_ configs: [String: String]) throws {

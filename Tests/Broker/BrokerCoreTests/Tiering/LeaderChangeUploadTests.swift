@@ -99,8 +99,7 @@ import Testing
         #expect(try topic.values(0..<9) == (0..<9).map { "7:\($0)" })
     }
 
-    /// The deposed leader's own catalog is empty, so it seems that the store has discarded the
-    /// records that local retention deletes after a read has loaded the successor's catalog.
+    /// A read loads the successor's catalog, whose epoch the deposed leader does not know.
     @Test func deposedLeaderKeepsItsLogStartOffset() throws {
         let old = try topic.stores(2)
         old.holds = { $0.writes(".log") }
@@ -117,8 +116,8 @@ import Testing
         try awaitLocalStart(6, on: 3)
         let cell = try #require(topic.cell(2))
         topic.cluster[2].onTiering { $0.downloads.loadCatalog(of: cell, deadlineMs: .max) {} }
-        try awaitLocalStart(6, on: 2)
         try topic.run(ms: 3000)
+        #expect(try topic.log(2).localStartOffset == .zero)
         #expect(cell.locked { $0.leaderEpoch != nil && $0.log.logStartOffset == .zero })
         #expect(!topic.hasReported("raised the log start offset", on: 2))
     }

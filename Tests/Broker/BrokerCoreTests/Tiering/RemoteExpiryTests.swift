@@ -20,6 +20,7 @@ import Testing
         #expect(try test.uploaded == 0..<1 && test.starts[0] == 0)
         test.run(seconds: 10)
         #expect(try test.starts == [1, 1] && test.stores.keys(endingIn: ".log").isEmpty)
+        #expect(test.hasReported("deleting offsets 0 to 0 of t-0 from both tiers"))
     }
 
     /// KAFKA-20091.

@@ -13,10 +13,10 @@ struct ReplicatedTopic {
     let cluster: TestCluster
 
     init(
-        nodes: Int32 = 3, replicas: [Int32], configs: [String: String],
+        nodes: Int32 = 3, voters: Int32 = 1, replicas: [Int32], configs: [String: String],
         nodeConfigs: [String: String] = [:], stores: @escaping () -> TestStores
     ) throws {
-        cluster = try TestCluster(nodes: nodes, voters: 1) { _, options in
+        cluster = try TestCluster(nodes: nodes, voters: voters) { _, options in
             for (key, value) in nodeConfigs { options.staticConfigs[key] = value }
         } stores: {
             stores()
@@ -30,6 +30,17 @@ struct ReplicatedTopic {
         let created = try cluster.ask(1, CreateTopicsRequest(topics: [topic], timeoutMs: 1000))
         try #require(created.topics.first?.errorCode == 0, "\(created)")
         try awaitSync(of: replicas)
+    }
+
+    /// Creates a topic with two records in each segment, which keeps no uploaded segment locally.
+    init(tieredOn replicas: [Int32], in bucket: MemoryStore, voters: Int32 = 1) throws {
+        try self.init(
+            voters: voters, replicas: replicas,
+            configs: [
+                "remote.storage.enable": "true", "internal.segment.bytes": "200",
+                "local.retention.bytes": "1", "retention.ms": "-1",
+            ], nodeConfigs: ["broker.session.timeout.ms": "3000"]
+        ) { TestStores(own: bucket) }
     }
 
     /// The partition's leader, or -1.

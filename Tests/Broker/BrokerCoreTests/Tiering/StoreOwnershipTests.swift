@@ -47,7 +47,7 @@ import Testing
         #expect(node.view.image.configs[.allBrokers][OwnerConfig.key] == "\(token)")
         #expect(try startFailure(node.options, on: node.fileSystem) == nil)
         let again = try node.restartedAfterPowerCut()
-        again.run(ms: 500)
+        again.run(ms: 1500)
         #expect(again.tiering?.ownership.token == token && objects.owners == [token])
     }
 

@@ -229,6 +229,35 @@ import Testing
         #expect(try test.catalog.segments == uploaded && test.starts == [0, 3])
     }
 
+    @Test(arguments: ["checksum", "header", "cut", "emptied", "removed"])
+    func soleReplicaUploadsNoDamagedSegment(damage: String) throws {
+        let test = try UploadingNode()
+        test.stores.fails = { _ in TestStores.down }
+        try test.produce(5)
+        test.node.stop()
+        let (disk, path) = (test.node.fileSystem, "/data/t-0/00000000000000000002.log")
+        var bytes = try #require(try disk.readFile(path, limit: 1024))
+        switch damage {
+        case "checksum": bytes[100] ^= 1
+        case "header": bytes[16] = 9
+        case "cut": bytes.removeLast(10)
+        default: bytes = []
+        }
+        if damage == "removed" {
+            try disk.remove(path)
+        } else {
+            try disk.replaceFile(path, with: bytes)
+        }
+        test.stores.fails = { _ in nil }
+        try test.kill()
+        test.run(seconds: 6)
+        #expect(try test.uploaded == 0..<(damage == "removed" ? 1 : 2))
+        #expect(test.hasReported("by deleting the records before offset 3"))
+        try test.deleteRecords(before: 3)
+        test.run(seconds: 6)
+        #expect(try test.uploaded == 3..<4)
+    }
+
     @Test func firstUploadWaitsForTheFirstCatalog() throws {
         let test = try UploadingNode()
         test.stores.fails = { $0.writes("catalog-") ? TestStores.down : nil }

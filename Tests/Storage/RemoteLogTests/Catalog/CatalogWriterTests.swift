@@ -152,6 +152,23 @@ import Testing
         #expect(try CatalogProcess(store).newest() == nil)
     }
 
+    @Test(arguments: [false, true]) func doesNotWriteACatalogWithAHole(replaces: Bool) throws {
+        let leader = try established()
+        let before = store.objects
+        var draft = CatalogDraft(
+            try #require(leader.writer.latest), for: Samples.log(end: 1000), nowMs: 0)
+        let later = Samples.segment(20..<30)
+        if replaces {
+            draft.replaceSegments(with: draft.segments + [later])
+        } else {
+            draft.append(later)
+        }
+        let error = #expect(throws: StoreError.self) {
+            try leader.process.run { leader.writer.commit(draft, isBackup: false, then: $0) }
+        }
+        #expect(error?.description.contains("at offset 10") == true && store.objects == before)
+    }
+
     @Test func writerStopsOnceItsTopicIsDeleted() throws {
         let leader = try established()
         store.objects = [:]

@@ -235,6 +235,15 @@ import ToolSupport
         expectFailure("martlet storage format") { try cluster.restore(2, isRunning: true) }
     }
 
+    @Test func replicaIsNotSkippedBecauseItsObjectsAreAbsent() throws {
+        let cluster = try LostCluster(brokers: [1, 2])
+        let id = try cluster.addTopic("t", replicas: [[2, 1]])
+        let catalog = try cluster.upload("t", id, [[try LostCluster.batch(at: 0, producer: 17)]])
+        try cluster.restore(1)
+        try FileManager.default.removeItem(atPath: cluster.path(of: catalog.layout.catalogsPrefix))
+        expectFailure("cannot restore t-0") { try cluster.restore(2) }
+    }
+
     @Test func segmentsThatKafkaLeftAreAdopted() throws {
         let cluster = try LostCluster()
         cluster.isKafka = true

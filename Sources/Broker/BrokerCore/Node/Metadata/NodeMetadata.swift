@@ -57,6 +57,7 @@ extension NodeController {
         openTransaction = nil
         for batch in batches {
             if options.isBroker { removals.note(batch.records) }
+            history.apply(batch)
             let change = active?.takeChange(endingAt: batch.lastOffset)
             if let change, !run.image.isInTransaction, !change.image.isInTransaction {
                 adopt(run, upTo: batch.baseOffset)
@@ -90,6 +91,7 @@ extension NodeController {
         let before = controller.image
         controller.image = run.image
         committedEnd = max(committedEnd, end)
+        updateHistory()
         if run.delta.acls { authorizer = nil }
         let changesOwnConfigs = run.delta.configs.contains(where: appliesToThisBroker)
         if run.delta.features || changesOwnConfigs
@@ -132,6 +134,7 @@ extension NodeController {
         openTransaction = nil
         let delta = MetadataDelta(from: controller.image, to: image)
         committedEnd = end
+        history.install(upTo: end)
         topicChanges = GroupTopicChanges(since: end.rawValue - 1)
         lastSnapshotMs = clock().monotonicMs
         adopt(MetadataRun(image, delta: delta), upTo: end)
@@ -202,9 +205,10 @@ extension NodeController {
         self.active = active
         // A disk failure surfaces through `ActiveController.fault`. Without its bootstrap records,
         // a restored node would set all its replicas aside.
-        if active.write(openingRecords()) == .unknownServerError {
+        if active.write(closingHistory(after: openingRecords())) == .unknownServerError {
             return end("the first records of the active controller cannot be appended")
         }
+        updateHistory()
         if let previous = lastLeader, previous != options.nodeID {
             active.suspect(previous.rawValue)
         }

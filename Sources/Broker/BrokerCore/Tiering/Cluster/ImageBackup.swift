@@ -48,7 +48,10 @@ extension ClusterBackup {
             let resource = "\(type.description.lowercased()) \(name)"
             return omitted.append("the config \(config.name) of \(resource)")
         }
-        if type != .topic, config.name != OwnerConfig.key { records.append(.configRecord(config)) }
+        guard type != .topic, ![OwnerConfig.key, HistoryConfig.key].contains(config.name) else {
+            return
+        }
+        records.append(.configRecord(config))
     }
 
     /// An unknown key may be a plug-in's password.

@@ -111,6 +111,7 @@ final class MetadataBackups {
             schedule(afterMs: interval.saturatingProduct(idleIntervals))
         case .failure(let error):
             failures += 1
+            if error.kind == .rejected { ownership.recheck() }
             report(.backupFailed(reason: error.description))
             schedule(afterMs: context.backoffMs(afterFailures: failures))
         }

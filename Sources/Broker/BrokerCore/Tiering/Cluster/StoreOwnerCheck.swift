@@ -47,7 +47,9 @@ package enum StoreOwnerCheck {
         // Another controller may have replaced a pending token that was never committed.
         let isCertain = options.isAlone || config?.isPending == false
         if config?.token != owner.token, isCertain || clusterID != owner.clusterID {
-            return OwnershipConflict(clusterID: clusterID, token: config?.token, owner: owner)
+            let found = OwnershipConflict(clusterID: clusterID, token: config?.token, owner: owner)
+            // The node may catch up with the quorum, or its controller may adopt the new owner.
+            return found == .ahead ? nil : found
         }
         let node = options.nodeID.rawValue
         guard !objects.isRestored(node, by: owner.token) else { return nil }

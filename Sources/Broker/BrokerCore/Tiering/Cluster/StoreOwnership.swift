@@ -6,19 +6,20 @@ import RemoteLog
 /// Verifies that the store belongs to this cluster, and claims an unowned one (ADR 46).
 ///
 /// The active controller commits a random token as pending, writes it to the store, and commits it
-/// as final if a listing shows no other. Each node then looks for that token in its own store.
+/// as final if a listing shows no other. Each node then looks for that token in its own store, and
+/// compares the store's history with its own (`StoreHistory`).
 final class StoreOwnership {
     /// The metadata on which the next step depends.
     private struct Situation: Equatable {
-        /// The value of `martlet.remote.owner`.
-        let text: String?
+        let configs: StoreConfigs
+        let isCurrent: Bool
         let isActiveController: Bool
         let brokersWithoutStore: [Int32]
 
-        var config: OwnerConfig? { text.flatMap { OwnerConfig($0) } }
+        var config: OwnerConfig? { configs.owner }
 
         init(_ view: BrokerView) {
-            text = view.image.configs[.allBrokers][OwnerConfig.key]
+            (configs, isCurrent) = (StoreConfigs(view.image), view.history.isCurrent)
             isActiveController = view.activeController == .here
             brokersWithoutStore = view.image.brokers.ids(lacking: SupportedFeatures.tieredStorage)
         }
@@ -31,13 +32,27 @@ final class StoreOwnership {
     private(set) var token: OwnerToken?
     /// The cluster's generation; `nil` whenever `token` is.
     var generation: Int32? { token?.generation }
+    /// The catalogs of earlier generations were written before a rollback.
+    private(set) var firstGeneration: Int32 = 0
+    /// The reason why the last check rejected the store; `nil` if it did not.
+    private(set) var conflict: OwnershipConflict?
+    /// The cause and the remedy of `conflict`.
+    var problem: String? { conflict?.message(location) }
     /// Called when a response of the store has changed `token`.
     var onChange: () -> Void = {}
 
     private let context: TieringContext
     private var situation: Situation?
-    /// The token that the last successful check found in the store.
-    private var verified: OwnerToken?
+    private let history: StoreHistory
+    /// The token whose owner object this node has read.
+    private var loaded: OwnerToken?
+    /// The configs for which the last successful check found the store usable.
+    private var verified: StoreConfigs?
+    /// The callers of `confirm` that await the next check.
+    private var waiting: [StoreClient.Then<Void>] = []
+    private var undecidedChecks = 0
+    /// When the active controller's polls give way to a full check, in monotonic ms.
+    private var nextCheckMs = Int64.min
     private var isChecking = false
     private var timer: StoreScheduler.Ticket?
     private var failures = 0
@@ -48,6 +63,7 @@ final class StoreOwnership {
 
     init(_ context: TieringContext) {
         self.context = context
+        history = StoreHistory(context)
     }
 
     /// Handles a new view.
@@ -56,39 +72,71 @@ final class StoreOwnership {
             context.view.image.features.metadataVersion != nil
         else { return }
         let next = Situation(context.view)
-        guard next != situation else { return }
+        guard next != situation || history.hasAdvanced && token != nil else { return }
         situation = next
+        firstGeneration = next.configs.history?.firstGeneration ?? 0
         updateToken()
         check()
     }
 
+    /// Checks the store now, because it seems to have lost objects.
+    func recheck() { if token != nil { check() } }
+
+    /// Records that this node has written a catalog.
+    func catalogChanged() { history.hasChangedCatalog = true }
+
+    /// Succeeds once a check that starts after this call has found the store usable, and the store
+    /// has a mark of the current view. Concurrent calls share a check.
+    func confirm(then: @escaping StoreClient.Then<Void>) {
+        if PlantedBug.tierTrustedAbsence.isPlanted { return then(.success(())) }
+        waiting.append(then)
+        check()
+    }
+
     private func updateToken() {
-        let isOwner = verified.map { OwnerConfig($0) } == situation?.config
-        token = isOwner && situation?.brokersWithoutStore == [] ? verified : nil
+        let isOwner = verified == situation?.configs && situation?.brokersWithoutStore == []
+        token = isOwner ? verified?.owner?.token : nil
     }
 
     private func check() {
         guard !isChecking, let situation else { return }
         if let timer { context.scheduler.cancel(timer) }
+        let callers = waiting
+        waiting = []
         guard situation.brokersWithoutStore.isEmpty else {
-            return report(.brokersWithoutStore(situation.brokersWithoutStore))
+            report(.brokersWithoutStore(situation.brokersWithoutStore))
+            return resume(callers, .success(0))
         }
         guard situation.isActiveController || situation.config?.isPending == false else {
             timer = context.scheduler.after(ms: intervalMs) { [self] in
                 report(.unclaimed(location: location))
             }
-            return
+            return resume(callers, .success(0))
         }
         isChecking = true
-        let done: StoreClient.Then<Int64> = { [self] in finish($0, in: situation) }
-        client.listCluster(ClusterObjects.ownerPrefix) { [self] result in
+        let listedMs = context.scheduler.monotonicMs
+        let done: StoreClient.Then<Int64> = { [self] result in
+            resume(callers, result)
+            finish(result, in: situation)
+        }
+        client.listCluster { [self] result in
             result.continuing(done) { objects in
-                if let config = situation.config, !config.isPending {
-                    verify(config.token, objects, then: done)
-                } else {
-                    claim(objects, in: situation, then: done)
+                guard let config = situation.config, !config.isPending else {
+                    return claim(objects, in: situation, then: done)
+                }
+                verify(config.token, objects, in: situation, then: done) { [self] in
+                    history.compare(objects, listedMs: listedMs, marks: !callers.isEmpty) {
+                        [self] result in done(result.map { apply($0, in: situation) })
+                    }
                 }
             }
+        }
+    }
+
+    private func resume(_ callers: [StoreClient.Then<Void>], _ result: Result<Int64, StoreError>) {
+        let paused = StoreError(.unavailable, problem ?? "the remote store is not verified yet")
+        for caller in callers {
+            caller(result.flatMap { _ in token == nil ? .failure(paused) : .success(()) })
         }
     }
 
@@ -103,37 +151,100 @@ final class StoreOwnership {
             report(.notChecked(reason: error.description))
             delay = context.backoffMs(afterFailures: failures)
         }
-        timer = context.scheduler.after(ms: delay) { [self] in check() }
-        if checked != situation { check() }
+        nextCheckMs = context.scheduler.monotonicMs.saturatingSum(delay)
+        schedule()
+        let isMarkDue = history.hasAdvanced && token != nil && failures == 0
+        if checked != situation || !waiting.isEmpty || isMarkDue { check() }
     }
 
-    private func verify(
-        _ own: OwnerToken, _ objects: ClusterObjects, then: @escaping StoreClient.Then<Int64>
-    ) {
-        guard objects.isOwned(by: own) else { return reject(objects, own, then: then) }
-        let delay = intervalMs.saturatingProduct(Self.intervalsBetweenChecks)
-        guard verified != own else { return then(.success(delay)) }
-        // Parsing the object checks the store's format version.
-        client.loadOwner(own) { [self] result in
-            result.continuing(then) { owner in
-                isRestored(by: owner) { [self] result in
-                    result.continuing(then) { isRestored in
-                        guard isRestored else { return stopUnrestoredNode(then: then) }
-                        report(.verified(location: location, generation: own.generation))
-                        setVerified(own)
-                        then(.success(delay))
-                    }
-                }
+    /// Between checks, the active controller polls the marks and probes alone.
+    private func schedule() {
+        let delay = nextCheckMs.saturatingDifference(context.scheduler.monotonicMs)
+        let polls = situation?.isActiveController == true && token != nil && failures == 0
+        guard polls, delay > history.pollMs else {
+            timer = context.scheduler.after(ms: delay) { [self] in check() }
+            return
+        }
+        timer = context.scheduler.after(ms: history.pollMs) { [self] in
+            let started = timer
+            client.listCluster(ClusterObjects.historyPrefix) { [self] result in
+                guard timer == started, !isChecking else { return }
+                if result.map(history.isUpToDate) == .success(true) { schedule() } else { check() }
             }
         }
     }
 
-    /// Passes false to `then` if the restore that created `owner` needs this node but has not
-    /// written its directories.
-    private func isRestored(by owner: StoreOwner, then: @escaping StoreClient.Then<Bool>) {
-        let node = context.view.settings.nodeID.rawValue
-        guard owner.brokers.contains(node) else { return then(.success(true)) }
-        client.listCluster { result in then(result.map { $0.isRestored(node, by: owner.token) }) }
+    /// Calls `owned` if the store belongs to `own` and the metadata has not changed, and otherwise
+    /// `then`.
+    private func verify(
+        _ own: OwnerToken, _ objects: ClusterObjects, in checked: Situation,
+        then: @escaping StoreClient.Then<Int64>, owned: @escaping () -> Void
+    ) {
+        guard checked.configs == situation?.configs else { return then(.success(0)) }
+        guard objects.isOwned(by: own) else {
+            if takesOver(objects, from: own, in: checked) { return then(.success(intervalMs)) }
+            return reject(objects, own, then: then)
+        }
+        guard loaded != own else { return owned() }
+        // Parsing the object checks the store's format version.
+        client.loadOwner(own) { [self] result in
+            result.continuing(then) { owner in
+                let node = context.view.settings.nodeID.rawValue
+                guard !owner.brokers.contains(node) || objects.isRestored(node, by: own) else {
+                    return stopUnrestoredNode(then: then)
+                }
+                loaded = own
+                verify(own, objects, in: checked, then: then, owned: owned)
+            }
+        }
+    }
+
+    /// Returns whether `martlet remote-storage claim --after-rollback` has created an owner for
+    /// this cluster. The active controller then commits it.
+    private func takesOver(_ objects: ClusterObjects, from own: OwnerToken, in checked: Situation)
+        -> Bool
+    {
+        guard let config = checked.configs.history,
+            let owner = config.pendingTakeover(in: objects, from: own)
+        else { return false }
+        setVerified(nil)
+        var next = config.next(id: .random(using: &context.random))
+        next.firstGeneration = owner.generation
+        context.commit([OwnerConfig(owner).record, next.record], ifStill: checked.configs)
+        return true
+    }
+
+    /// Returns the time until the next check, in ms.
+    private func apply(_ verdict: StoreHistory.Verdict, in checked: Situation) -> Int64 {
+        switch verdict {
+        case .usable:
+            if verified != checked.configs, let own = checked.config?.token {
+                report(.verified(location: location, generation: own.generation))
+            }
+            undecidedChecks = 0
+            setVerified(checked.configs)
+            return intervalMs.saturatingProduct(Self.intervalsBetweenChecks)
+        case .undecided(let ms):
+            if checked.isCurrent, !checked.isActiveController {
+                undecidedChecks += 1
+                if undecidedChecks.isMultiple(of: 10) { report(.unclaimed(location: location)) }
+            }
+            setVerified(nil)
+            return ms
+        case .conflict(let found): return reject(found)
+        }
+    }
+
+    /// Reports a conflict, and returns the time until the next check, in ms.
+    private func reject(_ found: OwnershipConflict) -> Int64 {
+        // Any node but the active controller may be about to receive the newer metadata.
+        let isCertain =
+            found != .ahead
+            || situation?.isCurrent == true
+                && (conflict == found || situation?.isActiveController == true)
+        if isCertain { report(.conflict(reason: found.message(location))) }
+        setVerified(nil, conflict: found)
+        return intervalMs
     }
 
     /// The check at startup misses a node that started before the restore, or without its store.
@@ -155,45 +266,34 @@ final class StoreOwnership {
             let owner = StoreOwner(token: pending, clusterID: context.view.settings.clusterID)
             return client.put(owner) { then($0.map { 0 }) }
         }
+        if let pending, !objects.hasHistory { return history.begin(pending) { then($0.map { 0 }) } }
         let token = pending ?? OwnerToken(generation: 0, id: .random(using: &context.random))
         let next = OwnerConfig(token, isPending: pending == nil)
-        let previous = situation.text
-        context.effects.controllerJobs.append { $0.commit(next, replacing: previous) }
+        var records = [next.record]
+        if let first = situation.configs.history, first.closed == nil {
+            records.append(first.next(id: .random(using: &context.random)).record)
+        }
+        context.commit(records, ifStill: situation.configs)
         then(.success(intervalMs))
     }
 
     private func reject(
         _ objects: ClusterObjects, _ own: OwnerToken?, then: @escaping StoreClient.Then<Int64>
     ) {
-        setVerified(nil)
+        loaded = nil
+        setVerified(nil, conflict: conflict)
         let clusterID = context.view.settings.clusterID
         client.conflict(in: objects, clusterID: clusterID, token: own) { [self] result in
-            result.continuing(then) { conflict in
-                report(.conflict(reason: conflict.message(location)))
-                then(.success(intervalMs))
-            }
+            then(result.map { reject($0) })
         }
     }
 
-    private func setVerified(_ found: OwnerToken?) {
-        let before = token
-        verified = found
+    private func setVerified(_ configs: StoreConfigs?, conflict found: OwnershipConflict? = nil) {
+        let before = (token, conflict)
+        (verified, conflict) = (configs, found)
         updateToken()
-        if token != before { onChange() }
+        if token != before.0 || conflict != before.1 { onChange() }
     }
 
     private func report(_ event: StoreOwnerEvent) { context.environment.report(.storeOwner(event)) }
-}
-
-extension NodeController {
-    /// Writes `martlet.remote.owner` if this node is the active controller and the config still has
-    /// the value `previous`.
-    fileprivate func commit(_ config: OwnerConfig, replacing previous: String?) {
-        guard let active, failure == nil,
-            active.image.configs[.allBrokers][OwnerConfig.key] == previous
-        else { return }
-        // A write failure surfaces through `ActiveController.fault`.
-        _ = active.write([config.record])
-        settle()
-    }
 }

@@ -27,7 +27,12 @@ final class RebuildDownloads {
                         client, topic: name.topic, topicID: cell.topicID, partition: name.partition)
                     scan.catalog(
                         from: leader.logStartOffset, before: leader.uploadedEnd, epoch: leader.epoch
-                    ) { result in
+                    ) { scanned in
+                        // The absence of the oldest segments must not raise this replica's start.
+                        let result = scanned.tryMap { catalog throws(StoreError) -> Catalog in
+                            if catalog.logStartOffset <= leader.logStartOffset { return catalog }
+                            throw .vanished("offset \(leader.logStartOffset) of \(name)")
+                        }
                         guard case .failure = result, let stored else { return done(result) }
                         done(.success(stored))
                     }

@@ -16,6 +16,12 @@ final class DelayedDeletions {
         init(topic: String) { self.topic = topic }
     }
 
+    /// The confirmed catalog that makes objects obsolete.
+    struct Evidence {
+        let loader: CatalogLoader
+        let version: CatalogVersion
+    }
+
     private struct Item {
         let keys: [String]
         /// The partition and the size, if the keys are those of a segment that a catalog named.
@@ -31,6 +37,7 @@ final class DelayedDeletions {
     private let context: TieringContext
     private let ownership: StoreOwnership
     private var due = Deque<Item>()
+    private let listings = StoreQueue(limit: 16)
     /// The keys that are waiting or being deleted.
     private var pending: Set<String> = []
     private var isBusy = false
@@ -44,28 +51,56 @@ final class DelayedDeletions {
     var delayMs: Int64 { context.number("martlet.remote.delete.delay.ms") }
 
     /// Deletes segments that a confirmed catalog has dropped.
-    func delete(_ segments: [RemoteSegment], lag: Lag) {
+    func delete(_ segments: [RemoteSegment], lag: Lag, after evidence: Evidence) {
         lag.segments += segments.count
         lag.bytes += segments.reduce(0) { $0 + $1.size }
         for segment in segments { pending.formUnion(segment.objectKeys) }
-        enqueue(segments.map { Item(keys: $0.objectKeys, segment: (lag, $0.size)) }, delayMs)
+        enqueue(
+            segments.map { Item(keys: $0.objectKeys, segment: (lag, $0.size)) }, delayMs, evidence)
     }
 
-    /// Deletes other objects.
-    func delete(_ keys: [String]) {
+    /// Deletes other objects. Those of this node's own failed uploads need no evidence.
+    func delete(_ keys: [String], after evidence: Evidence? = nil) {
         let new = keys.filter { pending.insert($0).inserted }
         let prefix = BucketLayout.partitionsPrefix
         enqueue(
             new.filter { $0.hasPrefix(prefix) }.map { Item(keys: [$0]) },
-            min(delayMs, Self.maxCatalogDelayMs))
-        enqueue(new.filter { !$0.hasPrefix(prefix) }.map { Item(keys: [$0]) }, delayMs)
+            min(delayMs, Self.maxCatalogDelayMs), evidence)
+        enqueue(new.filter { !$0.hasPrefix(prefix) }.map { Item(keys: [$0]) }, delayMs, evidence)
     }
 
-    private func enqueue(_ items: [Item], _ delayMs: Int64) {
+    /// The catalog may have been confirmed in a stale copy of the store, so it must still be listed
+    /// after the delay. If it is not, a later writer's sweep decides again.
+    private func enqueue(
+        _ items: [Item], _ delayMs: Int64, _ evidence: Evidence?, failures: Int = 0
+    ) {
         guard !items.isEmpty else { return }
+        let proceed: StoreClient.Then<Bool> = { [self] result in
+            switch result {
+            case .success(true):
+                due.append(contentsOf: items)
+                send()
+            case .success(false): forget(items)
+            case .failure:
+                // The periodic check of the store's owner reports an outage.
+                count(.deleteErrors, items)
+                let delay = context.backoffMs(afterFailures: failures + 1)
+                enqueue(items, delay, evidence, failures: failures + 1)
+            }
+        }
         context.scheduler.after(ms: delayMs) { [self] in
-            due.append(contentsOf: items)
-            send()
+            guard let evidence else { return proceed(.success(true)) }
+            listings.run(proceed) { done in
+                evidence.loader.list { done($0.map { $0.reaches(evidence.version) }) }
+            }
+        }
+    }
+
+    private func forget(_ items: [Item]) {
+        pending.subtract(items.flatMap(\.keys))
+        for case let (lag, size)? in items.map(\.segment) {
+            lag.segments -= 1
+            lag.bytes -= size
         }
     }
 
@@ -84,11 +119,7 @@ final class DelayedDeletions {
         count(.deleteRequests, batch)
         context.scheduler.client().delete(keys) { [self, batch, keys] result in
             if case .failure(let error) = result { return retry(batch, keys.count, error) }
-            pending.subtract(keys)
-            for case let (lag, size)? in batch.map(\.segment) {
-                lag.segments -= 1
-                lag.bytes -= size
-            }
+            forget(batch)
             (failures, isBusy) = (0, false)
             send()
         }

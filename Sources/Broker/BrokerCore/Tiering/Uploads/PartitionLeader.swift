@@ -23,6 +23,8 @@ final class PartitionLeader {
     /// Requests a new survey.
     private let wake: () -> Void
     private var survey: LeaderSurvey
+    /// The log end offset when this leader started.
+    private let firstEnd: Offset
     private var uploads: PartitionUploads?
     private var writer: CatalogWriter?
     private var sweeps: SweepSchedule
@@ -46,6 +48,7 @@ final class PartitionLeader {
     ) {
         (self.cell, self.survey, self.known) = (cell, survey, known)
         (self.services, self.wake, epoch) = (services, wake, survey.epoch)
+        firstEnd = survey.lineage.endOffset
         sweeps = SweepSchedule(
             firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
         gauges = UploadGauges(deletionLag)
@@ -61,16 +64,22 @@ final class PartitionLeader {
     /// Starts the uploads and the step that a new survey calls for.
     func advance(_ survey: LeaderSurvey) {
         self.survey = survey
-        let state = gauges.update(survey, base, nowMs: services.context.scheduler.wallMs)
+        let generation = services.ownership.generation
+        if !isBusy, let writer, writer.isFenced || generation ?? 0 > writer.id.generation {
+            forgetStore()
+        }
+        let plan = plan()
+        let step = step(for: plan)
+        var state = gauges.update(survey, base, nowMs: services.context.scheduler.wallMs)
+        state.problem = problem(isIdle: step == nil, plan)
         services.context.metrics.set(
             survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
-        let plan = plan()
-        needsRoll = plan?.needsRoll == true && mayWrite
-        if writer?.latest != nil, hasCatalog, let plan, mayWrite {
+        needsRoll = mayWrite && (plan?.needsRoll == true || survey.closedEnd < requiredEnd)
+        if let writer, writer.latest != nil, !writer.isFenced, hasCatalog, let plan, mayWrite {
             if !plan.draft.isChanged { uploads?.accept(plan) }
-            uploads?.start(plan, isBackup: survey.isBackup)
+            uploads?.start(plan, for: writer, isBackup: survey.isBackup)
         }
-        guard !isBusy, services.nowMs >= retry.nextMs, step(for: plan) != nil else { return }
+        guard !isBusy, services.nowMs >= retry.nextMs, step != nil else { return }
         isBusy = true
         services.catalogTasks.run { [self] release in
             perform { [self] result in
@@ -95,16 +104,32 @@ final class PartitionLeader {
         writer?.latest ?? (isInspected ? known.adopted ?? known.found?.catalog : nil)
     }
 
+    /// The view must have the leader epoch, so that the mark before the claim covers it.
     private var mayWrite: Bool {
-        guard let generation = services.ownership.generation else { return false }
+        guard let generation = services.ownership.generation,
+            let image = services.context.view.image.topics[cell.topicID]?[
+                cell.topicPartition.partition]
+        else { return false }
         return (writer?.id.generation ?? generation) == generation
-            && services.context.view.image.topics[cell.topicID] != nil
+            && image.leaderEpoch >= epoch.rawValue
+    }
+
+    /// The offset that the first catalog after a rollback must reach. It sets aside all records
+    /// that this replica has locally, although the followers may have deleted some of them.
+    private var requiredEnd: Offset {
+        guard let base, known.isUndone(base), survey.copies else { return .zero }
+        return min(base.endOffset, firstEnd)
+    }
+
+    private func problem(isIdle: Bool, _ plan: PartitionUploads.Plan?) -> String? {
+        if let problem = services.ownership.problem { return problem }
+        if !isIdle, let problem = retry.problem { return problem }
+        return plan?.pending.isEmpty == false ? uploads?.retry.problem : nil
     }
 
     private func plan() -> PartitionUploads.Plan? {
         guard let base else { return nil }
-        var draft = CatalogDraft(
-            base, for: survey.lineage, nowMs: services.context.scheduler.wallMs)
+        var draft = known.draft(base, for: survey.lineage)
         if survey.config.tiering == nil { draft.removeAll() }
         draft.dropAbandoned(while: isExpired)
         return uploads?.plan(draft, survey)
@@ -112,7 +137,7 @@ final class PartitionLeader {
 
     /// Returns whether a segment that left the log at `sinceMs` is no longer kept.
     private func isExpired(_ segment: RemoteSegment, sinceMs: Int64) -> Bool {
-        let (config, now) = (survey.config, services.context.scheduler.wallMs)
+        let (config, now) = (survey.config, services.context.retentionNowMs)
         let retentionMs = config.delete && config.retentionMs >= 0 ? config.retentionMs : .max
         return now.saturatingDifference(segment.maxTimestamp) > retentionMs
             || survey.isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
@@ -129,7 +154,7 @@ final class PartitionLeader {
         let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
         if isReset { return .inspect }
         guard mayWrite else { return nil }
-        if plan.draft.gap != nil || plan.draft.discarded != nil && writer?.latest != nil {
+        if plan.draft.flaw != nil || plan.draft.discarded != nil && writer?.latest != nil {
             return .commit
         }
         // A catalog drops the segments below the log start offset, so no in-sync replica may
@@ -139,6 +164,7 @@ final class PartitionLeader {
             || plan.draft.logStartOffset <= base?.logStartOffset ?? .zero
                 && known.found?.catalog != nil
         if let writer, writer.latest != nil {
+            if plan.draft.endOffset < requiredEnd { return nil }
             if !writer.isConfirmed || changesCatalog(plan) { return isSettled ? .commit : nil }
             return isSweepDue ? .sweep : nil
         }
@@ -153,6 +179,7 @@ final class PartitionLeader {
             return !plan.draft.segments.isEmpty || !plan.draft.abandoned.isEmpty
                 || known.found?.listing.entries.isEmpty == false
         }
+        if catalog.acceptsLoss || known.isUndone(catalog) { return true }
         // Other nodes cannot confirm the catalog if a later leader has only claimed it.
         let isConfirmable = found.isConfirmed && !found.listing.fences(catalog.version.writer)
         return !isConfirmable || known.adopted != nil || changesCatalog(plan)
@@ -172,7 +199,10 @@ final class PartitionLeader {
         switch step {
         case .inspect: inspect(then: then)
         case .look: look(then: then)
-        case .claim: claim(then: then)
+        case .claim:
+            services.ownership.confirm { [self] result in
+                result.continuing(then) { isStopped ? then(result) : claim(then: then) }
+            }
         case .sweep: sweep(then: then)
         case .commit: if let plan { commit(plan, then: then) }
         }
@@ -185,13 +215,14 @@ final class PartitionLeader {
             retry.failed(error, cell.topicPartition, services)
             // The failed request may still leave an object behind.
             if writer != nil { sweeps.restart(now: services.nowMs) }
-            if writer?.isFenced == true { forgetStore() }
+            if writer?.isFenced == true || error.kind == .notFound { forgetStore() }
         }
         wake()
     }
 
     private func forgetStore() {
         uploads?.cancelAll()
+        if writer != nil { sweeps.restart(now: services.nowMs) }
         (writer, isInspected) = (nil, false)
     }
 
@@ -236,13 +267,22 @@ final class PartitionLeader {
                 metadataOffset: services.context.view.imageOffset)
             writer = CatalogWriter(known.loader, id: id, claim: claim)
         }
+        let regression = known.regressionCheck()
         writer?.open(known: known.found?.catalog) { [self] result in
             result.continuing(then) { stored in
+                if let error = regression(stored) { return then(.failure(error)) }
                 hasCatalog = stored != nil
-                if hasCatalog { return startWriter(from: stored, then: then) }
-                known.loader.checkNoCatalogIsLost(topic: cell.topicPartition.topic) {
-                    [self] result in
-                    result.continuing(then) { _ in startWriter(from: nil, then: then) }
+                if hasCatalog { startWriter(from: stored, then: then) } else { startFirst(then) }
+            }
+        }
+    }
+
+    /// Starts a partition that has no catalog, if the rest of the store is still there.
+    private func startFirst(_ then: @escaping StoreClient.Then<Void>) {
+        known.loader.checkNoCatalogIsLost(topic: cell.topicPartition.topic) { [self] result in
+            result.continuing(then) {
+                services.ownership.confirm { [self] result in
+                    result.continuing(then) { startWriter(from: nil, then: then) }
                 }
             }
         }
@@ -269,6 +309,7 @@ final class PartitionLeader {
             forgetStore()
             return then(.failure(known.gapError(gap)))
         }
+        if let flaw = draft.flaw { return then(.failure(flaw)) }
         if let lost = draft.discarded {
             // The catalog follows once the followers have the new start.
             services.report(.startRaised(name, lost))
@@ -281,18 +322,34 @@ final class PartitionLeader {
             services.report(.removed(name))
         }
         uploads?.accept(plan)
+        let abandoned = Set((base?.abandoned ?? []).flatMap(\.segments).map(\.key))
         writer?.commit(draft, isBackup: survey.isBackup) { [self] result in
             then(
                 result.map { commit in
                     hasCatalog = true
-                    known.accept(commit.found)
-                    // A damaged catalog must not direct a deletion to another partition.
-                    let prefix = known.loader.layout.segmentsPrefix(topic: name.topic)
-                    services.deletions.delete(
-                        commit.dropped.filter { $0.key.hasPrefix(prefix) }, lag: gauges.deletionLag)
-                    services.deletions.delete(commit.superseded)
+                    known.accept(commit.found, uploaded: plan.uploadedKeys)
+                    services.ownership.catalogChanged()
+                    delete(after: commit, abandoned: abandoned)
                 })
         }
+    }
+
+    private var evidence: DelayedDeletions.Evidence? {
+        writer?.latest.map { DelayedDeletions.Evidence(loader: known.loader, version: $0.version) }
+    }
+
+    private func delete(after commit: CatalogWriter.Commit, abandoned: Set<String>) {
+        guard let evidence else { return }
+        // A damaged catalog must not direct a deletion to another partition.
+        let name = cell.topicPartition
+        let prefix = known.loader.layout.segmentsPrefix(topic: name.topic)
+        let dropped = commit.dropped.filter { $0.key.hasPrefix(prefix) }
+        let expired = dropped.filter { abandoned.contains($0.key) }
+        if let first = expired.first, survey.config.tiering != nil {
+            services.report(.abandonedExpired(name, count: expired.count, firstKey: first.key))
+        }
+        services.deletions.delete(dropped, lag: gauges.deletionLag, after: evidence)
+        services.deletions.delete(commit.superseded, after: evidence)
     }
 
     private func sweep(then: @escaping StoreClient.Then<Void>) {
@@ -315,8 +372,19 @@ final class PartitionLeader {
             services.report(.uncataloged(cell.topicPartition, count: kept.count, firstKey: first))
         }
         (keptSegments, hasOrphans) = (segments, false)
-        services.deletions.delete(
-            orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) })
+        let unused = orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) }
+        let obsolete = unused.filter { !awaitsUpload($0) }
+        services.deletions.delete(obsolete, after: evidence)
         sweeps.swept(now: services.nowMs)
+        if obsolete.count < unused.count { sweeps.restart(now: services.nowMs) }
+    }
+
+    /// Returns whether an orphan starts at a record that this leader has yet to upload. A catalog
+    /// that the store has lost may name it, so that followers have deleted their copies.
+    private func awaitsUpload(_ key: String) -> Bool {
+        guard survey.copies, let offset = BucketLayout.baseOffset(ofObject: key), let base else {
+            return false
+        }
+        return offset >= base.endOffset && offset < survey.lineage.endOffset
     }
 }

@@ -18,11 +18,13 @@ final class PartitionUploads {
         fileprivate var included: [SegmentUpload] = []
         /// The log's `cleaningCount`, if the draft replaces the whole backup.
         fileprivate var replacedAt: Int?
+
+        /// The keys of the uploads that the draft adds.
+        var uploadedKeys: [String] { included.compactMap(\.key) }
     }
 
     private(set) var retry = RetryState()
     private let cell: PartitionCell
-    private let epoch: LeaderEpoch
     private let services: UploadServices
     /// Called with `true` after a failed upload, and with `false` after any other.
     private let finished: (_ hasFailed: Bool) -> Void
@@ -42,7 +44,7 @@ final class PartitionUploads {
         finished: @escaping (_ hasFailed: Bool) -> Void
     ) {
         (self.cell, self.services, self.finished) = (cell, services, finished)
-        (epoch, replicatedEnd) = (survey.epoch, survey.lineage.endOffset)
+        replicatedEnd = survey.lineage.endOffset
         copiedCleaningCount = survey.cleaningCount
     }
 
@@ -83,14 +85,14 @@ final class PartitionUploads {
     }
 
     /// Starts the first pending uploads. The claim must be in the store.
-    func start(_ plan: Plan, isBackup: Bool) {
+    func start(_ plan: Plan, for writer: CatalogWriter, isBackup: Bool) {
         guard services.nowMs >= retry.nextMs else { return }
         // Some uploads may run ahead while an earlier one or the catalog is being written.
         let window = retry.failures > 0 ? 1 : 2 * services.uploads.capacity
         for segment in plan.pending.prefix(window) where uploads[segment.offsets.lowerBound] == nil
         {
             let upload = SegmentUpload(
-                segment, of: cell, epoch: epoch, isBackup: isBackup, services)
+                segment, of: cell, writer: writer, isBackup: isBackup, services)
             uploads[segment.offsets.lowerBound] = upload
             let existing = plan.draft.segment(holding: segment.offsets.upperBound + -1)
             services.uploads.run { [self] release in

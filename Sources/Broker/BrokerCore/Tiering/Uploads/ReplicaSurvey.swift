@@ -1,3 +1,4 @@
+import BrokerMetrics
 import KafkaWire
 import LogStorage
 import RemoteLog
@@ -47,6 +48,8 @@ struct ReplicaSurvey: Sendable {
     struct Report: Sendable {
         var role: Result<Role, StoreError>
         var outcome: NodeMaintenance.Outcome
+        /// The deletion by total retention, if there was one.
+        var expiry: UploadEvent?
     }
 
     let cell: PartitionCell
@@ -54,8 +57,8 @@ struct ReplicaSurvey: Sendable {
     let durability: Durability
     /// Milliseconds since 1970.
     let nowMs: Int64
-    /// Whether a leader applies total retention.
-    let expires: Bool
+    /// The time by which a leader applies total retention; `nil` if it does not.
+    let retentionNowMs: Int64?
     /// Whether a leader rolls its active segment before the upload interval has passed.
     let rolls: Bool
     /// Whether to apply local retention, because more segments are known to be uploaded.
@@ -63,19 +66,21 @@ struct ReplicaSurvey: Sendable {
 
     /// Performs the survey. Blocks.
     func run() -> Report {
-        var outcome = NodeMaintenance.Outcome()
-        if trims { maintenance.applyRetention(to: cell, now: nowMs, &outcome) }
+        var report = Report(role: .success(.none), outcome: NodeMaintenance.Outcome())
+        if trims { maintenance.applyRetention(to: cell, now: nowMs, &report.outcome) }
         do throws(LogError) {
-            let role = try role(&outcome)
-            return Report(role: .success(role), outcome: outcome)
+            report.role = .success(try role(&report.outcome, &report.expiry))
         } catch {
             // The failure of a log has been reported already, and so has its deletion.
-            if case .failed = error { return Report(role: .success(.none), outcome: outcome) }
-            return Report(role: .failure(StoreError(.localFile, "\(error)")), outcome: outcome)
+            if case .failed = error { return report }
+            report.role = .failure(StoreError(.localFile, "\(error)"))
         }
+        return report
     }
 
-    private func role(_ outcome: inout NodeMaintenance.Outcome) throws(LogError) -> Role {
+    private func role(
+        _ outcome: inout NodeMaintenance.Outcome, _ expiry: inout UploadEvent?
+    ) throws(LogError) -> Role {
         let (isOnline, epoch, tiering) = cell.locked {
             ($0.currentEpoch != nil, $0.leaderEpoch, $0.log.config.tiering)
         }
@@ -90,8 +95,16 @@ struct ReplicaSurvey: Sendable {
             return .follower(awaitsUpload: awaits)
         }
         if let tiering, !tiering.isCopyDisabled { try roll(tiering, epoch) }
-        if expires, tiering?.mode == .tiered, let end = try expiredEnd() {
+        if let retentionNowMs, tiering?.mode == .tiered,
+            let end = try expiredEnd(nowMs: retentionNowMs)
+        {
+            let (start, config) = cell.locked { ($0.log.logStartOffset, $0.log.config) }
             outcome.wakes += cell.raiseLogStart(to: end, inEpoch: epoch)
+            if start < end, cell.locked({ $0.log.logStartOffset }) >= end {
+                expiry = .expired(
+                    cell.topicPartition, start..<end, retentionMs: config.retentionMs,
+                    retentionBytes: config.retentionBytes)
+            }
         }
         let durableStart = cell.locked { $0.log.logStartOffset }
         do throws(FileError) {
@@ -117,7 +130,7 @@ struct ReplicaSurvey: Sendable {
     }
 
     /// Returns the end of the segments that are past total retention.
-    private func expiredEnd() throws(LogError) -> Offset? {
+    private func expiredEnd(nowMs: Int64) throws(LogError) -> Offset? {
         let (config, lineage, highWatermark) = cell.locked {
             ($0.log.config, $0.log.lineage, $0.highWatermark)
         }

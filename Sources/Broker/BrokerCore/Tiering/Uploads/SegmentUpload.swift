@@ -13,6 +13,9 @@ final class SegmentUpload {
         let isComplete: Bool
     }
 
+    /// How often a failed listing is repeated before the whole upload is.
+    private static let maxListingRetries = 3
+
     let local: ClosedSegment
     let isBackup: Bool
     /// The key of the objects that this upload writes; `nil` until it starts to.
@@ -25,13 +28,14 @@ final class SegmentUpload {
     var isCancelled = false
     private let cell: PartitionCell
     private let epoch: LeaderEpoch
+    private let writer: CatalogWriter
     private let services: UploadServices
 
     init(
-        _ local: ClosedSegment, of cell: PartitionCell, epoch: LeaderEpoch, isBackup: Bool,
+        _ local: ClosedSegment, of cell: PartitionCell, writer: CatalogWriter, isBackup: Bool,
         _ services: UploadServices
     ) {
-        (self.local, self.cell, self.epoch) = (local, cell, epoch)
+        (self.local, self.cell, self.writer, epoch) = (local, cell, writer, writer.id.epoch)
         (self.isBackup, self.services) = (isBackup, services)
     }
 
@@ -56,19 +60,22 @@ final class SegmentUpload {
                     isCataloged = true
                     return then(.success(()))
                 }
-                verify(files, SegmentCheck(files.export.log, offsets: local.offsets), then: then)
+                verify(files, SegmentCheck(files.export), then: then)
             }
         }
     }
 
-    /// Writes the segment if it is intact, because the followers delete their copies after the
-    /// upload. A sole replica has the only copy, and rejecting it would stop all later uploads.
+    /// Writes the segment if it is intact, because the replicas then delete their copies.
     private func verify(
         _ files: SegmentFiles, _ check: SegmentCheck, then: @escaping StoreClient.Then<Void>
     ) {
-        let hasFollowers = cell.locked { $0.replicas.count > 1 }
-        guard hasFollowers, !check.isFinished else {
-            return services.awaitQuota(bytes: local.size) { [self] in write(files, then: then) }
+        guard !check.isFinished else {
+            return services.awaitQuota(bytes: local.size) { [self] in
+                if PlantedBug.tierTrustedAbsence.isPlanted { return write(files, then: then) }
+                writer.checkClaim { [self] result in
+                    result.continuing(then) { write(files, then: then) }
+                }
+            }
         }
         services.context.scheduler.inBackground {
             check.advanced()
@@ -103,13 +110,39 @@ final class SegmentUpload {
             guard isWanted, isCurrent(files) else { return then(.success(())) }
             result.continuing(then) { _ in
                 store.put(segment.manifestKey, [.bytes(manifest.bytes)]) { [self] result in
-                    if case .success = result {
-                        copy = Copy(segment: segment, isComplete: files.isComplete)
-                        context.metrics.count(.copyBytes, topic: name.topic, by: segment.size)
+                    result.continuing(then) {
+                        confirm(Copy(segment: segment, isComplete: files.isComplete), then: then)
                     }
-                    then(result)
                 }
             }
+        }
+    }
+
+    /// Sets `copy` once the objects are listed in the store that has the writer's catalog. Some
+    /// may have gone to a mount point while it was empty.
+    private func confirm(_ written: Copy, failures: Int = 0, then: @escaping StoreClient.Then<Void>)
+    {
+        let (context, segment) = (services.context, written.segment)
+        let done: StoreClient.Then<[RemoteSegment]> = { [self] result in
+            switch result {
+            case .success(let missing):
+                guard missing.isEmpty else { return then(.failure(.vanished(segment.key))) }
+                copy = written
+                context.metrics.count(
+                    .copyBytes, topic: cell.topicPartition.topic, by: segment.size)
+                then(.success(()))
+            case .failure(let error):
+                guard isWanted, !writer.isFenced, failures < Self.maxListingRetries else {
+                    return then(.failure(error))
+                }
+                context.scheduler.after(ms: context.backoffMs(afterFailures: failures + 1)) {
+                    [self] in confirm(written, failures: failures + 1, then: then)
+                }
+            }
+        }
+        if PlantedBug.tierTrustedAbsence.isPlanted { return done(.success([])) }
+        writer.checkStore { [services] result in
+            result.continuing(done) { services.store.missing(among: [segment], then: done) }
         }
     }
 

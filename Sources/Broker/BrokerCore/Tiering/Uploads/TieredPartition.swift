@@ -22,8 +22,8 @@ final class TieredPartition {
     private let known: KnownCatalog
     private let deletionLag: DelayedDeletions.Lag
     private var leader: PartitionLeader?
-    /// The leader epoch and the generation at the last `noteLeader`.
-    private var noted: [Int32?] = []
+    /// The leader epoch and the store's ownership at the last `noteLeader`.
+    private var noted: (epoch: Int32?, generation: Int32?, conflict: OwnershipConflict?)?
     /// Whether the topic was tiered at any time that this process has seen.
     private var wasTiered = false
 
@@ -57,9 +57,13 @@ final class TieredPartition {
     /// Returns whether the partition's leader or the store's ownership changed since the last call.
     func noteLeader() -> Bool {
         let image = context.view.image.topics[cell.topicID]?[cell.topicPartition.partition]
-        let current = [image?.leaderEpoch, services.ownership.generation]
-        guard current != noted else { return false }
-        noted = current
+        let ownership = services.ownership
+        let current = (image?.leaderEpoch, ownership.generation, ownership.conflict)
+        if let noted, noted == current { return false }
+        if let generation = noted?.generation, generation != ownership.generation {
+            known.distrust()
+        }
+        noted = (current.0, current.1, current.2)
         (refreshDelayMs, nextRefreshMs) = (0, .min)
         return true
     }
@@ -93,13 +97,16 @@ final class TieredPartition {
         let (mode, uploadedEnd) = cell.locked { ($0.log.config.tiering?.mode, $0.log.uploadedEnd) }
         wasTiered = wasTiered || mode == .tiered || mode == .backup
         // Raising the start again before the followers have it would delay the catalog for ever.
-        let expires = wasStartSettled && services.nowMs >= nextExpiryMs
+        let expires =
+            wasStartSettled && services.ownership.conflict != .ahead
+            && services.nowMs >= nextExpiryMs
         if expires { nextExpiryMs = services.nowMs.saturatingSum(services.intervalMs) }
         let survey = ReplicaSurvey(
             cell: cell,
             maintenance: NodeMaintenance(view: context.view, environment: context.environment),
             durability: context.view.settings.durability, nowMs: context.scheduler.wallMs,
-            expires: expires, rolls: leader?.needsRoll == true,
+            retentionNowMs: expires ? context.retentionNowMs : nil,
+            rolls: leader?.needsRoll == true,
             trims: mode == .tiered && uploadedEnd != trimmedEnd)
         trimmedEnd = uploadedEnd
         context.scheduler.inBackground({ survey.run() }, then: { [self] in surveyed($0) })
@@ -110,6 +117,7 @@ final class TieredPartition {
         context.effects.outcome.wakes += report.outcome.wakes
         context.effects.outcome.failures += report.outcome.failures
         context.effects.outcome.deletions += report.outcome.deletions
+        if let event = report.expiry { services.report(event) }
         guard !isStopped else { return }
         let quick = min(Self.minDelayMs, services.intervalMs)
         delayMs = min(delayMs.saturatingProduct(2), services.intervalMs)
@@ -126,6 +134,7 @@ final class TieredPartition {
             if offsets != lastOffsets { (lastOffsets, delayMs) = (offsets, quick) }
             wasStartSettled = survey.isStartSettled
             deadlines = lead(survey)
+            if known.isWithheld, services.ownership.token != nil { deadlines.append(follow()) }
         }
         if case .success = report.role { surveyRetry = RetryState() }
         let now = services.nowMs

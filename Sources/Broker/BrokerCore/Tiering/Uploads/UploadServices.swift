@@ -121,12 +121,15 @@ final class WorkSlots {
 /// Spaces the retries of one partition's task, and reports its failures at growing intervals.
 struct RetryState {
     private(set) var failures = 0
+    /// The last error, if it needs an operator.
+    private(set) var problem: String?
     /// The earliest time of the next attempt, in monotonic ms.
     private(set) var nextMs = Int64.min
 
     /// Records a failed attempt.
     mutating func failed(_ error: StoreError, _ partition: TopicPartition, _ all: UploadServices) {
         failures += 1
+        problem = error.kind == .unavailable ? nil : error.description
         nextMs = all.nowMs + all.context.backoffMs(afterFailures: failures)
         // A store that fails single requests needs no attention.
         guard failures.nonzeroBitCount == 1 || failures.isMultiple(of: 32),

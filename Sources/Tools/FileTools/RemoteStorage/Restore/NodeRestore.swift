@@ -114,6 +114,20 @@ final class NodeRestore {
         }
     }
 
+    /// Passes true to `then` if the restored cluster has claimed the partition, or has recorded the
+    /// deletion of its topic.
+    private func isSuperseded(_ loader: CatalogLoader, then: @escaping StoreClient.Then<Bool>) {
+        loader.list { [generation] result in
+            result.continuing(then) { listing in
+                if listing.fences(.restore(generation: generation)) { return then(.success(true)) }
+                let id = loader.layout.topicID
+                loader.store.listCluster { result in
+                    then(result.map { $0.deletions.contains { $0.topicID == id } })
+                }
+            }
+        }
+    }
+
     /// Skips a replica whose objects the restored cluster has already replaced or deleted. That is
     /// safe: the partition then has a leader and an ISR, to which this node does not belong.
     private func skip(
@@ -122,13 +136,9 @@ final class NodeRestore {
     ) {
         let failure = StoreError(error.kind, "cannot restore \(replica.name): \(error)")
         guard error.kind == .notFound else { return then(.failure(failure)) }
-        loader.list { [self] result in
-            result.continuing(then) { listing in
-                // The claim of the restore is gone only if the topic was deleted.
-                let isSuperseded = listing.greatestWriter.map {
-                    $0 > .restore(generation: generation)
-                }
-                guard isSuperseded ?? true else { return then(.failure(failure)) }
+        isSuperseded(loader) { [self] result in
+            result.continuing(then) { isSuperseded in
+                guard isSuperseded else { return then(.failure(failure)) }
                 report.skipped += 1
                 do throws(FileError) {
                     if let path { try context.fileSystem.removeTree(path) }

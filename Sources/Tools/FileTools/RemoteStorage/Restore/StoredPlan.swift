@@ -53,7 +53,8 @@ struct StoredPlan {
         try Self.put(encodings.map { (key: $0.key, bytes: $0.bytes) }, store)
     }
 
-    private static func put(_ objects: [(key: String, bytes: [UInt8])], _ store: NodeStore) throws {
+    /// Writes objects in parallel.
+    static func put(_ objects: [(key: String, bytes: [UInt8])], _ store: NodeStore) throws {
         try store.run { client, done in
             inParallel(
                 objects, limit: parallelRequests,
