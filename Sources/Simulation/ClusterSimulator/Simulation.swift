@@ -107,6 +107,7 @@ public struct Simulation {
                 world.violation("the final read did not finish: \(scenario.unchecked)")
             }
         }
+        TierRollback(world)?.run()
         if let dump { LogDump.lines(of: dump, in: world).forEach { print?($0) } }
         defer { world.end() }
         return Outcome(

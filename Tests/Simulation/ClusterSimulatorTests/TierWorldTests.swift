@@ -13,6 +13,12 @@ import Testing
         #expect(Simulation.run(again).traceHash == outcome.traceHash)
     }
 
+    @Test func recordsSurviveWrongViewsAndARollback() {
+        let outcome = Simulation.run(SimulationOptions(seed: 1, shape: .tiers, hasDamage: true))
+        #expect(outcome.violations == [], "\(outcome.details.joined(separator: "\n"))")
+        #expect(outcome.tierCounts[.wrongView] > 0)
+    }
+
     #if DEBUG || PLANTED_BUGS
         @Test(arguments: PlantedBug.allCases.filter { SimulatedShape(exposing: $0) == .tiers })
         func findsPlantedBug(bug: PlantedBug) throws {

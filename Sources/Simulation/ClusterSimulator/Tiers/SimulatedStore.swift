@@ -26,6 +26,8 @@ final class SimulatedStore {
     private(set) var pendingChanges = 0
     /// The number of outages that currently affect each node.
     var outages: [Int32: Int] = [:]
+    /// The nodes that do not see the real store, until the faults end.
+    var wrongViews: [Int32: WrongView] = [:]
     /// Called once, when a node has sent a write or deletion of a partition's object. Returns the
     /// time for which that request stalls, in ms.
     var onNextChange: ((SimulatedNode) -> Int64)?
@@ -110,6 +112,10 @@ final class SimulatedStore {
     private func apply(
         _ request: StoreRequest, from node: SimulatedNode, _ fate: Fate, isLate: Bool
     ) -> StoreOutcome {
+        if !world.isHealed, let outcome = wrongViews[node.id]?.perform(request, beside: memory) {
+            record(request, from: node, "in a wrong view")
+            return outcome
+        }
         var request = request
         if case .delete(let keys) = request, fate != .success {
             request = .delete(keys.filter { _ in draws.chance(70) })

@@ -24,6 +24,9 @@ public struct TierCounts: Sendable {
         case sweptSegment = "swept segments"
         case deletedTopic = "deleted topics"
         case disabledTiering = "topics with tiering turned off"
+        case wrongView = "wrong views of the store"
+        /// A rollback of all disks after which the cluster waited for an operator.
+        case rollback = "detected rollbacks"
     }
 
     private var counts: [Event: Int] = [:]

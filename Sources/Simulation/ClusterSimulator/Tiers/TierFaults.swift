@@ -1,3 +1,5 @@
+import RemoteLog
+
 /// Injects the faults that only `--tiers` worlds have.
 struct TierFaults {
     private let world: SimulatedWorld
@@ -7,6 +9,8 @@ struct TierFaults {
 
     /// Mean virtual time between two attempts at an unclean election, in ms.
     private static let uncleanMs: Int64 = 3500
+    /// Mean virtual time between two wrong views of the store, in ms.
+    private static let wrongViewMs: Int64 = 2000
 
     init?(_ world: SimulatedWorld) {
         guard let store = world.store, let plan = world.options.tiers else { return nil }
@@ -17,6 +21,10 @@ struct TierFaults {
         world.repeatingFault(plan.outageMs) { outage() }
         world.repeatingFault(plan.depositionMs) { store.onNextChange = depose }
         if plan.has(.unclean) { world.repeatingFault(Self.uncleanMs) { isolateLeader() } }
+        guard world.options.hasDamage,
+            let victim = draws.pick(world.options.topology.brokers).flatMap(world.node)
+        else { return }
+        world.repeatingFault(Self.wrongViewMs) { mislead(victim) }
     }
 
     /// Runs `action` after a delay, unless the world has healed by then.
@@ -34,6 +42,30 @@ struct TierFaults {
             world.trace.record(world.scheduler.now, "the store is up for nodes \(ids)")
             for id in ids { store.outages[id, default: 0] -= 1 }
         }
+    }
+
+    /// Gives a node a wrong view of the store, and often restarts it or another node, so that it
+    /// leads without knowing the real store.
+    private func mislead(_ node: SimulatedNode) {
+        // A new cluster rightly claims whichever empty store its controller sees.
+        let listing = ClusterObjects(store.memory.objects.keys.map { .init(key: $0, size: 0) })
+        guard listing.newestBackup != nil, store.wrongViews[node.id] == nil,
+            let kind = draws.pick(WrongView.Kind.allCases)
+        else {
+            return
+        }
+        world.fault("\(node.name) has a wrong view of the store: \(kind)")
+        world.tierCounts.count(.wrongView)
+        store.wrongViews[node.id] = WrongView(kind, of: store.memory, draws)
+        after(ms: draws.chance(30) ? 1...200 : 200...5000) {
+            world.trace.record(world.scheduler.now, "\(node.name) sees the real store")
+            store.wrongViews[node.id] = nil
+        }
+        guard draws.chance(50), !world.isDiskMissing,
+            let stopped = draws.pick(world.options.topology.brokers).flatMap(world.node)
+        else { return }
+        stopped.kill()
+        after(ms: 1...1000) { stopped.start() }
     }
 
     /// Crashes, pauses or isolates a node that has just sent a write or deletion, for long enough

@@ -18,7 +18,7 @@ final class TierProducer {
     private var unanswered: Int64 = 0
     private(set) var isDone = false
 
-    private static let recordsPerBatch: Int64 = 2
+    static let recordsPerBatch: Int64 = 2
     private static let batchBytes = batch(from: 0, timestamp: 0).count
 
     init(_ world: SimulatedWorld, _ topic: TierPlan.Topic) {
@@ -86,7 +86,8 @@ final class TierProducer {
         }
     }
 
-    private static func batch(from first: UInt32, timestamp: Int64) -> [UInt8] {
+    /// Returns a batch whose records are numbered from `first`.
+    static func batch(from first: UInt32, timestamp: Int64) -> [UInt8] {
         var builder = RecordBatchBuilder(.init())
         for number in first..<first + UInt32(recordsPerBatch) {
             let id = RecordID(producer: 0, number: number)

@@ -19,6 +19,8 @@ final class SimulatedWorld {
     var tierCounts = TierCounts()
     /// The checker of a simulation with a damaged node.
     private(set) var damageChecker: DamageChecker?
+    /// Whether `TierRollback` has undone the history that the other checks rely on.
+    var ignoresViolations = false
     private(set) var nodes: [SimulatedNode] = []
     private var clients: [SimulatedClient] = []
     private(set) var violations: [String] = []
@@ -93,6 +95,7 @@ final class SimulatedWorld {
 
     /// Records an invariant violation.
     func violation(_ text: String) {
+        guard !ignoresViolations else { return }
         trace.record(scheduler.now, "VIOLATION: \(text)")
         if violations.isEmpty { details = tierChecker?.report(on: text) ?? [] }
         if violations.count < 10,
