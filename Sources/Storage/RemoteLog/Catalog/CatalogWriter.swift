@@ -122,6 +122,7 @@ package final class CatalogWriter {
     }
 
     private func require(_ version: CatalogVersion, isListed: Bool) throws(StoreError) {
+        if PlantedBug.tierUnconfirmedCatalog.isPlanted { return }
         guard !isListed, !PlantedBug.tierTrustedAbsence.isPlanted else { return }
         isFenced = true
         throw .vanished(loader.layout.catalogKey(version))

@@ -89,7 +89,9 @@ final class DelayedDeletions {
             }
         }
         context.scheduler.after(ms: delayMs) { [self] in
-            guard let evidence else { return proceed(.success(true)) }
+            guard let evidence, !PlantedBug.tierUnconfirmedCatalog.isPlanted else {
+                return proceed(.success(true))
+            }
             listings.run(proceed) { done in
                 evidence.loader.list { done($0.map { $0.reaches(evidence.version) }) }
             }

@@ -382,6 +382,7 @@ final class PartitionLeader {
     /// Returns whether an orphan starts at a record that this leader has yet to upload. A catalog
     /// that the store has lost may name it, so that followers have deleted their copies.
     private func awaitsUpload(_ key: String) -> Bool {
+        if PlantedBug.tierUnconfirmedCatalog.isPlanted { return false }
         guard survey.copies, let offset = BucketLayout.baseOffset(ofObject: key), let base else {
             return false
         }
