@@ -262,6 +262,8 @@ simulate-seeds: build-tests
 	$(call seeds,100,--streams)
 	$(call seeds,40,--shares)
 	$(call seeds,60,--tiers)
+	$(call seeds,12,--tiers --damage)
+	$(call seeds,48,--damage)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
@@ -286,6 +288,8 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --tiers --jobs $(JOBS) --seeds 1...20000
+	.build/release/simulate --damage --jobs $(JOBS) --seeds 1...10000
+	.build/release/simulate --tiers --damage --jobs $(JOBS) --seeds 1...10000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_streams.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{streams_runtime,tls_stores,deployments}.py

@@ -23,7 +23,9 @@ import Testing
         @Test(arguments: PlantedBug.allCases.filter { SimulatedShape(exposing: $0) == .tiers })
         func findsPlantedBug(bug: PlantedBug) throws {
             let outcomes = (UInt64(1)...500).lazy.map {
-                Simulation.run(SimulationOptions(seed: $0, shape: .tiers), planted: bug)
+                Simulation.run(
+                    SimulationOptions(seed: $0, shape: .tiers, hasDamage: bug.needsDamage),
+                    planted: bug)
             }
             let failure = try #require(outcomes.first { !$0.violations.isEmpty })
             #expect(failure.details.contains { $0.contains("local start") })

@@ -131,7 +131,8 @@ final class DamageChecker {
         return records
     }
 
-    /// Returns the records in a node's `set-aside-…` and `…-stray` directories.
+    /// Returns the records in a node's `set-aside-…` and `…-stray` directories. A removed replica
+    /// counts until its directory is deleted, which takes a fraction of a second.
     private func setAsideRecords(
         of key: PartitionKey, on node: SimulatedNode
     ) throws(FileError) -> [Record] {
@@ -139,7 +140,7 @@ final class DamageChecker {
         for path in try node.disk.files(in: "", recursively: true) where path.hasSuffix(".log") {
             let names = path.split(separator: "/")
             guard let name = PartitionDirectoryName(parsing: String(names[1])),
-                name.topicPartition.topic == key.topic, name.role != .delete,
+                name.topicPartition.topic == key.topic,
                 name.role == .stray || names[2].hasPrefix("set-aside-")
             else { continue }
             records += DecodedBatch.intact(in: try node.disk.contents(of: path)).flatMap(\.records)

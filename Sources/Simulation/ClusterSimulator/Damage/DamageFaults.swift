@@ -95,6 +95,8 @@ final class DamageFaults {
         guard let key = draws.pick(checker.plan.topics)?.key,
             let directory = directories.first(where: { victim.holds("\($0)/\(key)") })
         else { return nil }
+        // A running node sees the disk's contents only once they have left the page cache.
+        if victim.isUp { victim.disk.dropCaches() }
         do throws(FileError) {
             return try FileDamage(key, in: directory, on: victim.disk, draws: draws).apply(kind)
         } catch {

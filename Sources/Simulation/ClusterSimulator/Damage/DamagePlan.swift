@@ -74,7 +74,7 @@ struct DamagePlan: Sendable {
         "min.insync.replicas": "2", "broker.session.timeout.ms": "\(sessionMs)",
         "broker.heartbeat.interval.ms": "400", "replica.lag.time.max.ms": "1500",
         "metadata.max.idle.interval.ms": "5000", "unclean.leader.election.interval.ms": "1000",
-        "log.cleaner.backoff.ms": "0",
+        "log.cleaner.backoff.ms": "0", "log.segment.delete.delay.ms": "300",
     ]
 
     /// A one-line description of the plan.
