@@ -23,7 +23,8 @@ extension PartitionReplica {
     /// - Parameter mostBytes: The number of unsynced bytes at which a flush is required
     ///   immediately.
     public func takeFlushRequest(durability: Durability, mostBytes: Int) -> FlushUrgency? {
-        guard durability == .flushed, log.logEndOffset > flush.covered(log) else { return nil }
+        guard durability == .flushed || log.hasUnrecordedGaps, log.logEndOffset > flush.covered(log)
+        else { return nil }
         let urgency = flushUrgency(mostBytes)
         if let asked = flush.asked, asked >= urgency { return nil }
         flush.asked = urgency

@@ -39,7 +39,7 @@ extension PartitionReplica {
 
     /// Returns whether the whole log is durable under `durability`.
     public func isSynced(durability: Durability) -> Bool {
-        held(durability) >= log.logEndOffset
+        held(durability) >= log.logEndOffset && !log.hasUnrecordedGaps
     }
 
     /// Appends batches fetched from the leader of `epoch`.
@@ -113,8 +113,41 @@ extension PartitionReplica {
         return try log.prepareTruncation(to: offset)
     }
 
+    /// Records that a follower has removed from its log and kept.
+    package struct SetAsideRecords: Sendable {
+        package let offsets: Range<Offset>
+        /// The high watermark before. Records above it may be committed too.
+        package let highWatermark: Offset
+        package let files: SetAside
+    }
+
+    /// Plans to set aside the records from `offset`, unless they are proven to be uncommitted.
+    ///
+    /// The high watermark alone is no proof: a follower's lags, and a checkpointed one even more.
+    package func planSetAside(from offset: Offset) throws(LogError) -> SetAsideTruncation? {
+        let isUncommitted = hasCompleteLeader && offset >= highWatermark
+        if isUncommitted || PlantedBug.deletedCommitted.isPlanted { return nil }
+        return try log.planSetAside(from: offset)
+    }
+
+    /// Completes a planned truncation, whose copy must be done.
+    package func truncate(_ planned: SetAsideTruncation) throws(LogError) -> SetAsideRecords? {
+        let records = try log.truncate(planned).map {
+            SetAsideRecords(offsets: planned.offsets, highWatermark: highWatermark, files: $0)
+        }
+        truncated()
+        return records
+    }
+
     /// Truncates the log to `offset`.
+    ///
+    /// - Throws: `corrupt` if that would delete committed records, which must be set aside first.
     public func truncate(to offset: Offset) throws(LogError) {
+        if offset < highWatermark, try planSetAside(from: offset) != nil {
+            throw .corrupt(
+                "\(log.directory): a truncation to offset \(offset) would delete records below the "
+                    + "high watermark \(highWatermark)")
+        }
         try log.truncate(to: offset)
         truncated()
     }

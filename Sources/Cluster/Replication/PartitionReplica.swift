@@ -41,6 +41,9 @@ public final class PartitionReplica {
     /// How often this replica has become a follower, and its high watermark at the last time.
     package private(set) var stepDowns = 0
     private(set) var highWatermarkAtStepDown = Offset.zero
+    /// Whether this follower saw its leader elected from an ISR that contained them both. That
+    /// leader has run since it was last in sync, so it has every committed offset.
+    private(set) var hasCompleteLeader = false
     var waiters = Waiters()
     var flush = FlushProgress()
 
@@ -102,9 +105,13 @@ public final class PartitionReplica {
         guard assignment.partitionEpoch >= inSync.partitionEpoch else { return [] }
         replicas = assignment.replicas
         guard assignment.leader == node else {
+            let isCleanElection =
+                currentEpoch != nil && assignment.partitionEpoch == inSync.partitionEpoch &+ 1
+                && isInSync(node) && isInSync(assignment.leader)
             inSync.adopt(assignment.isr, partitionEpoch: assignment.partitionEpoch)
             let role = Role.follower(of: assignment.leader, assignment.leaderEpoch)
             if self.role == role { return [] }
+            hasCompleteLeader = isCleanElection
             return becomeFollower(of: assignment.leader, epoch: assignment.leaderEpoch)
         }
         let before = inSync.committed
@@ -207,6 +214,7 @@ public final class PartitionReplica {
             }
         }
         guard held > highWatermark else { return [] }
+        precondition(held <= log.logEndOffset, "only appended records can be committed")
         highWatermark = held
         return waiters.takeSatisfied(highWatermark)
     }
@@ -223,6 +231,12 @@ public final class PartitionReplica {
     /// start past it.
     public func logStartOffsetMoved() {
         if highWatermark < log.logStartOffset { highWatermark = log.logStartOffset }
+    }
+
+    /// The offset below which retention may advance the log start offset. A follower deletes only
+    /// the records that its leader has deleted, whatever its own clock shows.
+    package var retentionEnd: Offset {
+        leaderEpoch != nil || PlantedBug.trustedClock.isPlanted ? highWatermark : log.logStartOffset
     }
 
     // MARK: Waiting

@@ -49,6 +49,11 @@ private func fuzzPartitionMetadata(_ bytes: RawSpan) {
 }
 
 private func fuzzEpochCheckpoint(_ bytes: RawSpan) {
+    // A log's manifest has the same text format.
+    if let manifest = try? LogManifest.parse(bytes.toArray(), path: "file") {
+        let again = try? LogManifest.parse(manifest.bytes, path: "file")
+        require(again == manifest, "the log manifest changed in a round trip")
+    }
     guard let cache = try? LeaderEpochCache(parsing: bytes.toArray(), path: "file") else { return }
     let again = try? LeaderEpochCache(parsing: Array(cache.text.utf8), path: "file")
     require(again == cache, "the leader epoch checkpoint changed in a round trip: \(cache.text)")

@@ -86,6 +86,9 @@ private func append(
 private func cut(_ replica: PartitionReplica, at end: Offset) {
     guard (try? replica.prepareTruncation(to: end)) != nil else { return }
     let onDisk = replica.log.flushedOffset
+    if var planned = try? replica.planSetAside(from: end) {
+        guard (try? planned.copy()) != nil, (try? replica.truncate(planned)) != nil else { return }
+    }
     guard (try? replica.truncate(to: end)) != nil else { return }
     // Check against the actual log end, which can be below the requested offset: truncating inside
     // a batch removes the whole batch.

@@ -76,6 +76,7 @@ private func fileName(_ kind: UInt8, _ base: Offset) -> String {
     let kinds = SegmentFileKind.allCases
     let states = SegmentFileName.State.allCases
     let choice = Int(kind & 0x1F)
+    if choice == 25 { return LogManifest.name.text }
     if choice == 22 { return "restart-epochs" }
     if choice == 23 { return "remote-log-start-checkpoint" }
     // This file holds a producer snapshot, and `repair` treats this choice as one.

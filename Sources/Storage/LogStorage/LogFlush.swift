@@ -15,6 +15,7 @@ public final class FlushTicket: Sendable {
     let files: [any StorageFile]
     let epochs: (path: String, text: String)?
     let start: RemoteStartFile.Change?
+    let manifest: (directory: String, contents: LogManifest)?
     let directories: [String]
     let fileSystem: any FileSystem
     /// The error that occurred before the flush could run: the log had failed, or its files could
@@ -24,8 +25,8 @@ public final class FlushTicket: Sendable {
     init(
         endOffset: Offset, of log: LogIdentity, files: [any StorageFile],
         unsynced: PartitionLog.Unsynced, epochs: (path: String, text: String)?,
-        start: RemoteStartFile.Change?, directories: [String], fileSystem: any FileSystem,
-        failure: FileError? = nil
+        start: RemoteStartFile.Change?, manifest: (directory: String, contents: LogManifest)?,
+        directories: [String], fileSystem: any FileSystem, failure: FileError? = nil
     ) {
         self.failure = failure
         self.log = log
@@ -37,6 +38,7 @@ public final class FlushTicket: Sendable {
         self.files = files
         self.epochs = epochs
         self.start = start
+        self.manifest = manifest
         self.directories = directories
         self.fileSystem = fileSystem
     }
@@ -67,6 +69,7 @@ public final class FlushTicket: Sendable {
         if let failure { throw failure }
         if PlantedBug.unsyncedAck.isPlanted { return }
         for file in files { try file.sync() }
+        if let manifest { try manifest.contents.write(in: manifest.directory, fileSystem) }
         try start?.apply(fileSystem)
         if let epochs { try fileSystem.replaceFile(epochs.path, with: Array(epochs.text.utf8)) }
         if PlantedBug.unsyncedNames.isPlanted { return }
@@ -92,9 +95,9 @@ extension PartitionLog {
     public func beginFlush() -> FlushTicket? {
         if isRetired { return nil }
         let isClean =
-            logEndOffset == .zero
+            logEndOffset == .zero && (storedManifest == nil || !unsynced.manifest)
             || flushedOffset >= logEndOffset && unsynced.segments.isEmpty && !unsynced.epochs
-                && !unsynced.names && !unsynced.directory && !unsynced.start
+                && !unsynced.names && !unsynced.directory && !unsynced.start && !unsynced.manifest
         if isClean && failure == nil { return nil }
         if let failure { return ticket([], failure) }
         do throws(FileError) {
@@ -110,6 +113,7 @@ extension PartitionLog {
         return FlushTicket(
             endOffset: logEndOffset, of: identity, files: files, unsynced: unsynced,
             epochs: unsynced.epochs ? (epochPath, epochs.text) : nil, start: start,
+            manifest: unsynced.manifest ? (directory, manifest) : nil,
             directories: directoriesToSync, fileSystem: fileSystem, failure: failure)
     }
 
@@ -147,7 +151,9 @@ extension PartitionLog {
 
     private var directoriesToSync: [String] {
         var directories: [String] = []
-        if unsynced.names || unsynced.epochs || unsynced.start || unsynced.directory {
+        if unsynced.names || unsynced.epochs || unsynced.start || unsynced.manifest
+            || unsynced.directory
+        {
             directories.append(directory)
         }
         if unsynced.directory, let slash = directory.lastIndex(of: "/") {
@@ -166,6 +172,10 @@ extension PartitionLog {
             throw error
         }
         let ticket = result.ticket
+        if let manifest = ticket.manifest {
+            storedManifest = manifest.contents
+            updateUnsyncedManifest()
+        }
         if let start = ticket.start {
             completeStartChange(start, isCurrent: ticket.generation == unsynced.generation)
         }

@@ -54,7 +54,8 @@ extension PartitionLog {
     /// The first batch may start below `offset`. With `atLeastOneBatch`, it is returned regardless
     /// of its size. With `cachedOnly`, the call never waits for the disk: uncached data is returned
     /// in `cold`, for the caller to prefetch without the lock.
-    /// - Throws: `offsetOutOfRange` below the local start offset or above the log end offset.
+    /// - Throws: `offsetOutOfRange` below the local start offset or above the log end offset;
+    ///   `corrupt` if the records at `offset` are damaged or missing. A read stops before damage.
     public func read(
         from offset: Offset, maxBytes: Int, upTo: Offset, atLeastOneBatch: Bool,
         listingAborted: Bool = false, cachedOnly: Bool = false
@@ -70,6 +71,8 @@ extension PartitionLog {
                     try !slice.file.isCached(at: slice.position, count: slice.count)
                 {
                     read.cold = slice
+                    // The disk may return other bytes than those that were appended.
+                    active.forgetBatches()
                 }
                 return read
             }
@@ -91,44 +94,34 @@ extension PartitionLog {
     ) throws(FileError) -> LogRead {
         let nothing = LogRead(slice: nil, nextOffset: offset)
         guard offset < end else { return nothing }
-        var index = segmentIndex(of: offset)
-        while index < segments.count {
+        for index in segmentIndex(of: offset)..<segments.count {
             let segment = segments[index]
-            guard let first = try segment.extent(holding: offset) else {
-                // Compaction removed all records at or above `offset` from this segment.
-                index += 1
+            var order = order(ofSegment: index)
+            guard let first = try segment.extent(holding: offset, order) else {
+                order.next = max(order.next, offset)
+                guard order.isComplete else {
+                    throw .damage(in: segment.path(.log), order.missingRecords)
+                }
                 continue
             }
-            guard first.lastOffset < end else { return nothing }
-            let segmentEnd =
-                index + 1 < segments.count ? segments[index + 1].baseOffset : logEndOffset
-            return try slice(
-                segment, segmentEnd, from: first, offset, maxBytes, end, atLeastOneBatch)
+            let firstBytes = first.end - first.position
+            guard first.lastOffset < end, atLeastOneBatch || firstBytes <= maxBytes else {
+                return nothing
+            }
+            let limit = first.position + max(firstBytes, min(maxBytes, segment.size))
+            let (last, following) = try segment.readEnd(
+                from: first, at: offset, below: end, limit: limit, order)
+            order.next = last.nextOffset
+            // The next read may start after the offsets that compaction has removed.
+            let isExhausted =
+                following.map { $0.lastOffset >= end }
+                ?? (last.end == segment.size && order.isComplete)
+            let slice = FileSlice(
+                file: try segment.file(), position: first.position, count: last.end - first.position
+            )
+            return LogRead(slice: slice, nextOffset: isExhausted ? min(end, order.end) : order.next)
         }
         return nothing
-    }
-
-    private func slice(
-        _ segment: LogSegment, _ segmentEnd: Offset, from first: BatchExtent,
-        _ offset: Offset, _ maxBytes: Int, _ end: Offset, _ atLeastOneBatch: Bool
-    ) throws(FileError) -> LogRead {
-        var limit = segment.size
-        var nextOffset = segmentEnd
-        if end < segmentEnd {
-            if let bound = try segment.extent(holding: end) { limit = bound.position }
-            nextOffset = end
-        }
-        if first.end - first.position > maxBytes {
-            guard atLeastOneBatch else { return LogRead(slice: nil, nextOffset: offset) }
-            limit = first.end
-            nextOffset = first.nextOffset
-        } else if limit - first.position > maxBytes {
-            (limit, nextOffset) = try segment.lastEnd(
-                from: first, limit: first.position + maxBytes)
-        }
-        let slice = FileSlice(
-            file: try segment.file(), position: first.position, count: limit - first.position)
-        return LogRead(slice: slice, nextOffset: nextOffset)
     }
 
     /// Returns the aborted transactions that may have records between `from` and `upTo`

@@ -26,18 +26,32 @@ extension PartitionLog {
                 producerSnapshot: nil)
             return try restart(state, now: now)
         }
+        var aside: SetAsideFiles?
+        try cut(at: offset, into: &aside)
+    }
+
+    /// Truncates the log within its segments. Whole segments move to `aside` if it is given.
+    func cut(at offset: Offset, into aside: inout SetAsideFiles?) throws(LogError) {
+        let index = segmentIndex(of: offset)
+        let (end, first) = try reading { () throws(FileError) in
+            let end = try self.end(cutAt: offset)
+            return (end, try segments[index].batch(holding: end, order(ofSegment: index)))
+        }
         try failingLog { () throws(FileError) in
             sometimes(.logTruncated)
-            let end = try self.end(cutAt: offset)
-            let index = segmentIndex(of: offset)
             if index + 1 < segments.count {
                 sometimes(.truncationRemovesSegments)
-                for segment in segments[(index + 1)...] { try remove(segment) }
+                // Newest first, so that a crash leaves no gap.
+                for segment in segments[(index + 1)...].reversed() {
+                    try aside?.take(segment, behind: end)
+                    try remove(segment)
+                }
                 segments.removeSubrange((index + 1)...)
-                try fileSystem.syncDirectory(directory)
+                if let aside { try aside.sync() } else { try fileSystem.syncDirectory(directory) }
             }
-            try active.truncate(to: end, now: now)
+            try active.truncate(to: end, at: first, now: now)
             try ended(at: end)
+            try trimStoredManifest()
             if try active.nextOffset() < end { try endInGap(at: end) }
         }
     }
@@ -64,11 +78,16 @@ extension PartitionLog {
     }
 
     /// Returns the log end offset after a truncation to `offset`, which removes whole batches only.
-    private func end(cutAt offset: Offset) throws(FileError) -> Offset {
-        guard offset >= segments[0].baseOffset, offset < logEndOffset,
-            let batch = try segments[segmentIndex(of: offset)].batch(holding: offset)
-        else { return offset }
-        return min(offset, batch.header.baseOffset)
+    /// If records are missing at `offset`, the log ends before them, so that they are fetched again.
+    func end(cutAt offset: Offset) throws(FileError) -> Offset {
+        guard offset >= segments[0].baseOffset, offset < logEndOffset else { return offset }
+        let index = segmentIndex(of: offset)
+        var order = order(ofSegment: index)
+        if let batch = try segments[index].batch(holding: offset, order) {
+            return min(offset, batch.header.baseOffset)
+        }
+        order.next = min(offset, try segments[index].nextOffset())
+        return order.isComplete ? offset : order.next
     }
 
     private func ended(at end: Offset) throws(FileError) {
@@ -105,6 +124,10 @@ extension PartitionLog {
         unsynced.segments.removeAll { segment in
             segment === active || !kept.contains { $0 === segment }
         }
+        gaps.denseFrom = min(gaps.denseFrom, end)
+        gaps.lost = gaps.lost.filter { $0.end <= active.baseOffset }
+        announcedSwap = nil
+        updateUnsyncedManifest()
     }
 
     /// Deletes all records and restarts the log, empty, at `offset`.
@@ -118,7 +141,11 @@ extension PartitionLog {
         try failingLog { () throws(FileError) in
             sometimes(.logBegunAnew)
             try lowerGapLimit(to: offset)
-            for segment in segments { try remove(segment) }
+            // An event loop may lower the start of an empty log, which cannot leave a gap.
+            let mayDeferManifest = hasNoBatches && offset <= active.baseOffset
+            for segment in segments.reversed() { try remove(segment) }
+            gaps = GapRules(denseFrom: .zero)
+            if !mayDeferManifest { try storeManifest(LogManifest(logStartOffset: offset)) }
             for snapshot in snapshots { try removeSnapshot(snapshot) }
             snapshots = []
             segments = [
@@ -153,6 +180,8 @@ extension PartitionLog {
         guard offset > logStartOffset else { return }
         sometimes(.recordsDeleted)
         logStartOffset = offset
+        gaps.lost.removeAll { $0.end <= offset }
+        unsynced.manifest = keepsManifest
         updateUnsyncedStart()
         producers.forgetEnded(below: offset)
         if epochs.truncate(fromStart: offset) { unsynced.epochs = true }

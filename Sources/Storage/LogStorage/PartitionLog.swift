@@ -49,6 +49,13 @@ public final class PartitionLog {
     public let setAside: SetAside?
     /// The log may have gaps between segments below this offset; `nil` if unknown (`GapLimit`).
     var gapLimit: Offset?
+    var gaps: GapRules
+    /// The contents of the manifest on disk; `nil` until the first flush writes it.
+    var storedManifest: LogManifest?
+    /// The cleaned segment that is about to be swapped in.
+    var announcedSwap: LogManifest.Segment?
+    /// Describes the wrong checkpoints and manifests that were ignored when the log was opened.
+    package internal(set) var ignoredFiles: [String] = []
     /// Distinguishes this log's flushes from those of another log of the same partition.
     let identity = LogIdentity()
 
@@ -79,6 +86,8 @@ public final class PartitionLog {
         var epochs = false
         /// Whether `RemoteStartFile` must be written or removed.
         var start = false
+        /// Whether `LogManifest` must be written.
+        var manifest = false
         /// The number of changes to the partition directory's entries, and how many of them are
         /// durable.
         var nameCount = 0
@@ -115,6 +124,7 @@ public final class PartitionLog {
         epochs = loaded.epochs
         unsynced = loaded.unsynced
         setAside = loaded.setAside
+        gaps = loaded.gaps
         shareAccess()
         updateLocalStart()
     }
@@ -204,9 +214,16 @@ public final class PartitionLog {
         }
     }
 
-    /// Runs a read. An error does not mark the log as failed.
+    /// Runs a read. An error does not mark the log as failed. Wrong contents, and a file that is
+    /// missing from the log's directory, are reported as `corrupt`, because the disk works.
     func reading<T>(_ body: () throws(FileError) -> T) throws(LogError) -> T {
         if let failure { throw .failed(failure) }
-        do throws(FileError) { return try body() } catch { throw .io(error) }
+        do throws(FileError) {
+            return try body()
+        } catch {
+            guard error.isDamage || error.isNotFound && (try? fileSystem.status(directory)) != nil
+            else { throw .io(error) }
+            throw .corrupt("\(error.path): \(error.message)")
+        }
     }
 }

@@ -25,7 +25,18 @@ extension PartitionLog {
         forTimestamp timestamp: Int64, upTo end: Offset
     ) throws(LogError) -> TimestampedOffset? {
         try reading { () throws(FileError) in
-            for segment in segments where try segment.maxTimestamp().timestamp >= timestamp {
+            for (index, segment) in segments.enumerated() {
+                let order = order(ofSegment: index)
+                guard order.end > logStartOffset else { continue }
+                guard try segment.maxTimestamp().timestamp >= timestamp else {
+                    // The result may be among missing records, unless later ones are too early.
+                    if try lacksRecords(afterSegment: index),
+                        try segments[index + 1].firstTimestamp() ?? .max >= timestamp
+                    {
+                        throw .damage(in: segment.path(.log), order.missingRecords)
+                    }
+                    continue
+                }
                 let near = try segment.loadedIndexes().time.entry(atOrBelow: timestamp).offset
                 guard let found = try record(in: segment, from: near, notBefore: timestamp)
                 else { continue }
@@ -60,14 +71,17 @@ extension PartitionLog {
     private func record(
         in segment: LogSegment, from near: Offset, notBefore timestamp: Int64
     ) throws(FileError) -> TimestampedOffset? {
-        guard let start = try segment.batch(holding: max(near, logStartOffset)) else { return nil }
+        var order = order(ofSegment: segmentIndex(of: segment.baseOffset))
+        let first = max(near, logStartOffset)
+        let start = try segment.batch(holding: first, order)
+        order.next = start?.header.baseOffset ?? first
         var found: TimestampedOffset?
         // If a header has no maximum timestamp, only the batch's first timestamp is known. Its
         // records are read once the next batch reaches the target timestamp.
         var unreliableBatch: LogSegment.Found?
-        try segment.walk(from: start.position, to: segment.size) {
-            (header, position) throws(FileError) in
-            let batch = LogSegment.Found(header: header, position: position)
+        try segment.walk(from: start?.position ?? segment.size, checking: &order) {
+            batch throws(FileError) in
+            let header = batch.header
             guard header.latestKnownTimestamp >= timestamp else {
                 unreliableBatch = header.hasInvalidMaxTimestamp ? batch : nil
                 return true
@@ -81,6 +95,9 @@ extension PartitionLog {
         }
         if let unreliableBatch, found == nil {
             found = try record(in: unreliableBatch, of: segment, notBefore: timestamp)
+        }
+        guard found != nil || order.isComplete else {
+            throw .damage(in: segment.path(.log), order.missingRecords)
         }
         return found
     }

@@ -69,6 +69,45 @@ import Testing
                     offset: Offset(3), lastEpoch: LeaderEpoch(1), logStartOffset: .zero))
     }
 
+    @Test func deletesOnlyRecordsThatAreProvenUncommitted() throws {
+        for _ in 0..<3 { try append(1, epoch: 1) }
+        _ = try replica.learn(highWatermark: Offset(1), logStartOffset: .zero)
+        #expect(try replica.planSetAside(from: Offset(1))?.offsets == Offset(1)..<Offset(3))
+        follow(epoch: 10)
+        #expect(try replica.planSetAside(from: Offset(1)) == nil)
+        #expect(try replica.planSetAside(from: .zero)?.offsets == Offset(0)..<Offset(3))
+        #expect(throws: LogError.self) { try replica.truncate(to: .zero) }
+        // An election that this replica missed, and a leader from outside the ISR.
+        for (epoch, leader) in [(12, 2), (13, 3)] as [(Int32, Int32)] {
+            follow(epoch: epoch, of: leader)
+            #expect(try replica.planSetAside(from: Offset(1)) != nil)
+        }
+    }
+
+    @Test func rejectsBatchOfAnOlderEpoch() throws {
+        try append(1, epoch: 3)
+        #expect(throws: AppendError.self) { try append(1, epoch: 2) }
+        #expect(replica.log.latestEpoch == LeaderEpoch(3) && replica.log.logEndOffset == Offset(1))
+    }
+
+    @Test func leaderWhoseLogIsAheadOfTheMetadataGoesOffline() throws {
+        replica.log.begin(epoch: LeaderEpoch(50))
+        #expect(replica.failIfInconsistent() == nil)
+        follow(epoch: 10, of: 1)
+        #expect(replica.failIfInconsistent()?.violation.contains("epoch 50") == true)
+        #expect(replica.currentEpoch == nil)
+    }
+
+    @Test func recordsAGapOnDiskBeforeItReportsProgress() throws {
+        try append(1, epoch: 1, at: 5)
+        #expect(replica.fetchPosition(durability: .replicated, ticket: ticket) == nil)
+        #expect(replica.takeFlushRequest(durability: .replicated, mostBytes: .max) == .required)
+        let flush = try #require(replica.beginFlush())
+        #expect(try replica.completeFlush(flush.run(), durability: .replicated) == [ticket])
+        try append(1, epoch: 1)
+        #expect(replica.isSynced(durability: .replicated))
+    }
+
     /// The first batch starts below the log start offset, so the log is restarted, and the disk
     /// fails meanwhile.
     @Test func failedLogResetIsDiskFailure() throws {

@@ -199,3 +199,11 @@ extension TestRecord {
             record.value.map { String(decoding: $0, as: UTF8.self) }, at: record.timestamp)
     }
 }
+
+extension LogSegment {
+    /// Returns the first batch that ends at or above `offset`, whatever gaps precede it.
+    func batch(holding offset: Offset) throws -> Found? {
+        let gaps = GapRules(denseFrom: Offset(.max))
+        return try batch(holding: offset, BatchOrder(gaps: gaps, next: .zero, end: Offset(.max)))
+    }
+}

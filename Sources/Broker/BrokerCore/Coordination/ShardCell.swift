@@ -94,9 +94,11 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
             guard shard.isActive else { return }
             let due = shard.nextDeadline.map { $0 <= now.moment.monotonicMs } ?? false
             if due {
+                var moment = now.moment
+                moment.expiryMs = loop.view.expiryTime(of: partition, now)
                 outcome.output = shard.run(&outcome.log, now: now.moment) {
                     $0.adopt(loop.view)
-                    $0.timersDue(now.moment)
+                    $0.timersDue(moment)
                 }
             } else {
                 outcome.output = shard.committed(upTo: outcome.log.highWatermark)

@@ -128,11 +128,12 @@ extension FetchHandler {
         }
     }
 
-    /// Returns the result of a failed read of the local log, and reports a disk error.
+    /// Returns the result of a failed read of the local log, and reports a disk error or damage.
     func failed(_ error: LogError, in cell: PartitionCell) -> PartitionFetch {
         if case .io(let cause) = error {
             loop.emit(.directoryFailed(path: cell.logDirectory, cause))
         }
+        loop.view.damage?.readFailed(error, in: cell.topicPartition)
         return .failed(error.kafkaError)
     }
 

@@ -34,6 +34,9 @@ struct FetchHandler {
         let isFollower =
             reader.isReplica
             && loop.allows(.clusterAction, .cluster, ACLResource.clusterName, context)
+        if isFollower, case .replica(let broker, _) = reader {
+            loop.view.expiryClock?.observe(request, of: broker, now: context.now)
+        }
         let opened = loop.fetchSessions.open(
             request, naming: named, isFollower: isFollower, context, using: &loop.random,
             &loop.delayed)

@@ -199,6 +199,7 @@ private struct OffsetLookup: Sendable {
                 try lookUp(requested, replica, cell.remote)
             }
         } catch {
+            view.damage?.readFailed(error, in: cell.topicPartition)
             return .failure(error.kafkaError)
         }
     }

@@ -36,6 +36,8 @@ public final class BrokerView: Sendable {
     /// The partitions that this node follows.
     let fetchers: FetcherPlans
     let quotas: ReplicationQuotas?
+    let damage: DamageReports?
+    let expiryClock: ExpiryClock?
     /// The ACL authorizer; `nil` if all operations are allowed.
     let authorizer: Authorizer?
     /// Receives authorization decisions if auditing is enabled. May be called from any thread.
@@ -65,6 +67,7 @@ public final class BrokerView: Sendable {
         hasOfflineDirectories: Bool = false,
         fetchers: FetcherPlans = FetcherPlans(),
         quotas: ReplicationQuotas? = nil,
+        damage: DamageReports? = nil, expiryClock: ExpiryClock? = nil,
         clientQuotas: ClientQuotas? = nil,
         authorizer: Authorizer? = nil,
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
@@ -89,6 +92,8 @@ public final class BrokerView: Sendable {
         self.hasOfflineDirectories = hasOfflineDirectories
         self.fetchers = fetchers
         self.quotas = quotas
+        self.damage = damage
+        self.expiryClock = expiryClock
         self.authorizer = authorizer
         self.audit = audit
         self.clientQuotas = controller.image.quotas.isEmpty ? nil : clientQuotas

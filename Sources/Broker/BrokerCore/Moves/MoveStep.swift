@@ -192,6 +192,9 @@ struct MoveStep {
             targetFailed(error, &outcome)
         case .failed(.original(.io(let error))), .failed(.original(.failed(let error))):
             outcome.failures.append((move.source, error))
+        case .failed(.original(let error)):
+            view.damage?.readFailed(error, in: move.cell.topicPartition)
+            cancel("\(error)", &outcome)
         case .failed(let error): cancel("\(error)", &outcome)
         }
         return nil

@@ -68,6 +68,7 @@ public final class NodeController {
     /// The active controller; `nil` unless this node has that role.
     var active: ActiveController?
     let table: PartitionTable
+    private let expiryClock: ExpiryClock
     /// The authorizer for the ACLs last published to the event loops; `nil` after the ACLs change.
     var authorizer: Authorizer?
     /// The clients' quota usage.
@@ -170,6 +171,7 @@ public final class NodeController {
             windows: max(1, configs.number("quota.window.num") - 1),
             windowSeconds: configs.number("quota.window.size.seconds"),
             makeLock: environment.makeLock)
+        expiryClock = ExpiryClock(environment, now: clock())
         self.table = PartitionTable(
             nodeID: options.nodeID, durability: options.durability,
             fetchersPerLeader: Int32(
@@ -328,7 +330,8 @@ public final class NodeController {
             idsByName: table.idsByName,
             lingeringBrokers: lingering.ids,
             hasOfflineDirectories: directories.all.contains { !$0.isOnline },
-            fetchers: table.fetchers, quotas: table.quotas, clientQuotas: clientQuotas,
+            fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
+            expiryClock: expiryClock, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
             history: history, topicChanges: topicChanges,

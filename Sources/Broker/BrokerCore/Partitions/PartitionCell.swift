@@ -116,6 +116,15 @@ public final class PartitionCell: @unchecked Sendable {
         return try completeFlush(ticket.run(), durability: durability)
     }
 
+    /// Flushes the log if its manifest, which holds the log start offset, is out of date. Returns
+    /// the requests to wake.
+    func flushManifest(_ durability: Durability) throws(FileError) -> [WaitTicket] {
+        let isWanted = { (replica: PartitionReplica) in
+            replica.log.needsFlushForManifest && replica.log.failure == nil
+        }
+        return locked(isWanted) ? try flush(durability, where: isWanted) : []
+    }
+
     /// Runs `body` while no flush of the log is in progress. If the directory were renamed and
     /// recreated during a flush, the flush would write to the new directory.
     func betweenFlushes<R>(_ body: () throws(LogError) -> R) throws(LogError) -> R {

@@ -4,7 +4,8 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime.
+/// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime. Records
+/// that may be committed are set aside instead of deleted (ADR 51).
 ///
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
 /// point without validating it. The cleaner checkpoint is lowered afterwards, before the follower
@@ -27,6 +28,17 @@ struct FollowerTruncation: Sendable {
         }
         let kind: Kind
         let offset: Offset
+        /// Whether a restart replaces records that may differ from the leader's.
+        var hasDiverged = false
+
+        /// Returns the offset from which the leader lacks the replica's records. Those below a
+        /// restart's offset are otherwise deleted by the leader, or in the remote store.
+        func divergence(in replica: PartitionReplica) -> Offset {
+            switch kind {
+            case .epoch, .end: end(in: replica)
+            case .start, .restart: hasDiverged ? Offset.zero : offset
+            }
+        }
 
         /// Returns the offset from which the replica's local records are removed.
         func end(in replica: PartitionReplica) -> Offset {
@@ -53,7 +65,8 @@ struct FollowerTruncation: Sendable {
     let leader: BrokerID
     let epoch: LeaderEpoch
     let target: Target
-    let directories: any DirectoryAccess
+    let view: BrokerView
+    private var directories: any DirectoryAccess { view.directories }
 
     func run() -> BackgroundResult {
         var result = BackgroundResult(message: FetchResponse())
@@ -66,10 +79,13 @@ struct FollowerTruncation: Sendable {
                 if needsCheckpoint { try directories.checkpoint(.recoveryPoint, of: directory) }
                 isCut = try cell.betweenFlushes { () throws(LogError) in
                     start = cell.locked { $0.log.logStartOffset }
-                    return try cut(at: end, in: directory)
+                    var planned = try planSetAside()
+                    try planned?.copy()
+                    return try cut(at: end, in: directory, settingAside: planned)
                 }
             }
             if cell.locked({ $0.log.logStartOffset }) < start {
+                result.wakes += try cell.flushManifest(view.settings.durability)
                 try directories.checkpoint(.logStartOffset, of: cell.logDirectory)
             }
             if let directory = lowerCleanedOffset() {
@@ -79,10 +95,13 @@ struct FollowerTruncation: Sendable {
             result.failures.append((cell.logDirectory, error))
         } catch LogError.io(let error) {
             result.failures.append((cell.logDirectory, error))
+        } catch LogError.corrupt(let reason) {
+            view.damage?.readFailed(.corrupt(reason), in: cell.topicPartition)
         } catch {
             // Ignore other errors: the log had already failed, and that failure has been reported
             // for its directory.
         }
+        result.wakes += cell.locked { view.damage?.check($0) } ?? []
         return result
     }
 
@@ -98,13 +117,25 @@ struct FollowerTruncation: Sendable {
         return (end, try replica.prepareTruncation(to: end))
     }
 
+    private func planSetAside() throws(LogError) -> SetAsideTruncation? {
+        let replica = cell.enter()
+        defer { cell.leave() }
+        guard replica.follows(leader, in: epoch) else { return nil }
+        return try replica.planSetAside(from: target.divergence(in: replica))
+    }
+
     /// Truncates the log. Returns `false` if the replica has moved to another directory, whose
     /// recovery point has not been lowered yet.
-    private func cut(at end: Offset, in directory: String) throws(LogError) -> Bool {
+    private func cut(
+        at end: Offset, in directory: String, settingAside planned: SetAsideTruncation?
+    ) throws(LogError) -> Bool {
         let replica = cell.enter()
         defer { cell.leave() }
         guard replica.follows(leader, in: epoch) else { return true }
         guard cell.logDirectory == directory else { return false }
+        if let planned, let records = try replica.truncate(planned) {
+            view.damage?.setAside(records, of: cell.topicPartition, leader: leader)
+        }
         switch target.kind {
         case .start: try replica.truncateFullyAndStart(at: target.offset)
         case .restart(let state, let wallMs):

@@ -40,6 +40,7 @@ final class ReplicaFetcher: Resumable {
     private var backingOff: [ReplicaKey: Int64] = [:]
     private var nextBackoffEnd = Int64.max
     private var backoff = FetcherBackoff()
+    private var clockReports = ClockReports()
     private var connectionReports = FetchFailureThrottle()
     private var partitionReports = FetchFailureThrottle()
 
@@ -222,7 +223,8 @@ final class ReplicaFetcher: Resumable {
         let settings = loop.view.settings
         var request = session.request(
             items, gone: gone, node: settings.nodeID, settings.replication)
-        if items.isEmpty, let waitMs = settings.replication.quietWaitMs,
+        clockReports.add(to: &request)
+        if items.isEmpty, request.rackID.isEmpty, let waitMs = settings.replication.quietWaitMs,
             loop.view.image.supportsLongPolls(broker: id.leader.rawValue)
         {
             request.offerQuietPoll(waitMs: waitMs)
@@ -288,6 +290,7 @@ final class ReplicaFetcher: Resumable {
             return step(on: loop)
         }
         backoff.succeeded()
+        clockReports.responded(at: now)
         if connectionReports.ends() {
             loop.emit(.report(.replication(.fetchResumed(leader: id.leader.rawValue))))
         }
@@ -356,8 +359,11 @@ final class ReplicaFetcher: Resumable {
                 partition.skipDeadline ?? now.deadline(afterMs: Self.skipTimeoutMs)
             return rebuild(key, .empty, on: loop)
         }
-        guard let reached = append(data, body, to: partition, at: position, on: loop) else {
-            return pause(key, now: now, on: loop)
+        let reached: PartitionReplica.FetchPosition
+        do {
+            reached = try append(data, body, to: partition, at: position, on: loop)
+        } catch {
+            return pause(key, because: error.description, now: now, on: loop)
         }
         partitions[key]?.failures = 0
         let lag = data.highWatermark - reached.offset.rawValue
@@ -403,39 +409,39 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
-    /// Appends the records and applies the leader's high watermark. Returns the new position, or
-    /// `nil` on failure.
+    /// Appends the records and applies the leader's high watermark. Returns the new position.
     private func append(
         _ data: FetchResponse.PartitionData, _ body: RawSpan, to partition: FetchedPartition,
         at position: PartitionReplica.FetchPosition, on loop: BrokerLoop
-    ) -> PartitionReplica.FetchPosition? {
+    ) throws(NodeError) -> PartitionReplica.FetchPosition {
         let replica = partition.cell.enter()
         defer { partition.cell.leave() }
         guard replica.follows(id.leader, in: partition.epoch),
             replica.log.logEndOffset == position.offset
         else {
             sometimes(.answerOfOldRole)
-            return nil
+            throw NodeError("its role or log has changed")
         }
         do {
             if case .inFrame(let range) = data.records, !range.isEmpty {
                 try replica.appendAsFollower(body.extracting(range), epoch: partition.epoch)
                 loop.traffic.countReplicated(bytes: range.count)
             }
-            let wakes = try replica.learn(
+            var wakes = try replica.learn(
                 highWatermark: Offset(data.highWatermark),
                 logStartOffset: Offset(data.logStartOffset))
+            wakes += loop.view.damage?.check(replica) ?? []
             if !wakes.isEmpty { loop.emit(.wake(wakes)) }
             return replica.position
-        } catch let error as AppendError {
-            if case .io(let cause) = error {
-                loop.emit(.directoryFailed(path: partition.cell.logDirectory, cause))
-            }
+        } catch AppendError.io(let cause) {
+            loop.emit(.directoryFailed(path: partition.cell.logDirectory, cause))
+            throw NodeError(cause.description)
+        } catch AppendError.kafka(_, let reason) {
+            throw NodeError(
+                "the leader's log is damaged after offset \(position.offset): \(reason)")
         } catch {
-            // The leader's log start offset is beyond the local log end; there is nothing to do
-            // here.
+            throw NodeError("\(error)")
         }
-        return nil
     }
 
     /// Excludes a partition from fetches for a backoff period.
@@ -490,7 +496,7 @@ final class ReplicaFetcher: Resumable {
         suspend(key, .truncating)
         let truncation = FollowerTruncation(
             cell: partition.cell, leader: id.leader, epoch: partition.epoch, target: target,
-            directories: loop.view.directories)
+            view: loop.view)
         loop.inBackground({ truncation.run() }) { [weak self, unowned loop] _, now in
             guard let self, self.isUnchanged(partition, in: .truncating) else { return }
             // The leader's next response may truncate further. Back off if there was no progress,

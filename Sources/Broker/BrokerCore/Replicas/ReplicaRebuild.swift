@@ -136,8 +136,10 @@ final class ReplicaRebuild {
     ) {
         let truncation = FollowerTruncation(
             cell: cell, leader: leader.leader, epoch: leader.epoch,
-            target: .init(kind: .restart(state, wallMs: now.wallMs), offset: state.offset),
-            directories: loop.view.directories)
+            target: .init(
+                kind: .restart(state, wallMs: now.wallMs), offset: state.offset,
+                hasDiverged: cause == .diverged),
+            view: loop.view)
         loop.inBackground({ truncation.run() }) { [self] _, now in
             guard cell.locked({ $0.log.localStartOffset }) == state.offset,
                 logEndOffset == state.offset

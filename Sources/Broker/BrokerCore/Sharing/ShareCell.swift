@@ -170,6 +170,7 @@ final class ShareCell: @unchecked Sendable {
             if case .io(let cause) = error {
                 loop.emit(.directoryFailed(path: partition.logDirectory, cause))
             }
+            loop.view.damage?.readFailed(error, in: partition.topicPartition)
             return .failed(ShareError(error.kafkaError, "\(error)"))
         case .notDownloaded(let offset): download(offset, on: loop, now)
         case .remote(let error): return .failed(ShareError(error.code, error.message))

@@ -11,9 +11,29 @@ public enum LogEvent: Sendable {
     case readAheadFailed(reason: String)
     /// This node was assigned a replica of a topic whose remote store it does not have.
     case tieredReplicaOffline(topic: String)
+    /// A replica's records are damaged or missing. The reason names the file.
+    case damaged(TopicPartition, reason: String)
+    /// Retention has deleted local segments. The reason names the config or the request.
+    case segmentsDeleted(TopicPartition, count: Int, bytes: Int, start: Offset, reason: String)
+    /// The wall clock is ahead of the time by which data expires.
+    case clockAhead(ms: Int64)
 
     var message: EventMessage {
         switch self {
+        case .damaged(let partition, let reason): Self.damage(partition, reason)
+        case .segmentsDeleted(let partition, let count, let bytes, let start, let reason):
+            EventMessage(
+                "segments-deleted", .storage, .info,
+                "retention deleted \(count) segments of \(partition) with \(bytes) bytes because of "
+                    + "\(reason); the local log starts at offset \(start)",
+                [("partition", "\(partition)"), ("start", "\(start)"), ("reason", reason)]
+            ).unlimited
+        case .clockAhead(let ms):
+            EventMessage(
+                "clock-ahead", .storage, .warn,
+                "this node's clock is \(ms / 1000) s ahead of its followers' clocks or has jumped, "
+                    + "so retention ignores the difference; check the time on all nodes",
+                [("ms", "\(ms)")])
         case .tieredReplicaOffline(let topic):
             EventMessage(
                 "tiered-replica-offline", .storage, .error,
@@ -61,5 +81,14 @@ public enum LogEvent: Sendable {
                 "cannot prefetch records from disk: \(reason)",
                 [("reason", reason)])
         }
+    }
+
+    private static func damage(_ partition: TopicPartition, _ reason: String) -> EventMessage {
+        EventMessage(
+            "log-damaged", .storage, .error,
+            "this replica of \(partition) is damaged: \(reason). Reads there fail with "
+                + "CORRUPT_MESSAGE. Let an intact replica lead and replace this one, or accept the "
+                + "loss with martlet delete-records",
+            [("partition", "\(partition)"), ("reason", reason)])
     }
 }

@@ -10,6 +10,8 @@ public enum RecoveryEvent: Sendable {
     /// The data beyond a log's recovered end was moved to a separate directory.
     case logEndSetAside(path: String, end: Offset, files: Int, bytes: Int, kept: String)
     case onlyCopyKept(path: String, TopicPartition)
+    /// A wrong checkpoint or manifest was not used to open the log in `path`.
+    case fileIgnored(path: String, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -34,12 +36,19 @@ public enum RecoveryEvent: Sendable {
                 "log-end-set-aside", .storage, .warn,
                 "recovery truncated the log in \(path) to offset \(end), because the data after "
                     + "it is not contiguous. \(files) files with \(bytes) bytes were moved to "
-                    + "\(kept): inspect them with martlet dump-log, and delete them once you are "
+                    + "\(kept): inspect them with martlet set-aside, and remove them once you are "
                     + "sure that no records are missing",
                 [
                     ("path", path), ("end", "\(end)"), ("files", "\(files)"),
                     ("bytes", "\(bytes)"), ("kept", kept),
-                ])
+                ]
+            ).unlimited
+        case .fileIgnored(let path, let reason):
+            EventMessage(
+                "log-file-ignored", .storage, .warn,
+                "ignored a wrong file of the log in \(path), which is rewritten: \(reason); check "
+                    + "the disk",
+                [("path", path), ("reason", reason)])
         case .onlyCopyKept(let path, let partition):
             EventMessage(
                 "only-copy-kept", .storage, .warn,

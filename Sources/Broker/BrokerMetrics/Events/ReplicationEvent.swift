@@ -12,6 +12,11 @@ public enum ReplicationEvent: Sendable {
     /// - Parameter isLagging: whether one of them is still running, and so was too slow.
     case isrShrank(TopicPartition, from: [Int32], to: [Int32], isLagging: Bool)
     case isrExpanded(TopicPartition, from: [Int32], to: [Int32])
+    /// A follower has moved records that its leader lacks to the directory `kept`.
+    case recordsSetAside(
+        TopicPartition, leader: Int32, offsets: Range<Offset>, highWatermark: Offset, kept: String)
+    /// A replica has violated an invariant and is offline.
+    case inconsistent(TopicPartition, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -36,6 +41,14 @@ public enum ReplicationEvent: Sendable {
                 "replicating \(partition) from offset \(offset); the records from offset \(start) "
                     + "are in the remote store",
                 [("partition", "\(partition)"), ("offset", "\(offset)"), ("start", "\(start)")])
+        case .recordsSetAside(let partition, let leader, let offsets, let highWatermark, let kept):
+            Self.setAsideMessage(partition, leader, offsets, highWatermark, kept)
+        case .inconsistent(let partition, let reason):
+            EventMessage(
+                "replica-inconsistent", .replication, .error,
+                "this replica of \(partition) is offline, because \(reason). Let an intact replica "
+                    + "lead and replace this one",
+                [("partition", "\(partition)"), ("reason", reason)])
         case .isrShrank(let partition, let old, let new, let isLagging):
             Self.isrMessage(
                 "isr-shrank", isLagging ? .warn : .info, partition, "shrank", old, new,
@@ -43,6 +56,28 @@ public enum ReplicationEvent: Sendable {
         case .isrExpanded(let partition, let old, let new):
             Self.isrMessage("isr-expanded", .info, partition, "expanded", old, new, "")
         }
+    }
+
+    private static func setAsideMessage(
+        _ partition: TopicPartition, _ leader: Int32, _ offsets: Range<Offset>,
+        _ highWatermark: Offset, _ kept: String
+    ) -> EventMessage {
+        let (start, end) = (offsets.lowerBound, offsets.upperBound)
+        let isCommitted = start < highWatermark
+        let state =
+            isCommitted
+            ? "Those below offset \(highWatermark) were committed"
+            : "They are not known to be committed, which is usual after this node has crashed"
+        return EventMessage(
+            "records-set-aside", .replication, isCommitted ? .error : .warn,
+            "truncated \(partition) from offset \(end) to \(start), because its leader, broker "
+                + "\(leader), lacks these records. \(state). They were set aside in \(kept): export "
+                + "or remove them with martlet set-aside",
+            [
+                ("partition", "\(partition)"), ("start", "\(start)"), ("end", "\(end)"),
+                ("kept", kept),
+            ]
+        ).unlimited
     }
 
     private static func isrMessage(

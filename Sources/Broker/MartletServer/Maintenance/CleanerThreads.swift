@@ -51,7 +51,7 @@ final class CleanerThreads: @unchecked Sendable {
             cleaners = (0..<wanted).map { makeCleaner(CleanerAssignment(index: $0, of: wanted)) }
             shell.fold.cleanersChanged()
         }
-        let now = clock.wallMs
+        let now = view.expiryTime(clock.now)
         let backoffMs = view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
         var nextMs = running.isEmpty ? backoffMs : 0
         for (index, cleaner) in cleaners.enumerated() where !running.contains(index) {

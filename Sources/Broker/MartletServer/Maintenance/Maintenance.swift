@@ -101,7 +101,7 @@ final class Maintenance: Sendable {
                 guard mover.hasWork(shell.view) else { return .done }
                 return .blocking { [self] in advanceMoves() }
             },
-            every(.retention, intervals.retention) { $0.applyRetention(now: Clock().wallMs) },
+            every(.retention, intervals.retention) { $0.applyRetention(now: Clock().now) },
         ]
     }
 

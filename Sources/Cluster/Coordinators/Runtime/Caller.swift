@@ -9,6 +9,8 @@ public struct Moment: Equatable, Sendable {
     public var wallMs: Int64
     /// Monotonic milliseconds since an arbitrary instant. Used for timers.
     public var monotonicMs: Int64
+    /// The time by which stored state expires, if the node does not trust `wallMs` for that.
+    public var expiryMs: Int64?
 
     public init(wallMs: Int64, monotonicMs: Int64) {
         self.wallMs = wallMs

@@ -27,9 +27,9 @@ public struct CoordinatorReplay {
     public init() {}
 
     /// Replays the batches in `bytes` from offset `start` and returns the next offset to read. The
-    /// batches must be complete and verified by the log.
+    /// batches must be complete.
     ///
-    /// - Throws: `BatchError` for a malformed batch, in which case the partition cannot be served.
+    /// - Throws: `BatchError` for a malformed batch or a wrong CRC. The partition cannot be served.
     public mutating func replay<Machine: CoordinatorMachine>(
         _ bytes: RawSpan, from start: Offset, into machine: Machine
     ) throws(BatchError) -> Offset {
@@ -39,6 +39,7 @@ public struct CoordinatorReplay {
             let header = batch.header
             next = header.nextOffset
             guard next > start else { continue }
+            try RecordBatchHeader.verifyCRC(bytes, at: batch.range.lowerBound, header: header)
             let records = try BatchReader.records(
                 bytes, at: batch.range.lowerBound, limit: Self.decompressedLimit)
             for record in records where record.offset >= start {

@@ -136,7 +136,7 @@ public final class TransactionMachine: CoordinatorMachine {
     private func forgetExpired(_ now: Moment) {
         let expired = transactions.filter {
             $0.value.state != .ongoing && !$0.value.state.isPrepared
-                && $0.value.lastUpdateMs <= now.wallMs - settings.idExpirationMs
+                && $0.value.lastUpdateMs <= (now.expiryMs ?? now.wallMs) - settings.idExpirationMs
         }.keys.sortedByBytes()
         writeTombstones(of: expired)
     }

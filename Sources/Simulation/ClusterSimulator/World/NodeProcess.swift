@@ -241,8 +241,8 @@ final class NodeProcess {
             }
         case .background(let job):
             after(us: 1...5000) { [self] in
-                // A job that changes a tiered log takes the flush lock.
-                if tiering == nil { run(job) } else { whenNotFlushing { [self] in run(job) } }
+                // A job that changes a log takes the flush lock.
+                whenNotFlushing { [self] in run(job) }
             }
         case .tiering(let job): tiering?.submit(job)
         case .warm(let slices, let ticket):
@@ -453,24 +453,19 @@ final class NodeProcess {
         every(ms: world.options.checkpointMs) { $0.checkpoint(.highWatermark) }
         let cleaning = world.options.cleaning
         every(ms: cleaning?.checkpointMs ?? 1900) { $0.checkpoint(.recoveryPoint) }
-        every(ms: 2300) { $0.checkpoint(.logStartOffset) }
+        every(ms: 2300) { [self] round in betweenFlushes { round.checkpoint(.logStartOffset) } }
         let node = self.node
         every(ms: 1000) { [self] round in betweenFlushes { round.flushClosedSegments() } }
         let isBrief = world.options.damage != nil
-        if tiering == nil {
-            every(ms: isBrief ? DamagePlan.retentionCheckMs : 3100) {
-                $0.applyRetention(now: node.now.wallMs)
-            }
-        } else {
-            every(ms: TierPlan.retentionCheckMs) { [self] round in
-                betweenFlushes { round.applyRetention(now: node.now.wallMs) }
-            }
+        let retentionMs = isBrief ? DamagePlan.retentionCheckMs : 3100
+        every(ms: tiering == nil ? retentionMs : TierPlan.retentionCheckMs) { [self] round in
+            betweenFlushes { round.applyRetention(now: node.now) }
         }
         every(ms: cleaning?.roundMs ?? (isBrief ? DamagePlan.cleanerMs : 2700)) { [self] _ in
             guard let cleaning else {
-                return betweenFlushes { [self] in cleaner.round(view, now: node.now.wallMs) }
+                return betweenFlushes { [self] in cleaner.round(view, now: view.expiryTime(node.now)) }
             }
-            if cleaner.begin(view, now: node.now.wallMs) { clean(pauseUs: cleaning.pauseUs) }
+            if cleaner.begin(view, now: view.expiryTime(node.now)) { clean(pauseUs: cleaning.pauseUs) }
             return .init()
         }
         guard world.options.changes.directories > 1 else { return }

@@ -230,6 +230,7 @@ extension PartitionLog {
         var position = 0
         var newEpochs: [LeaderEpochCache.Entry] = []
         var epoch = epochs.latest
+        var denseFrom = gaps.denseFrom
         while let header = try BatchCheck.replicated(batches, at: position) {
             if let lastEpoch,
                 header.partitionLeaderEpoch > lastEpoch
@@ -237,18 +238,15 @@ extension PartitionLog {
             {
                 break
             }
-            guard header.baseOffset >= staged.nextOffset, header.lastOffsetDelta >= 0 else {
-                throw .kafka(
-                    .unknownServerError,
-                    "cannot append a batch at offset \(header.baseOffset) to \(topicPartition): "
-                        + "the next offset is \(staged.nextOffset)")
-            }
+            let previous = first == nil ? epochs.epoch(of: logEndOffset + -1) : epoch
+            try check(header, follows: staged.nextOffset, in: lastEpoch == nil ? .none : previous)
             if first == nil {
                 first = header.baseOffset
                 segmentBase = baseOfSegment(from: header.baseOffset, to: header.lastOffset)
             } else if header.lastOffset - segmentBase > LogSegment.maxOffsetSpan {
                 break
             }
+            if !header.isDense(from: staged.nextOffset) { denseFrom = header.nextOffset }
             staged.nextOffset = header.baseOffset
             if header.hasProducerID {
                 try stageProducer(header, batches, at: position, nil, &staged)
@@ -266,6 +264,7 @@ extension PartitionLog {
         }
         let whole = batches.extracting(0..<position)
         let rolled = try write(whole, from: first, staged, max(now, staged.maxTimestamp))
+        allowGaps(below: denseFrom)
         for entry in newEpochs where epochs.assign(entry.epoch, at: entry.startOffset) {
             unsynced.epochs = true
         }
@@ -273,6 +272,21 @@ extension PartitionLog {
             AppendInfo(baseOffset: first, lastOffset: staged.nextOffset + -1, rolled: rolled),
             position
         )
+    }
+
+    /// Checks that a replicated batch lowers neither the offset nor the leader epoch. The CRC does
+    /// not cover them.
+    private func check(
+        _ header: RecordBatchHeader, follows next: Offset, in epoch: LeaderEpoch
+    ) throws(AppendError) {
+        let isOlder = header.partitionLeaderEpoch < epoch && header.partitionLeaderEpoch != .none
+        guard header.baseOffset < next || header.lastOffsetDelta < 0 || isOlder else { return }
+        throw .kafka(
+            .unknownServerError,
+            "cannot append a batch at offset \(header.baseOffset) to \(topicPartition): "
+                + (isOlder
+                    ? "its leader epoch \(header.partitionLeaderEpoch) is older than \(epoch)"
+                    : "the next offset is \(next)"))
     }
 
     /// Writes validated batches and applies their state changes. Returns whether a new segment was

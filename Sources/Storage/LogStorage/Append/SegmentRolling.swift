@@ -57,6 +57,7 @@ extension PartitionLog {
         }
         active.closeFiles()
         unsynced.segments.append(active)
+        if active.baseOffset < gaps.denseFrom { unsynced.manifest = keepsManifest }
         segments.append(segment)
     }
 

@@ -9,6 +9,10 @@ public struct CleanerInput: Sendable {
     /// The log's truncation count. Segment contents may differ after a truncation.
     let generation: Int
     let gapLimit: Offset?
+    let gaps: GapRules
+    let logStartOffset: Offset
+    /// The base offset of the segment after `segments`.
+    let segmentsEnd: Offset
     let flushedOffset: Offset
     /// All closed segments below `range.firstUncleanableOffset`, oldest first.
     let segments: [CleanerSegment]
@@ -224,8 +228,13 @@ public final class CleanerWork {
 
     private func reopen(_ open: SegmentWalk?, _ index: Int) throws(CleanerError) -> SegmentWalk {
         if let open { return open }
+        let segment = input.segments[index]
+        let end = input.segments.dropFirst(index + 1).first?.baseOffset ?? input.segmentsEnd
+        // Records below the log start offset may be missing.
+        let gaps = end > input.logStartOffset ? input.gaps : GapRules(denseFrom: end)
         return try SegmentWalk(
-            input.segments[index], in: input.directory, fileSystem: input.fileSystem)
+            segment, BatchOrder(gaps: gaps, next: segment.baseOffset, end: end),
+            in: input.directory, fileSystem: input.fileSystem)
     }
 
     /// Returns the base offset of the next segment.

@@ -57,7 +57,9 @@ extension PartitionLog {
         }
         return CleanerInput(
             directory: directory, fileSystem: fileSystem, config: config,
-            generation: unsynced.generation, gapLimit: gapLimit, flushedOffset: flushedOffset,
+            generation: unsynced.generation, gapLimit: gapLimit, gaps: gaps,
+            logStartOffset: logStartOffset, segmentsEnd: segments[closed.count].baseOffset,
+            flushedOffset: flushedOffset,
             segments: closed.map {
                 CleanerSegment(
                     baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
@@ -65,13 +67,13 @@ extension PartitionLog {
             range: range)
     }
 
-    /// Replaces a group of segments with the cleaned segment that `work` has ready.
+    /// Adds the swap that `work` has ready to the manifest, and returns the indexes of the segments
+    /// that it replaces. An owner whose flushes run concurrently must call this and flush the log
+    /// before `swap`.
     ///
-    /// This only renames files. Returns the obsolete files, which the caller must delete after
-    /// `file.delete.delay.ms`.
-    /// - Throws: `superseded` if the log has changed since the work started, is being moved to
-    ///   another directory, or is retired; cancel the work then. `io` if the log has failed.
-    public func swap(_ work: CleanerWork, now: Int64) throws(CleanerError) -> [String] {
+    /// - Throws: `superseded`, as `swap` does.
+    @discardableResult
+    package func announceSwap(_ work: CleanerWork) throws(CleanerError) -> Range<Int> {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
         guard let first, failure == nil, moving == nil, allowsCleaning,
@@ -80,11 +82,28 @@ extension PartitionLog {
             matches(ready.replaced, at: first)
         else { throw .superseded }
         let range = first..<first + ready.replaced.count
+        let end = segments[range.upperBound].baseOffset
+        announcedSwap = .init(base: segments[first].baseOffset, end: end, size: ready.writer.count)
+        allowGaps(below: end)
+        updateUnsyncedManifest()
+        return range
+    }
+
+    /// Replaces a group of segments with the cleaned segment that `work` has ready.
+    ///
+    /// An announced swap only renames files. Returns the obsolete files, which the caller must
+    /// delete after `file.delete.delay.ms`.
+    /// - Throws: `superseded` if the log has changed since the work started, is being moved to
+    ///   another directory, or is retired; cancel the work then. `io` if the log has failed.
+    public func swap(_ work: CleanerWork, now: Int64) throws(CleanerError) -> [String] {
+        let ready = work.readySegment
+        let range = try announceSwap(work)
         gapLimit = work.gapLimit
         work.willSwap()
         do throws(LogError) {
             let files = try failingLog { () throws(FileError) in
-                try replace(range, with: ready.writer, now)
+                if storedManifest?.swap != announcedSwap { try storeManifest() }
+                return try replace(range, with: ready.writer, now)
             }
             work.didSwap()
             return files
@@ -119,6 +138,8 @@ extension PartitionLog {
         segments.replaceSubrange(range, with: [segment])
         unsynced.segments.removeAll { old in replaced.contains { $0 === old } }
         unsynced.names = true
+        announcedSwap = nil
+        updateUnsyncedManifest()
         // Keep only the snapshots at segment base offsets, and the latest one.
         let last = snapshots.last
         let strays = snapshots.filter { snapshot in

@@ -10,21 +10,30 @@ struct CleanerSegment: Sendable, Equatable {
     var modified: Int64
 }
 
-/// Reads a closed segment sequentially, several complete batches at a time.
+/// Reads a closed segment sequentially, several complete batches at a time. It throws `corrupt`
+/// at damage and at missing records, which compaction would otherwise turn into a valid gap.
 struct SegmentWalk {
     let path: String
     let size: Int
     private(set) var position = 0
     private let file: any StorageFile
+    private var order: BatchOrder
 
     init(
-        _ segment: CleanerSegment, in directory: String, fileSystem: any FileSystem
+        _ segment: CleanerSegment, _ order: BatchOrder, in directory: String,
+        fileSystem: any FileSystem
     ) throws(CleanerError) {
         let name = SegmentFileName(baseOffset: segment.baseOffset, kind: .log)
         path = SmallFile.path(directory, name.text)
         size = segment.logBytes
+        self.order = order
         let path = self.path
         file = try CleanerWork.io { () throws(FileError) in try fileSystem.open(path, .read) }
+        try checkEnd()
+    }
+
+    private func checkEnd() throws(CleanerError) {
+        if isAtEnd, !order.isComplete { throw .corrupt(path: path, reason: order.missingRecords) }
     }
 
     var isAtEnd: Bool { position >= size }
@@ -45,6 +54,7 @@ struct SegmentWalk {
             throw .corrupt(path: path, reason: "incomplete record batch at position \(position)")
         }
         position += consumed
+        try checkEnd()
         return bytes.count
     }
 
@@ -63,7 +73,7 @@ struct SegmentWalk {
         return length <= Int(Int32.max) && length + 12 <= size - position ? length + 12 : nil
     }
 
-    private func walk(
+    private mutating func walk(
         _ bytes: [UInt8], _ body: (RawSpan, RecordBatchHeader) throws(CleanerError) -> Bool
     ) throws(CleanerError) -> Int {
         // Bytes have no padding; the array outlives the walk.
@@ -81,6 +91,10 @@ struct SegmentWalk {
                 throw .corrupt(path: path, reason: "\(error)")
             }
             guard let batch else { return batches.position }
+            guard order.accept(batch.header) else {
+                let reason = order.invalidBatch(at: position + batch.range.lowerBound)
+                throw .corrupt(path: path, reason: reason)
+            }
             guard try body(span.extracting(batch.range), batch.header) else {
                 return batch.range.upperBound
             }

@@ -11,6 +11,7 @@ struct LoadedLog {
     var epochs: LeaderEpochCache
     var unsynced: PartitionLog.Unsynced
     var setAside: SetAside?
+    var gaps: GapRules
 }
 
 extension PartitionLog {
@@ -27,7 +28,7 @@ extension PartitionLog {
     /// - Parameters:
     ///   - topicID: written to `partition.metadata` if the file does not have an ID yet.
     ///   - recoveryPoint: the offset up to which the log is known to be durable.
-    ///   - logStartOffset: from the checkpoint; lower offsets are not readable.
+    ///   - logStartOffset: from the checkpoint. It applies if the log has no manifest.
     ///   - cleanedOffset: from `cleaner-offset-checkpoint`; the log may have gaps below it.
     ///   - now: milliseconds since the epoch.
     /// - Throws: `corrupt` if `partition.metadata` is corrupt or belongs to another topic.
@@ -56,6 +57,7 @@ extension PartitionLog {
             recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
             cleanedOffset: cleanedOffset, gapLimit: gapLimit, cleanShutdown: cleanShutdown,
             epochs: try isNew ? LeaderEpochCache() : .read(directory, fileSystem), now: now)
+        if topicID == .metadataTopic { loader.gaps.denseFrom = .zero }
         let names = try isNew ? [] : loader.prepare()
         do throws(FileError) {
             var loaded = try loader.load(names)
@@ -79,6 +81,9 @@ extension PartitionLog {
                 log.gapLimit = .zero
             }
             if let topicID, found == nil { try log.writeMetadata(topicID) }
+            (log.storedManifest, log.ignoredFiles) = (loader.manifest, loader.ignoredFiles)
+            log.updateUnsyncedManifest()
+            try log.trimStoredManifest()
             return log
         } catch {
             throw .io(error)

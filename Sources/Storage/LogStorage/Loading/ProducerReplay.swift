@@ -58,11 +58,25 @@ struct ProducerReplay {
             guard next > table.endOffset, segment.baseOffset < end, segment.size > 0 else {
                 continue
             }
-            guard let batch = try segment.batch(holding: table.endOffset) else { continue }
-            try Self.replay(segment, at: batch.position, from: table.endOffset, upTo: end, &table)
+            let position = try Self.position(of: table.endOffset, in: segment)
+            try Self.replay(segment, at: position, from: table.endOffset, upTo: end, &table)
         }
         table.endOffset = end
         return table
+    }
+
+    /// Returns where the replay of a segment starts. Damage limits it to the batches before the
+    /// damage, and is reported when the records are read.
+    private static func position(of offset: Offset, in segment: LogSegment) throws(FileError) -> Int
+    {
+        let order = BatchOrder(
+            gaps: GapRules(denseFrom: Offset(.max)), next: segment.baseOffset, end: Offset(.max))
+        do throws(FileError) {
+            return try segment.batch(holding: offset, order)?.position ?? segment.size
+        } catch {
+            guard error.isDamage else { throw error }
+            return 0
+        }
     }
 
     private func path(_ snapshot: Offset) -> String {

@@ -17,9 +17,14 @@ struct SegmentLoader {
     let now: Int64
     /// The contents of `RemoteStartFile`.
     var remoteStart: Offset?
+    var manifest: LogManifest?
+    /// Without a manifest, compaction may explain any gap in the existing records.
+    var gaps = GapRules(denseFrom: Offset(.max))
+    /// See `PartitionLog.ignoredFiles`.
+    var ignoredFiles: [String] = []
 
-    /// Completes an interrupted restart and reads `RemoteStartFile`. Returns the names of the files
-    /// in the directory, for `load`.
+    /// Completes an interrupted restart, and reads `RemoteStartFile` and the manifest. Returns the
+    /// names of the files in the directory, for `load`.
     mutating func prepare() throws(LogError) -> [String] {
         var names: [String]
         let restart: RestartCommit?
@@ -34,13 +39,15 @@ struct SegmentLoader {
             throw .io(error)
         }
         if restart != nil { epochs = try LeaderEpochCache.read(directory, fileSystem) }
-        guard names.contains(RemoteStartFile.name) else { return names }
         do throws(LogDirectoryError) {
-            remoteStart = try RemoteStartFile.read(in: directory, fileSystem)
+            if names.contains(RemoteStartFile.name) {
+                remoteStart = try RemoteStartFile.read(in: directory, fileSystem)
+            }
         } catch {
             throw LogError(error)
         }
         logStartOffset = max(logStartOffset, remoteStart ?? .zero)
+        if names.contains(LogManifest.name.text) { try readManifest() }
         return names
     }
 
@@ -53,20 +60,23 @@ struct SegmentLoader {
     private func logStart(firstSegment: Offset) -> Offset {
         if PlantedBug.tierRaisedStart.isPlanted { return max(logStartOffset, firstSegment) }
         if remoteStart != nil { return logStartOffset }
+        if PlantedBug.inferredStart.isPlanted { return max(logStartOffset, firstSegment) }
+        if manifest != nil { return logStartOffset }
         guard config.tiering?.mode == .tiered, let earliest = epochs.entries.first else {
-            return max(logStartOffset, firstSegment)
+            return max(logStartOffset, min(gaps.lost.first?.base ?? firstSegment, firstSegment))
         }
         return max(logStartOffset, min(earliest.startOffset, firstSegment))
     }
 
-    func load(_ names: [String]) throws(FileError) -> LoadedLog {
+    mutating func load(_ names: [String]) throws(FileError) -> LoadedLog {
         let files = try settledFiles(names)
         var segments = try openSegments(files)
+        findLosses(segments, names)
         var snapshots = files.filter { $0.kind == .producerSnapshot }.map(\.baseOffset).sorted()
         var unsynced = PartitionLog.Unsynced()
         var epochs = epochs
         var producers: ProducerTable?
-        var setAside: SetAside?
+        var aside = SetAsideFiles(directory: directory, fileSystem: fileSystem)
 
         var first = firstToRecover(segments, files)
         var end: Offset?
@@ -74,9 +84,10 @@ struct SegmentLoader {
             try last.readAheadFirstBatch()
             let found = try last.end()
             end = found.nextOffset
-            // Recover the last segment if it ends in invalid bytes. Records appended after them
-            // would be unreachable.
-            if found.position < last.size { first = segments.count - 1 }
+            // Recover the last segment if it ends in invalid bytes, or at another offset than at
+            // shutdown. Records appended after damage would be unreachable.
+            let hasMoved = manifest != nil && recoveryPoint > .zero && end != recoveryPoint
+            if found.position < last.size || hasMoved { first = segments.count - 1 }
         }
         if let first {
             var recovery = SegmentRecovery(loader: self, segments: segments, snapshots: snapshots)
@@ -86,26 +97,21 @@ struct SegmentLoader {
             snapshots = recovery.snapshots
             epochs = recovery.epochs
             producers = recovery.producers
-            setAside = recovery.aside.result
+            aside = recovery.aside
             unsynced.segments = Array(segments[min(first, segments.count)...].dropLast())
             unsynced.epochs = true
             unsynced.names = true
             end = try segments.last?.nextOffset()
         }
         if let found = end, found < logStartOffset {
-            // The log ends below its checkpointed start offset, so no remaining record is readable.
-            // Delete everything and start empty.
-            for segment in segments { try removeFiles(of: segment) }
+            try discard(segments, &aside)
             for snapshot in snapshots { try remove(snapshot) }
             (segments, snapshots, producers, end) = ([], [], nil, nil)
             epochs.removeAll()
         }
-        if segments.isEmpty {
-            segments = [try makeSegment(at: logStartOffset)]
-            unsynced.names = true
-        }
         let logEnd = end ?? logStartOffset
-        let logStart = self.logStart(firstSegment: segments[0].baseOffset)
+        let logStart = self.logStart(firstSegment: segments.first?.baseOffset ?? logStartOffset)
+        if try cover(logStart, &segments) { unsynced.names = true }
         let localStart = max(logStart, segments[0].baseOffset)
         // Truncate the leader epochs from the start first, so that an empty log ends up with no
         // epoch, as it would at the next start.
@@ -113,18 +119,38 @@ struct SegmentLoader {
         changed = epochs.truncate(fromEnd: logEnd) || changed
         unsynced.epochs = unsynced.epochs || changed
         try removeStraySnapshots(&snapshots, segments, logEnd)
-        let table: ProducerTable
-        if let producers {
-            table = producers
-        } else {
-            table = try loadProducers(&snapshots, segments, logEnd)
-        }
+        let table =
+            if let producers { producers } else { try loadProducers(&snapshots, segments, logEnd) }
+        gaps.denseFrom = min(gaps.denseFrom, logEnd)
+        gaps.lost.removeAll { $0.end > segments[segments.count - 1].baseOffset }
         try prepareForUse(segments, files)
         return LoadedLog(
             logStartOffset: logStart, logEndOffset: logEnd,
             flushedOffset: cleanShutdown ? logEnd : max(min(recoveryPoint, logEnd), localStart),
             segments: segments, producers: table, snapshots: snapshots, epochs: epochs,
-            unsynced: unsynced, setAside: setAside)
+            unsynced: unsynced, setAside: aside.result, gaps: gaps)
+    }
+
+    /// Removes the segments of a log that ends below its start offset. They are set aside unless
+    /// the manifest confirms that offset.
+    private func discard(_ segments: [LogSegment], _ aside: inout SetAsideFiles) throws(FileError) {
+        for segment in segments {
+            if manifest == nil { try aside.take(segment, behind: logStartOffset) }
+            try removeFiles(of: segment)
+        }
+        if aside.result != nil { try aside.sync() }
+    }
+
+    /// Adds an empty segment if none covers the log start offset. Returns whether it did.
+    ///
+    /// Missing oldest segments thus become a gap, which reads report. The segment for that starts
+    /// at offset 0, where it cannot hide files that an operator restores.
+    private func cover(_ start: Offset, _ segments: inout [LogSegment]) throws(FileError) -> Bool {
+        if let first = segments.first, first.baseOffset <= start || mayHaveRemoteHead {
+            return false
+        }
+        segments.insert(try makeSegment(at: segments.isEmpty ? start : .zero), at: 0)
+        return true
     }
 
     // MARK: Files
@@ -133,10 +159,11 @@ struct SegmentLoader {
     ///
     /// Incomplete cleaner output (`.cleaned`) is deleted and complete output (`.swap`) is
     /// installed. `.deleted` files and indexes without a log file are deleted.
-    private func settledFiles(_ names: [String]) throws(FileError) -> [SegmentFileName] {
+    private mutating func settledFiles(_ names: [String]) throws(FileError) -> [SegmentFileName] {
         var files: [SegmentFileName] = []
         for name in names {
-            guard let file = SegmentFileName(name), file != GapLimit.name else { continue }
+            guard let file = SegmentFileName(name), file != GapLimit.name, file != LogManifest.name
+            else { continue }
             if file.state == .deleted {
                 sometimes(.deletedFilesRemoved)
                 try remove(file)
@@ -170,7 +197,7 @@ struct SegmentLoader {
 
     /// Deletes the segments that the swap files replace, and renames the swap files to their live
     /// names.
-    private func finishSwap(_ files: inout [SegmentFileName]) throws(FileError) {
+    private mutating func finishSwap(_ files: inout [SegmentFileName]) throws(FileError) {
         let swaps = files.filter { $0.state == .swap }
         guard let low = swaps.map(\.baseOffset).min() else { return }
         sometimes(.swapFinished)
@@ -186,6 +213,8 @@ struct SegmentLoader {
                 && (file.baseOffset >= low && file.baseOffset < high
                     || bases.contains(file.baseOffset))
         }
+        let later = files.filter { $0.kind == .log && $0.state == .live && !isReplaced($0) }
+        try recordSwap(from: low, upTo: later.map(\.baseOffset).filter { $0 > low }.min() ?? high)
         for file in files where isReplaced(file) { try remove(file) }
         files.removeAll(where: isReplaced)
         for swap in swaps {

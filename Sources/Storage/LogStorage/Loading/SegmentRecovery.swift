@@ -46,7 +46,7 @@ struct SegmentRecovery {
         {
             let scan = SegmentScan(
                 segment: segments[index], trustedBelow: loader.trustedBelow,
-                largestBatch: loader.config.maxMessageBytes)
+                denseFrom: loader.gaps.denseFrom, largestBatch: loader.config.maxMessageBytes)
             let isWhole = try scan.run(&found, &aside)
             segments[index].closeFiles()
             index += 1
@@ -68,7 +68,8 @@ struct SegmentRecovery {
         if PlantedBug.joinedHole.isPlanted { return base > found.next }
         let gapsBelow = max(
             loader.trustedBelow, logStart, loader.cleanedOffset, loader.gapLimit ?? .zero)
-        guard base > found.next else { return false }
+        guard base > found.next, base <= max(loader.gaps.denseFrom, loader.trustedBelow, logStart)
+        else { return false }
         if base <= gapsBelow || loader.mayHaveGaps(behind: found) {
             sometimes(.compactionGapKept, when: base > max(loader.trustedBelow, logStart))
             return true
@@ -94,6 +95,8 @@ struct SegmentScan {
     let segment: LogSegment
     /// Batches below this offset are known to be durable, so their CRC is not checked.
     let trustedBelow: Offset
+    /// A batch that leaves a gap at or above this offset is damaged.
+    let denseFrom: Offset
     /// `max.message.bytes`
     let largestBatch: Int
     private static let chunkBytes = 1 << 20
@@ -123,6 +126,7 @@ struct SegmentScan {
         let first = header.magic >= 2 ? header.baseOffset : header.lastOffset
         return first >= next && header.lastOffsetDelta >= 0
             && header.lastOffset - segment.baseOffset <= LogSegment.maxOffsetSpan
+            && (header.nextOffset <= denseFrom || header.isDense(from: next))
     }
 
     private func take(
@@ -130,10 +134,7 @@ struct SegmentScan {
         _ found: inout Found
     ) throws(FileError) {
         try segment.note(header, at: position)
-        let isDense =
-            header.magic >= 2 && header.baseOffset == found.next
-            && Int64(header.recordCount) == Int64(header.lastOffsetDelta) + 1
-        if !isDense { found.hasGaps = true }
+        if !header.isDense(from: found.next) { found.hasGaps = true }
         found.next = header.nextOffset
         guard header.magic >= 2 else { return }
         if header.partitionLeaderEpoch > found.epochs.latest {

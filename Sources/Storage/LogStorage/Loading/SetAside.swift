@@ -1,12 +1,12 @@
 import KafkaRecords
 public import KafkaWire
 
-/// Unexplained data that recovery found beyond the log end. It is kept in a subdirectory of the
-/// partition directory, which is never loaded as a log.
+/// Data that recovery or a follower's truncation removed from a log without evidence that it is
+/// obsolete. It is kept in a subdirectory of the partition directory, which is never loaded.
 public struct SetAside: Sendable, Equatable {
-    /// The subdirectory that holds the files that recovery set aside.
+    /// The subdirectory that holds the files.
     public let directory: String
-    /// The log end offset after recovery, which excludes the set-aside data.
+    /// The new log end offset, which excludes the set-aside data.
     public let logEndOffset: Offset
     public internal(set) var files = 0
     public internal(set) var bytes = 0
@@ -55,19 +55,28 @@ struct SetAsideFiles {
     ) throws(FileError) {
         guard try !segment.endsInPart(at: position, largestBatch: largestBatch) else { return }
         sometimes(.damagedEndKept)
-        let name = SegmentFileName(baseOffset: segment.baseOffset, kind: .log)
-        let copy = try fileSystem.open("\(makeDirectory(end))/\(name.text)", .create)
-        let file = try segment.file()
-        var copied = 0
-        while position + copied < segment.size {
-            let count = min(Self.chunkBytes, segment.size - position - copied)
-            let bytes = try file.readBytes(at: position + copied, count: count)
+        let tail = FileSlice(
+            file: try segment.file(), position: position, count: segment.size - position)
+        try copy(tail, ofSegment: segment.baseOffset, behind: end)
+        try sync()
+    }
+
+    /// Copies and syncs a part of a segment, under the name of its `.log` file.
+    mutating func copy(
+        _ part: FileSlice, ofSegment base: Offset, behind end: Offset
+    ) throws(FileError) {
+        let target = try makeDirectory(end)
+        guard part.count > 0 else { return }
+        let name = SegmentFileName(baseOffset: base, kind: .log)
+        let copy = try fileSystem.open("\(target)/\(name.text)", .create)
+        for copied in stride(from: 0, to: part.count, by: Self.chunkBytes) {
+            let count = min(Self.chunkBytes, part.count - copied)
+            let bytes = try part.file.readBytes(at: part.position + copied, count: count)
             // Bytes have no padding; the array outlives the call.
             try unsafe copy.write(bytes.span.bytes, at: copied)
-            copied += count
         }
         try copy.sync()
-        count(copied)
+        count(part.count)
     }
 
     /// Makes the file moves durable.
@@ -106,7 +115,9 @@ extension LogSegment {
         let file = try file()
         let start = try file.readBytes(at: position, count: RecordBatchHeader.logOverhead)
         let length = start[8..<12].reduce(0) { $0 << 8 | Int($1) }
-        if length > rest - start.count, length <= largestBatch { return true }
+        if length > rest - start.count, length <= largestBatch {
+            return !Self.hasWrongLength(try file.readBytes(at: position, count: rest))
+        }
         var checked = 0
         while checked < rest {
             let bytes = try file.readBytes(
@@ -115,5 +126,22 @@ extension LogSegment {
             checked += bytes.count
         }
         return true
+    }
+
+    /// Returns whether a batch that seems to be incomplete is whole, and only its length is wrong.
+    /// It then ends where its successor's base offset appears, or else with `bytes`.
+    private static func hasWrongLength(_ bytes: [UInt8]) -> Bool {
+        // Bytes have no padding.
+        guard let header = try? unsafe RecordBatchHeader(bytes.span.bytes) else { return false }
+        var successor: [UInt8] = []
+        successor.appendBigEndian(UInt64(bitPattern: header.nextOffset.rawValue))
+        // Records may contain the same bytes, so a few candidates are tried.
+        let ends = bytes.indices.dropFirst(RecordBatchHeader.byteCount).lazy
+            .filter { bytes[$0...].starts(with: successor) }.prefix(16)
+        return (Array(ends) + [bytes.count]).contains { end in
+            var batch = Array(bytes[..<8])
+            batch.appendBigEndian(UInt32(end - RecordBatchHeader.logOverhead))
+            return isBatch(batch + bytes[RecordBatchHeader.logOverhead..<end])
+        }
     }
 }

@@ -53,7 +53,8 @@ extension PartitionLog {
     /// removed it.
     func header(at offset: Offset) throws(LogError) -> RecordBatchHeader? {
         try reading { () throws(FileError) in
-            try segments[segmentIndex(of: offset)].batch(holding: offset)?.header
+            let index = segmentIndex(of: offset)
+            return try segments[index].batch(holding: offset, order(ofSegment: index))?.header
         }
     }
 
@@ -84,6 +85,7 @@ extension PartitionLog {
                 unsynced.epochs = true
             }
             logEndOffset = handover.end
+            if isShort { allowGaps(below: handover.end) }
             if isShort, gapLimit != nil { try setGapLimit(handover.end) }
             if isShort || rolls && active.size > 0 {
                 try rollSegment(at: handover.end, now: now)

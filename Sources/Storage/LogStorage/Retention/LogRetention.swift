@@ -16,34 +16,63 @@ extension PartitionLog {
     /// the log start offset. Also closes the files that readers opened in closed segments.
     /// A tiered log applies local retention instead, and keeps its log start offset.
     ///
-    /// Under the lock, this only changes directory entries and reads each segment's largest
-    /// timestamp from its indexes.
+    /// This may write the manifest. An owner whose flushes run concurrently calls `expire`, flushes
+    /// the log and calls `deleteExpired` instead.
     /// - Parameter now: milliseconds since the epoch.
     public func applyRetention(now: Int64, highWatermark: Offset) throws(LogError)
         -> RetentionResult
     {
+        let reasons = try expire(now: now, upTo: highWatermark)
+        if !reasons.isEmpty { try failingLog { () throws(FileError) in try storeManifest() } }
+        return try deleteExpired(because: reasons, now: now, highWatermark: highWatermark)
+    }
+
+    /// Advances the log start offset past the segments below `end` that are past retention, and
+    /// returns the reason for each. Reads each segment's largest timestamp from its indexes.
+    ///
+    /// The uploader expires the records of a tiered log, unless `remote.log.copy.disable` is set.
+    package func expire(now: Int64, upTo end: Offset) throws(LogError) -> [RetentionPlan.Reason] {
         self.now = max(self.now, now)
+        if let tiering = config.tiering, tiering.mode != .backup {
+            guard tiering.mode == .tiered, tiering.isCopyDisabled else { return [] }
+        }
+        let plan = try plan(config, now: now, upTo: end)
+        guard plan.count > 0 else { return [] }
+        if plan.rollsActiveSegment {
+            sometimes(.retentionRollsSegment)
+            try failingLog { () throws(FileError) in
+                try rollSegment(at: logEndOffset, now: self.now)
+            }
+        }
+        raiseStart(to: segments[plan.count].baseOffset)
+        return plan.reasons
+    }
+
+    /// Deletes the segments below the durable log start offset or, for a tiered log, applies local
+    /// retention. Only changes directory entries.
+    ///
+    /// - Parameter reasons: the result of `expire`.
+    package func deleteExpired(
+        because reasons: [RetentionPlan.Reason], now: Int64, highWatermark: Offset
+    ) throws(LogError) -> RetentionResult {
+        active.forgetBatches()
         if config.tiering?.mode == .tiered {
             return try applyLocalRetention(now: now, highWatermark: highWatermark)
         }
-        let plan = try retentionPlan(now: now, highWatermark: highWatermark)
         for segment in segments.dropLast() { segment.closeFiles() }
-        guard plan.count > 0 else { return RetentionResult() }
-        let result = try deleteSegments(plan, now: now)
-        raiseStart(to: segments[0].baseOffset)
-        return result
+        let start = min(logStartOffset, storedManifest?.logStartOffset ?? logStartOffset)
+        return try deleteSegments(because: Array(reasons.prefix(segmentIndex(of: start))))
     }
 
-    /// Renames the planned segments for deletion. The log start offset does not change.
-    func deleteSegments(_ plan: RetentionPlan, now: Int64) throws(LogError) -> RetentionResult {
-        try failingLog { () throws(FileError) in
-            if plan.rollsActiveSegment {
-                sometimes(.retentionRollsSegment)
-                try rollSegment(at: logEndOffset, now: now)
-            }
+    /// Renames the oldest segments for deletion, one for each reason. The log start offset does not
+    /// change.
+    func deleteSegments(because reasons: [RetentionPlan.Reason]) throws(LogError) -> RetentionResult
+    {
+        guard !reasons.isEmpty else { return RetentionResult() }
+        return try failingLog { () throws(FileError) in
             sometimes(.retentionDeletes)
-            let given = Array(segments[..<plan.count])
-            var result = RetentionResult(reasons: plan.reasons)
+            let given = Array(segments[..<reasons.count])
+            var result = RetentionResult(reasons: reasons)
             for segment in given {
                 result.bytes += segment.size
                 result.files += try renameForDeletion(segment)
@@ -75,11 +104,13 @@ extension PartitionLog {
         let summaries = try reading { () throws(FileError) in
             var isExpired = limit != nil
             var summaries: [SegmentSummary] = []
-            for segment in segments {
+            let first = segmentIndex(of: logStartOffset)
+            for (index, segment) in segments.enumerated() {
                 // Retention stops at the first unexpired segment, so do not read the timestamps of
                 // later ones.
-                let largest = isExpired ? try segment.largestTimestamp() : .max
-                if isExpired, let limit { isExpired = now &- largest > limit || largest < 0 }
+                let isAged = isExpired && index >= first
+                let largest = isAged ? try retentionTimestamp(ofSegment: index) : .max
+                if isAged, let limit { isExpired = now &- largest > limit || largest < 0 }
                 summaries.append(
                     SegmentSummary(
                         baseOffset: segment.baseOffset, sizeInBytes: segment.size,
@@ -90,6 +121,15 @@ extension PartitionLog {
         return RetentionPlan(
             segments: summaries, config: config, logStartOffset: logStartOffset,
             logEndOffset: logEndOffset, highWatermark: end, now: now)
+    }
+
+    /// Returns the timestamp from which a segment's age counts. Its deletion also passes any
+    /// missing records that follow it, which other replicas may have, so they expire with the next
+    /// segment.
+    private func retentionTimestamp(ofSegment index: Int) throws(FileError) -> Int64 {
+        let own = try segments[index].largestTimestamp()
+        guard try lacksRecords(afterSegment: index) else { return own }
+        return max(segments[index].size > 0 ? own : 0, try segments[index + 1].largestTimestamp())
     }
 
     /// Renames the files of an obsolete segment to `.deleted`. Returns their new paths.

@@ -43,6 +43,10 @@ final class LogSegment {
     private var rollingTimestamp: Int64?
     /// The log's `cleaningCount` when the cleaner wrote this segment.
     var revision = 0
+    /// Whether a scan has found damage since the files were opened, so that it is not repeated.
+    var isDamaged = false
+    /// The offset after the last batch that `maxTimestamp` has taken into account.
+    private(set) var timestampedEnd = Offset.zero
 
     /// The segment's offset and time indexes. A class, so that each lookup retains one reference
     /// instead of two.
@@ -132,11 +136,13 @@ final class LogSegment {
     /// Releases all descriptors and the caches that only a segment in use needs.
     func closeFiles() {
         log = nil
+        isDamaged = false
         forgetBatches()
         closeIndexFiles()
     }
 
-    private func forgetBatches() { (recent, upcoming) = (RecentBatches(), UpcomingBatches()) }
+    /// Drops the cached batch positions, so that the next read checks the headers in the file.
+    func forgetBatches() { (recent, upcoming) = (RecentBatches(), UpcomingBatches()) }
 
     private func closeIndexFiles() { forEachIndexFile { $0.closeFile() } }
 
@@ -290,6 +296,7 @@ final class LogSegment {
             bytesSinceIndexEntry = 0
         }
         bytesSinceIndexEntry += header.sizeInBytes
+        timestampedEnd = header.nextOffset
     }
 
     private func makeIndexRoom(_ indexes: Indexes) throws(FileError) {
@@ -419,10 +426,9 @@ final class LogSegment {
         }
     }
 
-    /// Removes the batch that contains `offset` and all later batches.
-    func truncate(to offset: Offset, now: Int64) throws(FileError) {
+    /// Removes the offsets from `offset`, whose first batch is `found`.
+    func truncate(to offset: Offset, at found: Found?, now: Int64) throws(FileError) {
         forgetBatches()
-        let found = try batch(holding: offset)
         let indexes = try loadedIndexes()
         try indexes.offset.truncate(to: offset)
         try indexes.time.truncate(to: offset)
@@ -468,6 +474,7 @@ final class LogSegment {
             if timestamp > largest.timestamp {
                 largest = TimestampEntry(timestamp: timestamp, offset: header.lastOffset)
             }
+            timestampedEnd = header.nextOffset
             return true
         }
         return largest
@@ -478,9 +485,9 @@ final class LogSegment {
         for kind in SegmentFileKind.allCases where kind != .producerSnapshot {
             let new = SegmentFileName(baseOffset: baseOffset, kind: kind, state: newState)
             let old = path(kind)
-            // A missing `.log` file is an error; the other files are optional.
+            // A missing `.log` file is an error unless it is obsolete. The others are optional.
             let exists = try fileSystem.status(old) != nil
-            if exists || kind == .log {
+            if exists || kind == .log && newState != .deleted {
                 try fileSystem.rename(old, to: directory + "/" + new.text)
             }
         }

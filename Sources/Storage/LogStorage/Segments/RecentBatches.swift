@@ -39,10 +39,24 @@ struct RecentBatches {
         }
         return nil
     }
+
+    /// Like `LogSegment.readEnd`. Returns `nil` if `first` is not a recent batch.
+    func readEnd(from first: BatchExtent, below end: Offset, limit: Int) -> LogSegment.ReadEnd? {
+        let numbers = count - ring.count..<count
+        guard let oldest = numbers.first, ring[oldest % Self.most].position <= first.position
+        else { return nil }
+        var following: BatchExtent?
+        for number in numbers.reversed() {
+            let batch = ring[number % Self.most]
+            if batch.lastOffset < end, batch.end <= limit { return (batch, following) }
+            following = batch
+        }
+        return nil
+    }
 }
 
 /// The batches before which recent reads of a segment stopped. Readers that are catching up
-/// continue there without searching the index or reading the log.
+/// continue there without searching the index.
 struct UpcomingBatches {
     /// The maximum number of readers whose next batch is kept.
     static let capacity = 8

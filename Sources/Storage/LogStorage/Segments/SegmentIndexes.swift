@@ -32,12 +32,6 @@ struct OffsetIndex {
         try file.lastIndex { index throws(FileError) in try offset(index) <= target }
     }
 
-    /// Returns the index of the last entry whose position is at most `limit`, or -1 if there is
-    /// none.
-    func entry(atOrBefore limit: Int) throws(FileError) -> Int {
-        try file.lastIndex { index throws(FileError) in try position(index) <= limit }
-    }
-
     /// Drops the entries at or above `offset`.
     func truncate(to offset: Offset) throws(FileError) {
         try file.truncate(toCount: try entry(atOrBelow: offset + -1) + 1)

@@ -40,11 +40,10 @@ extension PartitionLog {
 
     func applyLocalRetention(now: Int64, highWatermark: Offset) throws(LogError) -> RetentionResult
     {
-        if config.tiering?.isCopyDisabled == true { try expireWithoutUploads(now, highWatermark) }
         let plan = try localRetentionPlan(now: now, highWatermark: highWatermark)
         for segment in segments.dropLast() { segment.closeFiles() }
         try updateRemoteHeadMarker(deleting: plan.count)
-        let result = plan.count > 0 ? try deleteSegments(plan, now: now) : RetentionResult()
+        let result = try deleteSegments(because: plan.reasons)
         // Roll an expired active segment so that it can be uploaded (KAFKA-15047). While earlier
         // segments wait for the store, that would only create more small ones.
         if segments.count == 1, try localPlan(now: now, upTo: highWatermark).rollsActiveSegment {
@@ -63,15 +62,6 @@ extension PartitionLog {
                 try RemoteHeadMarker.create(in: directory, fileSystem)
             }
         }
-    }
-
-    /// Advances the log start offset past the local segments that exceed total retention. With
-    /// `remote.log.copy.disable=true`, they would otherwise wait for an upload indefinitely.
-    private func expireWithoutUploads(_ now: Int64, _ highWatermark: Offset) throws(LogError) {
-        let plan = try self.plan(config, now: now, upTo: highWatermark)
-        guard plan.count > 0 else { return }
-        if plan.rollsActiveSegment { try rollActiveSegment(olderThanMs: .min, now: now) }
-        raiseStart(to: segments[plan.count].baseOffset)
     }
 
     /// The offset below which closed segments are uploaded, or durably below the log start offset.

@@ -9,6 +9,7 @@ extension PartitionLog {
         precondition(end >= logEndOffset, "a copy cannot end below its last batch")
         try failingLog { () throws(FileError) in
             if gapLimit != nil { try setGapLimit(end) }
+            if end > logEndOffset { allowGaps(below: end) }
             logEndOffset = end
             producers.endOffset = end
             if end > active.baseOffset { try rollSegment(at: end, now: now) }

@@ -45,6 +45,7 @@ extension PartitionLog {
             try commit.write(history, snapshot, in: directory, fileSystem)
             segments = [try commit.complete(in: directory, config, fileSystem, now: self.now)]
             (logStartOffset, logEndOffset) = (commit.start, commit.offset)
+            (storedManifest, gaps) = (nil, GapRules(denseFrom: .zero))
             epochs = history
             snapshots = [commit.offset]
             let replay = ProducerReplay(log: self, now: self.now)
@@ -111,6 +112,7 @@ struct RestartCommit {
         in directory: String, _ config: LogConfig, _ fileSystem: any FileSystem, now: Int64
     ) throws(FileError) -> LogSegment {
         func path(_ name: String) -> String { SmallFile.path(directory, name) }
+        try fileSystem.removeTree(LogManifest.path(in: directory))
         for name in try fileSystem.list(directory) where SegmentFileName(name)?.state == .live {
             try fileSystem.remove(path(name))
         }

@@ -34,7 +34,7 @@ import Testing
 
         let result = FollowerTruncation(
             cell: cell, leader: leader, epoch: epoch, target: .init(kind: .end, offset: .zero),
-            directories: node.view.directories
+            view: node.view
         ).run()
         #expect(result.failures.isEmpty)
         #expect(try file.read()[cell.topicPartition] == nil)

@@ -6,6 +6,15 @@ import Testing
 
 @testable import BrokerCore
 
+extension NodeMaintenance {
+    /// Applies retention as if the clocks had run steadily until `wallMs`.
+    func applyRetention(now wallMs: Int64) -> Outcome {
+        var outcome = Outcome()
+        for cell in view.allCells { applyRetention(to: cell, now: wallMs, &outcome) }
+        return outcome
+    }
+}
+
 /// The remote stores of a `TestNode`. They outlive its restarts, and respond immediately unless a
 /// test fails or holds their requests.
 final class TestStores {

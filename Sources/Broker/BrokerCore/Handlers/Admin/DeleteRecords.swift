@@ -14,7 +14,7 @@ extension API {
 /// DeleteRecords (key 21): advances a partition's log start offset, at most to its high watermark
 /// (KIP-107).
 ///
-/// The response is sent after the new offset is on disk (in `log-start-offset-checkpoint`), so that
+/// The response is sent after the new offset is on disk (in manifest and checkpoint), so that
 /// a deleted record never reappears, and after all live followers have adopted it or the request
 /// has timed out.
 private struct DeleteRecordsHandler {
@@ -51,12 +51,16 @@ private struct DeleteRecordsHandler {
                     })
             }
             var saved: Set<String> = []
+            var wakes: [WaitTicket] = []
             // Write the log start offset checkpoint of each affected directory. Look the
             // directories up again each time, because a replica may move to another one meanwhile.
             while let directory = touched.map(\.logDirectory).filter({ !saved.contains($0) }).min()
             {
                 saved.insert(directory)
                 do throws(FileError) {
+                    for cell in touched where cell.logDirectory == directory {
+                        wakes += try cell.flushManifest(view.settings.durability)
+                    }
                     try view.directories.checkpoint(.logStartOffset, of: directory)
                 } catch {
                     failures.append((directory, error))
@@ -65,7 +69,7 @@ private struct DeleteRecordsHandler {
             }
             return BackgroundResult(
                 message: DeleteRecordsResponse(topics: topics),
-                wakes: touched.flatMap { cell in cell.locked { $0.takeFollowerFetches() } },
+                wakes: wakes + touched.flatMap { cell in cell.locked { $0.takeFollowerFetches() } },
                 failures: failures)
         }) { message, now in
             guard let response = message as? DeleteRecordsResponse else { return }

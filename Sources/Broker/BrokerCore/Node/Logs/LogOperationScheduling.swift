@@ -101,7 +101,7 @@ extension NodeController {
     }
 
     private func adopt(_ opened: OpenedPartition, _ plan: PlannedOpen) {
-        if let found = opened.log.setAside { environment.report(NodeEvent(found)) }
+        table.damage.opened(opened.log)
         guard directories.isOnline(plan.directory) else { return }
         if opened.log.logEndOffset < plan.load.highWatermark {
             reportIncomplete(

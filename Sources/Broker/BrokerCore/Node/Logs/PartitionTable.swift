@@ -14,6 +14,7 @@ final class PartitionTable {
     /// The partitions that this node follows.
     private(set) var fetchers: FetcherPlans
     let quotas: ReplicationQuotas
+    let damage: DamageReports
     /// `nil` if the node has no remote store.
     let tieringMetrics: TieringMetrics?
     private var failedDirectories: Set<String> = []
@@ -27,6 +28,7 @@ final class PartitionTable {
     ) {
         fetchers = FetcherPlans(fetchersPerLeader: fetchersPerLeader)
         quotas = ReplicationQuotas(makeLock: environment.makeLock)
+        damage = DamageReports(environment)
         tieringMetrics =
             environment.stores.isEmpty ? nil : TieringMetrics(lock: environment.makeLock())
         self.nodeID = nodeID.rawValue
@@ -75,6 +77,7 @@ final class PartitionTable {
         let wakes = cell.locked {
             $0.adopt(
                 PartitionAssignment(image), as: BrokerID(nodeID), durability: durability)
+                + damage.check($0)
         }
         if image.leader == nodeID {
             fetchers.lead(cell, hasFollowers: image.replicas.count > 1)

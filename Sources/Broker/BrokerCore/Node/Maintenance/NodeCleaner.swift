@@ -198,7 +198,7 @@ public final class NodeCleaner: @unchecked Sendable {
     ) throws(FileError) {
         let partition = cleaning.cell.topicPartition
         do throws(CleanerError) {
-            guard let end = try step(cleaning, round.now, &outcome) else { return }
+            guard let end = try step(cleaning, round, &outcome) else { return }
             round.cleaning = nil
             guard schedule.finish(partition) else { return }
             report.cleaned += 1
@@ -219,7 +219,7 @@ public final class NodeCleaner: @unchecked Sendable {
     /// Runs one step of a cleaning. Once it is done, returns the offset at which the log's next
     /// cleaning starts.
     private func step(
-        _ cleaning: Cleaning, _ now: Int64, _ outcome: inout NodeMaintenance.Outcome
+        _ cleaning: Cleaning, _ round: Round, _ outcome: inout NodeMaintenance.Outcome
     ) throws(CleanerError) -> Offset? {
         if cleaning.cell.locked({ $0.log.isRetired }) { throw .superseded }
         switch try cleaning.work.step() {
@@ -227,9 +227,11 @@ public final class NodeCleaner: @unchecked Sendable {
             pace(bytes)
             return nil
         case .needsLock:
+            outcome.wakes += try cleaning.cell.announceSwap(
+                cleaning.work, round.view.settings.durability)
             let replica = cleaning.cell.enter()
             defer { cleaning.cell.leave() }
-            for file in try replica.log.swap(cleaning.work, now: now) {
+            for file in try replica.log.swap(cleaning.work, now: round.now) {
                 outcome.deletions.append((file, cleaning.deleteDelayMs))
             }
             return nil
@@ -304,6 +306,18 @@ extension CleanerSettings {
 }
 
 extension PartitionCell {
+    /// Makes the manifest allow for the swap that `work` has ready. Returns the requests to wake.
+    fileprivate func announceSwap(
+        _ work: CleanerWork, _ durability: Durability
+    ) throws(CleanerError) -> [WaitTicket] {
+        do {
+            let replica = enter()
+            defer { leave() }
+            try replica.log.announceSwap(work)
+        }
+        do throws(FileError) { return try flushManifest(durability) } catch { throw .io(error) }
+    }
+
     /// Returns the input for cleaning `range`, and the delay in ms before the old files are
     /// deleted.
     fileprivate func prepareCleaning(

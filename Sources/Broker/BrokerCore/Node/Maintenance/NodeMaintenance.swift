@@ -7,7 +7,7 @@ import Replication
 /// Runs on an I/O thread. A partition's lock is held only to read or change its state, never during
 /// I/O on the directory's files.
 public struct NodeMaintenance: Sendable {
-    private let view: BrokerView
+    let view: BrokerView
     private let environment: NodeEnvironment
 
     public init(view: BrokerView, environment: NodeEnvironment) {
@@ -40,7 +40,7 @@ public struct NodeMaintenance: Sendable {
     /// (`replica.high.watermark.checkpoint.interval.ms`), recovery points, below which recovery
     /// need not look (`log.flush.offset.checkpoint.interval.ms`), or log start offsets.
     public func checkpoint(_ kind: OffsetCheckpoint.Kind) -> Outcome {
-        var outcome = Outcome()
+        var outcome = kind == .logStartOffset ? flushManifests() : Outcome()
         for status in view.directories.statuses() where status.error == .none {
             do throws(FileError) {
                 try view.directories.checkpoint(kind, of: status.path)
@@ -53,15 +53,20 @@ public struct NodeMaintenance: Sendable {
 
     /// Deletes the segments that are past retention (`log.retention.check.interval.ms`) and expires
     /// idle producers (`producer.id.expiration.ms`).
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    public func applyRetention(now: Int64) -> Outcome {
+    public func applyRetention(now: ClockReading) -> Outcome {
         var outcome = Outcome()
-        for cell in view.allCells { applyRetention(to: cell, now: now, &outcome) }
+        let own = view.expiryTime(now)
+        let shared = view.expiryClock?.time(now, affectsPeers: true) ?? own
+        for cell in view.allCells {
+            let isFollowed = cell.locked { $0.leaderEpoch != nil && $0.replicas.count > 1 }
+            applyRetention(to: cell, now: isFollowed ? shared : own, &outcome)
+        }
         return outcome
     }
 
     /// Applies retention to one partition: for a tiered one, local retention. Blocks on the disk.
+    ///
+    /// - Parameter now: the time of `ExpiryClock`.
     package func applyRetention(to cell: PartitionCell, now: Int64, _ outcome: inout Outcome) {
         do throws(LogError) {
             if !environment.stores.isEmpty { try prepareLocalRetention(cell, now, &outcome) }
@@ -86,17 +91,53 @@ public struct NodeMaintenance: Sendable {
             guard replica.currentEpoch != nil else { return nil }
             return try replica.log.retentionPlan(now: now, highWatermark: replica.highWatermark)
         }
+        let reasons = try expire(cell, now, &outcome)
+        do throws(FileError) {
+            if !reasons.isEmpty {
+                outcome.wakes += try cell.flushManifest(view.settings.durability)
+            }
+        } catch {
+            throw .io(error)
+        }
         let replica = cell.enter()
         defer { cell.leave() }
         guard replica.currentEpoch != nil else { return false }
+        let log = replica.log
+        let result = try log.deleteExpired(
+            because: reasons, now: now, highWatermark: replica.highWatermark)
+        outcome.deletions += result.files.map { ($0, log.config.fileDeleteDelayMs) }
+        report(result, of: log)
+        return log.needsFlushForTiering
+    }
+
+    /// Advances the log start offset past expired segments, and returns the reason for each.
+    private func expire(
+        _ cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
+    ) throws(LogError) -> [RetentionPlan.Reason] {
+        let replica = cell.enter()
+        defer { cell.leave() }
+        outcome.wakes += view.damage?.check(replica) ?? []
+        guard replica.currentEpoch != nil else { return [] }
         replica.log.expireProducers(now: now)
         let start = replica.log.logStartOffset
-        let result = try replica.log.applyRetention(now: now, highWatermark: replica.highWatermark)
-        replica.logStartOffsetMoved()
+        let reasons = try replica.log.expire(now: now, upTo: replica.retentionEnd)
         if replica.log.logStartOffset > start { outcome.wakes += replica.takeFollowerFetches() }
-        let delay = replica.log.config.fileDeleteDelayMs
-        outcome.deletions += result.files.map { ($0, delay) }
-        return replica.log.needsFlushForTiering
+        return reasons
+    }
+
+    private func report(_ result: RetentionResult, of log: PartitionLog) {
+        guard !result.reasons.isEmpty else { return }
+        let key = log.config.tiering?.mode == .tiered ? "local.retention" : "retention"
+        let names: [(RetentionPlan.Reason, String)] = [
+            (.logStartOffset, "the log start offset"), (.size, "\(key).bytes"),
+            (.time, "\(key).ms"),
+        ]
+        let reason = names.filter { result.reasons.contains($0.0) }.map(\.1)
+        environment.report(
+            .log(
+                .segmentsDeleted(
+                    log.topicPartition, count: result.reasons.count, bytes: result.bytes,
+                    start: log.localStartOffset, reason: reason.joined(separator: " and "))))
     }
 
     /// Makes the state durable that recovery needs once local retention has deleted segments.
@@ -167,9 +208,13 @@ public struct NodeMaintenance: Sendable {
         return flush { $0.log.flushedOffset < $0.log.activeSegmentBaseOffset }
     }
 
+    private func flushManifests() -> Outcome {
+        flush { $0.log.needsFlushForManifest && $0.log.failure == nil }
+    }
+
     private func flush(where isWanted: (PartitionReplica) -> Bool) -> Outcome {
         var outcome = Outcome()
-        for cell in onlineCells {
+        for cell in onlineCells where cell.locked(isWanted) {
             do throws(FileError) {
                 outcome.wakes += try cell.flush(view.settings.durability, where: isWanted)
             } catch {

@@ -60,8 +60,9 @@ extension GroupMachine {
         _ commit: CommittedOffset, _ group: any CoordinatedGroup, _ now: Moment
     ) -> Bool {
         guard let start = group.retentionStart(ofCommitAt: commit.commitMs) else { return false }
-        if commit.expireMs >= 0 { return now.wallMs >= commit.expireMs }
-        return now.wallMs.saturatingDifference(start) >= settings.offsetsRetentionMs
+        let nowMs = now.expiryMs ?? now.wallMs
+        if commit.expireMs >= 0 { return nowMs >= commit.expireMs }
+        return nowMs.saturatingDifference(start) >= settings.offsetsRetentionMs
     }
 
     /// Deletes the committed offsets of a deleted topic, and removes it from share groups.

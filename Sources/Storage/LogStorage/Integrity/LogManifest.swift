@@ -1,0 +1,100 @@
+import KafkaRecords
+import KafkaWire
+
+/// States which records a log must have, so that missing ones are recognized as damage instead of
+/// as deletions (ADR 51). It is durable before any segment that it covers is deleted or replaced.
+///
+/// Apache Kafka and earlier releases change a log without updating this file. Its name makes them
+/// delete it when they open the log, so it is never out of date.
+package struct LogManifest: Equatable, Sendable {
+    /// A closed segment that spans the offsets from `base` up to `end`, in `size` bytes.
+    struct Segment: Equatable, Sendable {
+        var base: Offset
+        var end: Offset
+        var size: Int
+
+        func contains(_ offset: Offset) -> Bool { base <= offset && offset < end }
+    }
+
+    var logStartOffset = Offset.zero
+    /// Every offset from this one to the log end offset has a record.
+    var denseFrom = Offset.zero
+    /// The closed segments that start below `denseFrom`, where a gap alone proves no loss.
+    var segments: [Segment] = []
+    /// A cleaned segment that may have replaced the segments in its range.
+    var swap: Segment?
+
+    /// The file's name: that of unfinished cleaner output at an offset that no segment has.
+    package static let name = SegmentFileName(
+        baseOffset: Offset(.max), kind: .offsetIndex, state: .cleaned)
+
+    static func path(in directory: String) -> String { SmallFile.path(directory, name.text) }
+
+    /// Returns the listed segments that are missing from `found` or are shorter there. The loss of
+    /// the last segments leaves no gap, so it is not included.
+    func lostSegments(among found: [LogSegment]) -> [Segment] {
+        guard !segments.isEmpty, let last = found.last else { return [] }
+        var expected = segments
+        if let swap, found.filter({ swap.contains($0.baseOffset) }).map(\.size) == [swap.size] {
+            expected = expected.filter { !swap.contains($0.base) } + [swap]
+        }
+        let sizes = Dictionary(found.map { ($0.baseOffset, $0.size) }) { first, _ in first }
+        return expected.filter { $0.end <= last.baseOffset && sizes[$0.base, default: 0] < $0.size }
+    }
+}
+
+/// The file format: a checkpoint (`CheckpointText`) whose last entry is a checksum of the others.
+extension LogManifest {
+    private var entries: [String] {
+        func entry(_ kind: String, _ segment: Segment) -> String {
+            "\(kind) \(segment.base) \(segment.end) \(segment.size)"
+        }
+        var lines = ["start \(logStartOffset)", "dense \(denseFrom)"]
+        lines += segments.map { entry("segment", $0) }
+        if let swap { lines.append(entry("swap", swap)) }
+        let bytes = Array(lines.joined(separator: "\n").utf8)
+        // Bytes have no padding.
+        let checksum = unsafe CRC32C.checksum(bytes.span.bytes)
+        return lines + ["crc32c \(checksum)"]
+    }
+
+    /// The contents of the file.
+    package var bytes: [UInt8] { Array(CheckpointText.text(entries).utf8) }
+
+    /// Parses the file. `path` is used only in error messages.
+    ///
+    /// - Throws: `corrupt` if a line is malformed or the checksum is wrong.
+    package static func parse(_ bytes: [UInt8], path: String) throws(LogDirectoryError) -> Self {
+        var manifest = LogManifest()
+        let lines = try CheckpointText.entries(bytes, path: path, form: "name numbers") {
+            manifest.apply($0) ? $0.joined(separator: " ") : nil
+        }
+        guard lines == manifest.entries else {
+            throw .corrupt(path: path, reason: "its checksum does not match its entries")
+        }
+        return manifest
+    }
+
+    private mutating func apply(_ fields: [Substring]) -> Bool {
+        let numbers = fields.dropFirst().compactMap { Int64($0) }.filter { $0 >= 0 }
+        var segment: Segment {
+            Segment(base: Offset(numbers[0]), end: Offset(numbers[1]), size: Int(numbers[2]))
+        }
+        switch (fields.first, numbers.count) {
+        case ("start", 1): logStartOffset = Offset(numbers[0])
+        case ("dense", 1): denseFrom = Offset(numbers[0])
+        case ("segment", 3): segments.append(segment)
+        case ("swap", 3): swap = segment
+        case ("crc32c", 1): break
+        default: return false
+        }
+        return true
+    }
+
+    /// Replaces the file, which is durable once the directory is synced. The contents of the
+    /// listed segments must be durable.
+    func write(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
+        if !segments.isEmpty { try fileSystem.syncDirectory(directory) }
+        try fileSystem.replaceFile(Self.path(in: directory), with: bytes)
+    }
+}

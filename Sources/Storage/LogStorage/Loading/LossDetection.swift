@@ -1,0 +1,80 @@
+import KafkaWire
+
+/// Compares the segments on disk with the evidence of what the log must contain.
+extension SegmentLoader {
+    /// Reads the manifest, whose log start offset overrides the checkpoints: they have no checksum.
+    /// A corrupt manifest is reported, and the log then opens like one that has none.
+    mutating func readManifest() throws(LogError) {
+        let path = LogManifest.path(in: directory)
+        do throws(LogDirectoryError) {
+            manifest = try LogManifest.parse(SmallFile.read(path, in: fileSystem) ?? [], path: path)
+        } catch {
+            guard case .corrupt = error else { throw LogError(error) }
+            ignoredFiles.append(error.description)
+        }
+        guard let manifest else { return }
+        gaps.denseFrom = manifest.denseFrom
+        if PlantedBug.inferredStart.isPlanted { return }
+        if cleanShutdown, logStartOffset > manifest.logStartOffset {
+            ignoredFiles.append(
+                "the checkpointed log start offset is \(logStartOffset), but records were deleted "
+                    + "only below offset \(manifest.logStartOffset)")
+        }
+        logStartOffset = manifest.logStartOffset
+    }
+
+    /// Whether the records below the first segment may be in the remote store.
+    var mayHaveRemoteHead: Bool { remoteStart != nil || config.tiering?.mode == .tiered }
+
+    /// Records the segments that are missing or shortened.
+    ///
+    /// Without a manifest, the only evidence is an index that has no segment after a clean
+    /// shutdown, because no deletion can then have been interrupted.
+    mutating func findLosses(_ segments: [LogSegment], _ names: [String]) {
+        guard let first = segments.first?.baseOffset else { return }
+        if let manifest {
+            gaps.lost = manifest.lostSegments(among: segments)
+        } else if cleanShutdown {
+            let files = names.compactMap { SegmentFileName($0) }
+            let logs = Set(files.filter { $0.kind == .log }.map(\.baseOffset))
+            for file in files where file.kind == .offsetIndex && file.state == .live {
+                guard !logs.contains(file.baseOffset),
+                    let next = segments.first(where: { $0.baseOffset > file.baseOffset })
+                else { continue }
+                gaps.lost.append(.init(base: file.baseOffset, end: next.baseOffset, size: 1))
+            }
+        }
+        let start = mayHaveRemoteHead ? max(logStartOffset, first) : logStartOffset
+        gaps.lost.removeAll { $0.end <= start }
+    }
+
+    /// Removes the segments that an interrupted swap replaces from the manifest, before they are
+    /// deleted. They start at `low`, and reach at least up to `high`.
+    mutating func recordSwap(from low: Offset, upTo high: Offset) throws(FileError) {
+        guard var updated = manifest else { return }
+        var high = high
+        if let swap = updated.swap, swap.contains(low) {
+            high = max(high, swap.end)
+            updated.swap = nil
+        }
+        updated.segments.removeAll { low <= $0.base && $0.base < high }
+        updated.denseFrom = max(updated.denseFrom, high)
+        try updated.write(in: directory, fileSystem)
+        try fileSystem.syncDirectory(directory)
+        (manifest, gaps.denseFrom) = (updated, updated.denseFrom)
+    }
+}
+
+extension PartitionLog {
+    /// Describes the losses that are known without reading the segments.
+    package var knownDamage: [String] {
+        segments.indices.dropLast().compactMap { index in
+            var order = order(ofSegment: index)
+            order.next = max(order.next, logStartOffset)
+            let isLost =
+                segments[index].size == 0
+                ? !order.isComplete : gaps.lost.contains { $0.end == order.end }
+            return isLost ? "\(segments[index].path(.log)): \(order.missingRecords)" : nil
+        }
+    }
+}

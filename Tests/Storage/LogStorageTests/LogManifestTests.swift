@@ -1,0 +1,100 @@
+import KafkaWire
+import Testing
+
+@testable import LogStorage
+
+/// Tests the evidence for a log's start offset and gaps, and logs that lack it.
+@Suite struct LogManifestTests {
+    /// A sample of format version 0, which every later version must read.
+    private static let sample = """
+        0
+        6
+        start 7
+        dense 40
+        segment 0 20 310
+        segment 20 40 455
+        swap 0 40 498
+        crc32c 2504660814
+
+        """
+    private static let path = LogManifest.path(in: TestLog.directory)
+
+    @Test func readsTheSampleAndNoOtherValuesAfterAFlippedBit() throws {
+        let bytes = Array(Self.sample.utf8)
+        let manifest = try LogManifest.parse(bytes, path: "")
+        #expect(manifest.logStartOffset == Offset(7) && manifest.denseFrom == Offset(40))
+        #expect(manifest.segments.map(\.size) == [310, 455] && manifest.bytes == bytes)
+        for bit in 0..<bytes.count * 8 {
+            var changed = bytes
+            changed[bit / 8] ^= 1 << UInt8(bit % 8)
+            #expect((try? LogManifest.parse(changed, path: "")) ?? manifest == manifest)
+        }
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func missingOldestSegmentsDoNotRaiseTheStart(clean: Bool, compacted: Bool) throws {
+        let closed = try ClosedLog(compacted: compacted)
+        let first = try closed.file(0).readBytes(at: 0, count: 999)
+        try closed.remove(0)
+        let log = try closed.open(clean: clean)
+        #expect(log.logStartOffset == .zero && !log.hasRemoteHead && log.knownDamage.count == 1)
+        #expect(try closed.firstError(in: log) == 0)
+        try log.close()
+
+        try closed.overwrite(0, at: 0, with: first)
+        #expect(try closed.open().texts() == closed.records)
+    }
+
+    @Test(arguments: [9, 1000] as [Int64]) func wrongCheckpointDoesNotRaiseTheStart(start: Int64)
+        throws
+    {
+        let closed = try ClosedLog()
+        try TestLog.write(.logStartOffset, Offset(start), closed.files)
+        let log = try closed.open()
+        #expect(try log.texts() == closed.records && log.ignoredFiles.count == 1)
+    }
+
+    @Test func corruptManifestIsReportedAndRewritten() throws {
+        let closed = try ClosedLog(compacted: true)
+        try closed.files.open(Self.path, .readWrite).truncate(to: 0)
+        let log = try closed.open()
+        #expect(try log.texts() == closed.records && log.ignoredFiles.count == 1)
+        try log.close()
+        #expect(try closed.open().ignoredFiles == [])
+    }
+
+    @Test(arguments: [false, true]) func gapsStayValidWithoutCompaction(hasManifest: Bool) throws {
+        var closed = try ClosedLog(compacted: true)
+        closed.config.compact = false
+        try closed.files.remove(GapLimit.path(in: TestLog.directory))
+        if !hasManifest { try closed.files.remove(Self.path) }
+        #expect(try closed.open().texts() == closed.records)
+    }
+
+    @Test func logWithoutManifestIsAcceptedAndThenProtected() throws {
+        let closed = try ClosedLog()
+        try closed.files.remove(Self.path)
+        try closed.remove(0)
+        try TestLog.write(.logStartOffset, Offset(5), closed.files)
+        let log = try closed.open()
+        #expect(log.logStartOffset == Offset(5) && log.knownDamage == [])
+        try log.close()
+        try closed.remove(2)
+        #expect(try closed.firstError(in: closed.open(), from: 5) == 8)
+    }
+
+    @Test(arguments: [0, 2]) func orphanedIndexRevealsALossWithoutManifest(segment: Int) throws {
+        let closed = try ClosedLog()
+        try closed.files.remove(Self.path)
+        try closed.remove(segment, [.log])
+        try closed.open().close()
+        #expect(try closed.firstError(in: closed.open()) == closed.bases[segment])
+    }
+
+    @Test func unconfirmedStartBeyondTheEndSetsTheLogAside() throws {
+        let closed = try ClosedLog()
+        try closed.files.remove(Self.path)
+        try TestLog.write(.logStartOffset, Offset(1000), closed.files)
+        #expect(try closed.open().setAside?.bytes == 24 * ClosedLog.batchBytes)
+    }
+}

@@ -1,0 +1,119 @@
+"""Damage to one broker's files is reported, and never reaches the intact replicas."""
+
+import os
+import struct
+
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+
+import wire
+from martlet_server import wait_for
+
+CORRUPT_MESSAGE = 2
+BATCH_BYTES = len(wire.record_batch([b"value"]))
+ROLES = ["broker", "broker", "broker", "controller"]
+
+
+def call(node, request):
+    with wire.connect(node.port) as connection:
+        connection.sendall(request)
+        return wire.read_frame(connection)
+
+
+def fill(cluster, topics):
+    """Writes 12 batches to each topic, three to a segment, with broker 1 as the leader."""
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    configs = {"segment.ms": "2", "retention.ms": "-1", "min.insync.replicas": "1"}
+    new = [NewTopic(topic, 1, replica_assignment=[[1, 2, 3]], config=configs) for topic in topics]
+    for created in admin.create_topics(new).values():
+        created.result(60)
+    for topic in topics:
+        wait_for(lambda name=topic: fetch_error(cluster.node(1), name, 0) == 0, "a leader")
+        for offset in range(12):
+            request = wire.produce(topic, 0, wire.record_batch([b"value"], timestamp=offset))
+            assert wire.produce_result(call(cluster.node(1), request)) == (0, offset)
+
+
+def fetch_error(node, topic, offset):
+    response = call(node, wire.fetch(topic, 0, offset, max_wait=0))
+    return struct.unpack_from(">h", response, 22 + len(topic))[0]
+
+
+def segments(node, topic, pattern="*.log"):
+    return sorted((node.folder / "data" / f"{topic}-0").glob(pattern))
+
+
+def batches(node, topic, pattern="*.log"):
+    return sum(path.stat().st_size for path in segments(node, topic, pattern)) // BATCH_BYTES
+
+
+def overwrite(path, position, data):
+    with path.open("r+b") as file:
+        file.seek(position)
+        file.write(data)
+
+
+def in_sync(cluster, topic):
+    return sorted(wire.metadata(cluster.node(1).port)[1][topic, 0][2])
+
+
+def stop_brokers(cluster):
+    """Broker 1 stops last, so that only it can lead afterwards."""
+    for number in (3, 2, 1):
+        cluster.node(number).stop(60)
+
+
+# The damage to the list of segments, and the first offset that it hides.
+DAMAGE = {
+    "head": (lambda files: overwrite(files[1], 0, bytes(30)), 3),
+    "offset": (lambda files: overwrite(files[1], BATCH_BYTES + 6, b"\x08"), 4),
+    "short": (lambda files: os.truncate(files[1], BATCH_BYTES), 4),
+    "middle": (lambda files: files[1].unlink(), 3),
+    "first": (lambda files: files[0].unlink(), 0),
+}
+
+
+def test_a_damaged_leader_returns_errors_and_no_replica_copies_its_loss(new_cluster):
+    cluster = new_cluster(roles=list(ROLES), log_retention_check_interval_ms=100,
+                          log_initial_task_delay_ms=0)
+    cluster.start(120)
+    leader, intact, empty = cluster.nodes[:3]
+    fill(cluster, [*DAMAGE, "start"])
+    stop_brokers(cluster)
+    for topic, (damage, _) in DAMAGE.items():
+        damage(segments(leader, topic))
+    (leader.folder / "data/log-start-offset-checkpoint").write_text("0\n1\nstart 0 7\n")
+    empty.wipe()
+    for node in (leader, intact, empty):
+        node.start(120)
+
+    wait_for(lambda: in_sync(cluster, "start") == [1, 2, 3], "the undamaged topic", 120)
+    assert batches(empty, "start") == 12
+    for topic, (_, lost) in DAMAGE.items():
+        wait_for(lambda name=topic: in_sync(cluster, name) == [1, 2], "the intact replica", 120)
+        assert fetch_error(leader, topic, lost) == CORRUPT_MESSAGE
+        assert batches(intact, topic) == 12
+        assert batches(empty, topic) <= lost
+        message = f"replica of {topic}-0 is damaged"
+        wait_for(lambda text=message: text in leader.tail(1000), message)
+
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.delete_records([TopicPartition("head", 0, 6)])
+    wait_for(lambda: in_sync(cluster, "head") == [1, 2, 3], "replication past the damage", 120)
+
+
+def test_followers_set_aside_the_records_that_their_leader_has_lost(new_cluster):
+    cluster = new_cluster(roles=list(ROLES))
+    cluster.start(120)
+    fill(cluster, ["short"])
+    stop_brokers(cluster)
+    os.truncate(segments(cluster.node(1), "short")[-1], BATCH_BYTES)
+    # Without its checkpoint, a follower does not know that the records were committed.
+    (cluster.node(3).folder / "data/replication-offset-checkpoint").unlink()
+    for node in cluster.nodes[:3]:
+        node.start(120)
+    wait_for(lambda: in_sync(cluster, "short") == [1, 2, 3], "all replicas", 120)
+    for follower in cluster.nodes[1:3]:
+        assert batches(follower, "short") == 10
+        assert batches(follower, "short", "set-aside-10/*.log") == 2
+        assert "truncated short-0 from offset 12 to 10" in follower.tail(1000)
