@@ -50,6 +50,18 @@ groups:
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
           description: "Replace the disk and restart the broker, which then replicates the lost partitions."
+      - alert: KafkaReplicaDamaged
+        expr: martlet_log_damage_errors_total > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged or missing records since it started"
+          description: "Its log names the files. Replace the replica while an intact copy exists."
+      - alert: KafkaRecordsSetAside
+        expr: martlet_set_aside_bytes_total > 0 unless martlet_set_aside_bytes_total == martlet_set_aside_bytes_total offset 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set aside records within the last hour"
+          description: "Its log shows whether they were committed. Inspect them with martlet set-aside."
       - alert: KafkaDiskNearlyFull
         expr: martlet_log_directory_free_bytes / martlet_log_directory_size_bytes < 0.1
         for: 5m
