@@ -297,7 +297,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{share_soak,connect_takeover,connect_lifecycle}.py \
 	    tests-clients/test_{postgres_differential,jdbc_original,elasticsearch,aws_credentials}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{remote_stores,tiered_soak}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{remote_stores,tiered_soak,tiered_faults}.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/test_mysql{,_differential,_kills}.py

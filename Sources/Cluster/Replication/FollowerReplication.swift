@@ -69,6 +69,7 @@ extension PartitionReplica {
     public func learn(
         highWatermark leaders: Offset, logStartOffset: Offset
     ) throws(LogError) -> Wakes {
+        isCoveredByIsr = true
         let reached = min(leaders, log.logEndOffset)
         var hasMoved = false
         if reached > highWatermark {

@@ -44,6 +44,11 @@ public final class PartitionReplica {
     /// Whether this follower saw its leader elected from an ISR that contained them both. That
     /// leader has run since it was last in sync, so it has every committed offset.
     private(set) var hasCompleteLeader = false
+    /// Whether the ISR is known to have every committed record of this log: the replica is in it,
+    /// or has fetched from the leader without a divergence.
+    var isCoveredByIsr = false
+    /// The leader epoch of the last assignment.
+    private var assignedEpoch = LeaderEpoch.none
     var waiters = Waiters()
     var flush = FlushProgress()
 
@@ -104,10 +109,15 @@ public final class PartitionReplica {
     ) -> Wakes {
         guard assignment.partitionEpoch >= inSync.partitionEpoch else { return [] }
         replicas = assignment.replicas
+        let isNextChange =
+            currentEpoch != nil && assignment.partitionEpoch == inSync.partitionEpoch &+ 1
+        let isFromIsr = isNextChange && isInSync(assignment.leader)
+        isCoveredByIsr =
+            assignment.isr.contains(node)
+            || isCoveredByIsr && (isFromIsr || assignedEpoch == assignment.leaderEpoch)
+        assignedEpoch = assignment.leaderEpoch
         guard assignment.leader == node else {
-            let isCleanElection =
-                currentEpoch != nil && assignment.partitionEpoch == inSync.partitionEpoch &+ 1
-                && isInSync(node) && isInSync(assignment.leader)
+            let isCleanElection = isFromIsr && isInSync(node)
             inSync.adopt(assignment.isr, partitionEpoch: assignment.partitionEpoch)
             let role = Role.follower(of: assignment.leader, assignment.leaderEpoch)
             if self.role == role { return [] }
@@ -127,6 +137,13 @@ public final class PartitionReplica {
         }
         keepFollowers(of: assignment, besides: node)
         return wakes + advanceHighWatermark(durability: durability) + waiters.takeAfterIsrChange()
+    }
+
+    /// Returns whether deleting this log loses no committed record, now that the partition has
+    /// moved to other brokers in leader epoch `epoch`. The move itself starts an epoch; any further
+    /// one may have been an unclean election.
+    package func isRedundant(afterMoveIn epoch: LeaderEpoch) -> Bool {
+        log.sizeInBytes == 0 || isCoveredByIsr && epoch.rawValue &- assignedEpoch.rawValue <= 1
     }
 
     /// Becomes the leader. Earlier appends keep waiting for the high watermark; delayed fetches are

@@ -17,7 +17,7 @@ import Testing
         crc32c 2504660814
 
         """
-    private static let path = LogManifest.path(in: TestLog.directory)
+    private static let path = "\(TestLog.directory)/\(LogManifest.name.text)"
 
     @Test func readsTheSampleAndNoOtherValuesAfterAFlippedBit() throws {
         let bytes = Array(Self.sample.utf8)
@@ -67,13 +67,30 @@ import Testing
         var closed = try ClosedLog(compacted: true)
         closed.config.compact = false
         try closed.files.remove(GapLimit.path(in: TestLog.directory))
-        if !hasManifest { try closed.files.remove(Self.path) }
+        if !hasManifest { try LogManifest.remove(in: TestLog.directory, closed.files) }
         #expect(try closed.open().texts() == closed.records)
+    }
+
+    @Test func copyStandsInForAMissingManifest() throws {
+        let closed = try ClosedLog(compacted: true)
+        try closed.files.remove(Self.path)
+        try closed.remove(1)
+        #expect(try closed.firstError(in: closed.open()) == 4)
+    }
+
+    @Test func replicatedGapDoesNotExplainAnEarlierLoss() throws {
+        let closed = try ClosedLog()
+        try closed.remove(1)
+        let log = try closed.open()
+        var batch = try testBatch([TestRecord("k", "v")])
+        batch[7] = 30
+        _ = try unsafe log.appendReplicated(batch.span.bytes)
+        #expect(try closed.firstError(in: log) == 4)
     }
 
     @Test func logWithoutManifestIsAcceptedAndThenProtected() throws {
         let closed = try ClosedLog()
-        try closed.files.remove(Self.path)
+        try LogManifest.remove(in: TestLog.directory, closed.files)
         try closed.remove(0)
         try TestLog.write(.logStartOffset, Offset(5), closed.files)
         let log = try closed.open()
@@ -85,7 +102,7 @@ import Testing
 
     @Test(arguments: [0, 2]) func orphanedIndexRevealsALossWithoutManifest(segment: Int) throws {
         let closed = try ClosedLog()
-        try closed.files.remove(Self.path)
+        try LogManifest.remove(in: TestLog.directory, closed.files)
         try closed.remove(segment, [.log])
         try closed.open().close()
         #expect(try closed.firstError(in: closed.open()) == closed.bases[segment])
@@ -93,7 +110,7 @@ import Testing
 
     @Test func unconfirmedStartBeyondTheEndSetsTheLogAside() throws {
         let closed = try ClosedLog()
-        try closed.files.remove(Self.path)
+        try LogManifest.remove(in: TestLog.directory, closed.files)
         try TestLog.write(.logStartOffset, Offset(1000), closed.files)
         #expect(try closed.open().setAside?.bytes == 24 * ClosedLog.batchBytes)
     }

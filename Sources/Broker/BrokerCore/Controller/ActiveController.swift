@@ -166,7 +166,9 @@ final class ActiveController {
     /// Reports elections, one event for all partitions with the same leader and replicas.
     private func reportUncleanElections(_ elections: [PartitionChangeRecord]) {
         var groups: [[Int32]: [String]] = [:]
-        for change in elections {
+        // A reassignment may end by electing the replica that joins the ISR in the same record.
+        for change in elections
+        where change.addingReplicas == nil || change.leaderRecoveryState == 1 {
             guard let topic = image.topics[change.topicID],
                 let partition = topic[change.partitionID]
             else { continue }

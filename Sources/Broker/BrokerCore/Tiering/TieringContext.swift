@@ -21,8 +21,12 @@ final class TieringContext {
         random = SplitMix64(seed: seed)
     }
 
-    /// The time by which remote segments expire, in ms since 1970.
-    var retentionNowMs: Int64 { scheduler.wallMs }
+    /// Returns the time by which a partition's segments expire, in ms since 1970.
+    func expiryMs(of cell: PartitionCell) -> Int64 {
+        let now = ClockReading(
+            wallMs: scheduler.wallMs, monotonicNs: scheduler.monotonicMs * 1_000_000)
+        return view.expiryTime(of: cell, now)
+    }
 
     /// Returns the current value of a numeric broker config.
     func number(_ key: String) -> Int64 { view.controller.brokerConfigs.number(key) }

@@ -30,7 +30,8 @@ public enum RecoveryEvent: Sendable {
         case .logSetAside(let path, let reason, let name):
             EventMessage(
                 "log-set-aside", .storage, .warn, "\(path) \(reason); renamed it to \(name)",
-                [("path", path), ("reason", reason), ("name", name)])
+                [("path", path), ("reason", reason), ("name", name)]
+            ).unlimited
         case .logEndSetAside(let path, let end, let files, let bytes, let kept):
             EventMessage(
                 "log-end-set-aside", .storage, .warn,

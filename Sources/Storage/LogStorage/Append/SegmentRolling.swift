@@ -57,7 +57,7 @@ extension PartitionLog {
         }
         active.closeFiles()
         unsynced.segments.append(active)
-        if active.baseOffset < gaps.denseFrom { unsynced.manifest = keepsManifest }
+        unsynced.manifest = keepsManifest
         segments.append(segment)
     }
 

@@ -37,11 +37,4 @@ package enum RemovedReplica {
             try fileSystem.rename("\(path)/\(name)", to: "\(path)/deleted-\(name)")
         }
     }
-
-    /// Returns the latest leader epoch in the checkpoint of an unopened log, or `nil` if it has none.
-    package static func latestEpoch(
-        in path: String, _ fileSystem: any FileSystem
-    ) throws(LogError) -> LeaderEpoch? {
-        try LeaderEpochCache.read(path, fileSystem).entries.last?.epoch
-    }
 }

@@ -17,7 +17,7 @@ struct GapRules: Sendable {
 
 /// Checks the offsets of one segment's batches in sequence. A batch's CRC covers neither its base
 /// offset nor its length, so only its neighbors reveal damage to them.
-struct BatchOrder: Sendable {
+package struct BatchOrder: Sendable {
     let gaps: GapRules
     /// The offset after the last accepted batch.
     var next: Offset
@@ -25,7 +25,7 @@ struct BatchOrder: Sendable {
     let end: Offset
 
     /// Advances past a batch if it can follow the previous one. Returns whether it can.
-    mutating func accept(_ header: RecordBatchHeader) -> Bool {
+    package mutating func accept(_ header: RecordBatchHeader) -> Bool {
         guard header.baseOffset >= next, header.lastOffsetDelta >= 0, header.nextOffset <= end,
             header.nextOffset <= gaps.denseFrom || header.isDense(from: next)
         else { return false }
@@ -34,7 +34,7 @@ struct BatchOrder: Sendable {
     }
 
     /// Whether the segment may end after the accepted batches.
-    var isComplete: Bool { gaps.allows(from: next, upTo: end) }
+    package var isComplete: Bool { gaps.allows(from: next, upTo: end) }
 
     /// Describes why a segment that is not complete is damaged.
     var missingRecords: String {

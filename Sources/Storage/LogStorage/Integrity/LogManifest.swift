@@ -19,7 +19,7 @@ package struct LogManifest: Equatable, Sendable {
     var logStartOffset = Offset.zero
     /// Every offset from this one to the log end offset has a record.
     var denseFrom = Offset.zero
-    /// The closed segments that start below `denseFrom`, where a gap alone proves no loss.
+    /// The closed segments. Below `denseFrom`, a gap alone proves no loss.
     var segments: [Segment] = []
     /// A cleaned segment that may have replaced the segments in its range.
     var swap: Segment?
@@ -27,8 +27,16 @@ package struct LogManifest: Equatable, Sendable {
     /// The file's name: that of unfinished cleaner output at an offset that no segment has.
     package static let name = SegmentFileName(
         baseOffset: Offset(.max), kind: .offsetIndex, state: .cleaned)
+    /// The name of a copy, which is read if the file is missing or corrupt.
+    static let copyName = SegmentFileName(
+        baseOffset: Offset(.max), kind: .timeIndex, state: .cleaned)
 
-    static func path(in directory: String) -> String { SmallFile.path(directory, name.text) }
+    /// Removes both files, after which the log is accepted as it is found.
+    static func remove(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
+        for name in [copyName, name] {
+            try fileSystem.removeTree(SmallFile.path(directory, name.text))
+        }
+    }
 
     /// Returns the listed segments that are missing from `found` or are shorter there. The loss of
     /// the last segments leaves no gap, so it is not included.
@@ -91,10 +99,13 @@ extension LogManifest {
         return true
     }
 
-    /// Replaces the file, which is durable once the directory is synced. The contents of the
+    /// Replaces both files, which are durable once the directory is synced. The contents of the
     /// listed segments must be durable.
     func write(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
         if !segments.isEmpty { try fileSystem.syncDirectory(directory) }
-        try fileSystem.replaceFile(Self.path(in: directory), with: bytes)
+        let bytes = bytes
+        for name in [Self.name, Self.copyName] {
+            try fileSystem.replaceFile(SmallFile.path(directory, name.text), with: bytes)
+        }
     }
 }

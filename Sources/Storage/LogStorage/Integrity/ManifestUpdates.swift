@@ -17,7 +17,6 @@ extension PartitionLog {
         var listed = gaps.lost
         for (segment, next) in zip(segments, segments.dropFirst()) {
             let base = segment.baseOffset
-            guard base < gaps.denseFrom else { break }
             if gaps.lost.contains(where: { $0.base == base }) { continue }
             listed.append(.init(base: base, end: next.baseOffset, size: segment.size))
         }

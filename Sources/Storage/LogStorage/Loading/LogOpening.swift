@@ -84,6 +84,7 @@ extension PartitionLog {
             (log.storedManifest, log.ignoredFiles) = (loader.manifest, loader.ignoredFiles)
             log.updateUnsyncedManifest()
             try log.trimStoredManifest()
+            if !log.ignoredFiles.isEmpty { log.unsynced.manifest = log.keepsManifest }
             return log
         } catch {
             throw .io(error)

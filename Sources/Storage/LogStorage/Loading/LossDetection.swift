@@ -3,14 +3,21 @@ import KafkaWire
 /// Compares the segments on disk with the evidence of what the log must contain.
 extension SegmentLoader {
     /// Reads the manifest, whose log start offset overrides the checkpoints: they have no checksum.
-    /// A corrupt manifest is reported, and the log then opens like one that has none.
-    mutating func readManifest() throws(LogError) {
-        let path = LogManifest.path(in: directory)
-        do throws(LogDirectoryError) {
-            manifest = try LogManifest.parse(SmallFile.read(path, in: fileSystem) ?? [], path: path)
-        } catch {
-            guard case .corrupt = error else { throw LogError(error) }
-            ignoredFiles.append(error.description)
+    /// If both copies are corrupt, the log opens like one that has none.
+    mutating func readManifest(among names: [String]) throws(LogError) {
+        let copies = [LogManifest.name.text, LogManifest.copyName.text]
+        guard copies.contains(where: names.contains) else { return }
+        for name in copies where manifest == nil {
+            let path = SmallFile.path(directory, name)
+            do throws(LogDirectoryError) {
+                guard let bytes = try SmallFile.read(path, in: fileSystem) else {
+                    throw .corrupt(path: path, reason: "the file is missing")
+                }
+                manifest = try LogManifest.parse(bytes, path: path)
+            } catch {
+                guard case .corrupt = error else { throw LogError(error) }
+                ignoredFiles.append(error.description)
+            }
         }
         guard let manifest else { return }
         gaps.denseFrom = manifest.denseFrom

@@ -47,7 +47,7 @@ struct SegmentLoader {
             throw LogError(error)
         }
         logStartOffset = max(logStartOffset, remoteStart ?? .zero)
-        if names.contains(LogManifest.name.text) { try readManifest() }
+        try readManifest(among: names)
         return names
     }
 
@@ -162,7 +162,8 @@ struct SegmentLoader {
     private mutating func settledFiles(_ names: [String]) throws(FileError) -> [SegmentFileName] {
         var files: [SegmentFileName] = []
         for name in names {
-            guard let file = SegmentFileName(name), file != GapLimit.name, file != LogManifest.name
+            guard let file = SegmentFileName(name), file != GapLimit.name, file != LogManifest.name,
+                file != LogManifest.copyName
             else { continue }
             if file.state == .deleted {
                 sometimes(.deletedFilesRemoved)

@@ -1,3 +1,4 @@
+import KafkaRecords
 public import KafkaWire
 
 /// Copies a log to another log directory while it is in use, then replaces it with the copy
@@ -315,6 +316,10 @@ public final class LogMove {
 
     private func append(_ slice: FileSlice) throws(LogMoveError) {
         let bytes = try reading { () throws(FileError) in try slice.bytes() }
+        // The offsets of batches that are not copied would become a valid gap in the copy.
+        guard Self.wholeBatchBytes(in: bytes) == slice.count else {
+            throw .damaged("a batch after offset \(copy.logEndOffset) is missing or incomplete")
+        }
         do throws(AppendError) {
             // Bytes have no padding.
             _ = try unsafe copy.appendReplicated(bytes.span.bytes)
@@ -326,6 +331,14 @@ public final class LogMove {
                 preconditionFailure("copied batches must not be validated record by record")
             }
         }
+    }
+
+    private static func wholeBatchBytes(in bytes: [UInt8]) -> Int {
+        // Bytes have no padding.
+        let span = unsafe bytes.span.bytes
+        var batches = BatchIterator(span)
+        while (try? batches.next()) != nil {}
+        return batches.position
     }
 
     private func reading<T>(_ body: () throws(FileError) -> T) throws(LogMoveError) -> T {

@@ -126,7 +126,7 @@ extension PartitionLog {
     /// Returns the timestamp from which a segment's age counts. Its deletion also passes any
     /// missing records that follow it, which other replicas may have, so they expire with the next
     /// segment.
-    private func retentionTimestamp(ofSegment index: Int) throws(FileError) -> Int64 {
+    func retentionTimestamp(ofSegment index: Int) throws(FileError) -> Int64 {
         let own = try segments[index].largestTimestamp()
         guard try lacksRecords(afterSegment: index) else { return own }
         return max(segments[index].size > 0 ? own : 0, try segments[index + 1].largestTimestamp())

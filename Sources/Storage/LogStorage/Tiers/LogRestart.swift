@@ -112,7 +112,7 @@ struct RestartCommit {
         in directory: String, _ config: LogConfig, _ fileSystem: any FileSystem, now: Int64
     ) throws(FileError) -> LogSegment {
         func path(_ name: String) -> String { SmallFile.path(directory, name) }
-        try fileSystem.removeTree(LogManifest.path(in: directory))
+        try LogManifest.remove(in: directory, fileSystem)
         for name in try fileSystem.list(directory) where SegmentFileName(name)?.state == .live {
             try fileSystem.remove(path(name))
         }

@@ -1,4 +1,3 @@
-import KafkaRecords
 import KafkaWire
 
 /// A segment that no longer accepts records.
@@ -9,23 +8,6 @@ package struct ClosedSegment: Sendable, Equatable {
     package let size: Int
     /// Whether the segment is on disk. Otherwise a flush is due (`needsFlushForTiering`).
     package let isDurable: Bool
-}
-
-/// Checks the offsets of an exported segment's batches in sequence, which their CRCs do not cover.
-package struct ExportOrder: Sendable {
-    fileprivate var next: Offset
-    fileprivate let end: Offset
-    fileprivate let allowsGaps: Bool
-
-    /// Advances past a batch if it can follow the previous one. Returns whether it can.
-    package mutating func accept(_ header: RecordBatchHeader) -> Bool {
-        defer { next = header.nextOffset }
-        return header.nextOffset <= end
-            && (allowsGaps ? header.baseOffset >= next : header.baseOffset == next)
-    }
-
-    /// Whether the segment may end after the accepted batches.
-    package var isComplete: Bool { allowsGaps || next == end }
 }
 
 /// The files of a closed segment, for an upload. They can be read without the log's lock, even
@@ -43,7 +25,7 @@ package struct SegmentExport: Sendable {
     package let epochs: [EpochStart]
     /// The producer state at the segment's end.
     package let producers: SnapshotSource
-    package let order: ExportOrder
+    package let order: BatchOrder
     fileprivate let cleaningCount: Int
 
     /// Returns `epochs` in the format of `leader-epoch-checkpoint`.
@@ -76,7 +58,7 @@ extension PartitionLog {
     /// modification time if no record has one. The first call for a segment reads its indexes.
     package func largestTimestamp(ofSegmentAt offset: Offset) throws(LogError) -> Int64 {
         try reading { () throws(FileError) in
-            try segments[segmentIndex(of: offset)].largestTimestamp()
+            try retentionTimestamp(ofSegment: segmentIndex(of: offset))
         }
     }
 
@@ -104,9 +86,7 @@ extension PartitionLog {
                 timeIndex: try slice(.timeIndex, indexes.time.count * TimeIndex.entrySize),
                 transactionIndex: aborts, epochs: epochs.entries.filter { $0.startOffset < end },
                 producers: snapshotSource(at: end),
-                order: ExportOrder(
-                    next: baseOffset, end: end, allowsGaps: config.compact || gapLimit != nil),
-                cleaningCount: tier.cleaningCount)
+                order: order(ofSegment: index), cleaningCount: tier.cleaningCount)
         }
     }
 

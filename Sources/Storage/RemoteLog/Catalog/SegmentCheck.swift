@@ -8,7 +8,7 @@ package struct SegmentCheck: Sendable {
     private let log: FileSlice
     private let offsets: Range<Offset>
     private var position: Int
-    private var order: ExportOrder
+    private var order: BatchOrder
 
     package init(_ export: SegmentExport) {
         (log, offsets, order) = (export.log, export.segment.offsets, export.order)

@@ -77,7 +77,7 @@ import Testing
         cell.locked { _ = $0.becomeFollower(of: leader, epoch: epoch) }
         let result = FollowerTruncation(
             cell: cell, leader: leader, epoch: epoch, target: .init(kind: .end, offset: Offset(2)),
-            directories: node.view.directories
+            view: node.view
         ).run()
         #expect(result.failures.isEmpty)
         #expect(try file.read()[cell.topicPartition] == Offset(2))

@@ -73,7 +73,9 @@ extension TestCluster {
         try cluster.run(for: 100)
         if isDown { try cluster.start(3) }
         try cluster.run { cluster[3].serves }
-        #expect(try remains(on: cluster[3]) == (isDeleted ? [] : ["only.log"]))
+        // A broker that was down cannot know whether the new replicas have its records.
+        let kept = (isDown ? ["0000.log"] : []) + ["only.log"]
+        #expect(try remains(on: cluster[3]) == (isDeleted ? [] : kept))
     }
 
     @Test(arguments: [true, false]) func topicThatASnapshotLacksIsKept(isDown: Bool) throws {

@@ -165,7 +165,7 @@ import Testing
         func cut(in epoch: Int32, at offset: Int64) -> BackgroundResult {
             FollowerTruncation(
                 cell: cell, leader: BrokerID(1), epoch: LeaderEpoch(epoch),
-                target: .init(kind: .end, offset: Offset(offset)), directories: broker.directories
+                target: .init(kind: .end, offset: Offset(offset)), view: broker.loop.view
             ).run()
         }
         #expect(cut(in: epoch - 1, at: 0).failures.isEmpty)

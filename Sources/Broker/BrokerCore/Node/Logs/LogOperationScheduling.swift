@@ -88,7 +88,7 @@ extension NodeController {
         case .created(let plan, let log): adopt(log, plan)
         case .discarded(let plan) where plan.cause == .unexplained:
             let path = "\(plan.directory)/\(plan.name)"
-            let reason = "is not in the metadata snapshot, and no record of its deletion was seen"
+            let reason = "is not assigned to this node, but may have records that no replica has"
             environment.report(
                 .recovery(.logSetAside(path: path, reason: reason, name: plan.target)))
             directories.countPartitions(-1, in: plan.directory)

@@ -161,7 +161,7 @@ extension NodeController {
         // Skip the deletion if the log directory is offline; the next startup finds the log.
         guard directories.isOnline(directory) else { return }
         let delay = cell.locked { $0.log.config.fileDeleteDelayMs }
-        let cause = removalCause(cell.topicID, name.partition)
+        let cause = removalCause(of: cell)
         logOperations.add(.discard(discard(cell, of: name, in: directory, cause, delayMs: delay)))
     }
 }

@@ -3,6 +3,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import Replication
 
 /// Why a replica leaves this node, which determines what happens to its files.
 enum RemovalCause: Sendable {
@@ -10,7 +11,8 @@ enum RemovalCause: Sendable {
     case topicDeleted
     /// The partition is assigned to other brokers. Only set-aside records are kept.
     case reassigned
-    /// The metadata merely lacks the partition. The directory is kept as a stray.
+    /// The metadata merely lacks the partition, or its other replicas may lack records. The
+    /// directory is kept as a stray.
     case unexplained
 }
 
@@ -38,33 +40,29 @@ extension NodeController {
         return isElsewhere ? .reassigned : .unexplained
     }
 
-    /// Deletes a log that was found at startup and will not be served if the metadata explains that,
-    /// and otherwise keeps it as a stray for the given reason.
+    /// Deletes a log that was found at startup and will not be served if its topic was deleted,
+    /// and otherwise keeps it as a stray: the brokers that have the partition now may lack records.
     func removeUnserved(_ load: LogDirectoryPlan.Load, in directory: String, _ reason: String) {
         let name = load.name.topicPartition
-        let cause = removalCause(of: load)
-        guard cause != .unexplained else { return setAsideStray(load, in: directory, reason) }
-        let evidence =
-            cause == .reassigned ? "it was reassigned to other brokers" : "its topic was deleted"
-        environment.report(.directory(.replicaRemoved(path: load.path, reason: evidence)))
+        guard let id = topicID(in: load.path), removalCause(id, name.partition) == .topicDeleted
+        else { return setAsideStray(load, in: directory, reason) }
+        environment.report(
+            .directory(.replicaRemoved(path: load.path, reason: "its topic was deleted")))
         if load.name.role == .future { return discardCopy(load.path, of: name, in: directory) }
         directories.countPartitions(1, in: directory)
         let delay = config(of: name.topic).fileDeleteDelayMs
-        logOperations.add(.discard(discard(nil, of: name, in: directory, cause, delayMs: delay)))
+        logOperations.add(
+            .discard(discard(nil, of: name, in: directory, .topicDeleted, delayMs: delay)))
     }
 
-    private func removalCause(of load: LogDirectoryPlan.Load) -> RemovalCause {
-        guard let id = topicID(in: load.path) else { return .unexplained }
-        let number = load.name.topicPartition.partition
-        let cause = removalCause(id, number)
-        guard cause == .reassigned else { return cause }
-        // Removing a replica starts a leader epoch, so metadata without a later epoch may be older
-        // than the log. Unreadable epochs prove nothing.
-        guard let partition = controller.image.topics[id]?[number], partition.leader >= 0,
-            let latest = try? RemovedReplica.latestEpoch(in: load.path, environment.fileSystem),
-            latest.rawValue < partition.leaderEpoch
-        else { return .unexplained }
-        return .reassigned
+    /// Returns why a replica that was in service leaves this node.
+    func removalCause(of cell: PartitionCell) -> RemovalCause {
+        let number = cell.topicPartition.partition
+        let cause = removalCause(cell.topicID, number)
+        guard cause == .reassigned, let partition = controller.image.topics[cell.topicID]?[number]
+        else { return cause }
+        let epoch = LeaderEpoch(partition.leaderEpoch)
+        return cell.locked { $0.isRedundant(afterMoveIn: epoch) } ? .reassigned : .unexplained
     }
 
     /// Returns `nil` also if the ID is unreadable, in which case the directory is kept.

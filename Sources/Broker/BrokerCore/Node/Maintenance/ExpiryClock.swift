@@ -122,7 +122,7 @@ extension BrokerView {
     /// Returns the time, in ms since 1970, by which the data of a partition expires. The caller
     /// must not hold the partition's lock.
     func expiryTime(of cell: PartitionCell, _ now: ClockReading) -> Int64 {
-        let isReplicated = cell.locked { $0.replicas.count > 1 }
+        let isReplicated = cell.locked { $0.leaderEpoch != nil && $0.replicas.count > 1 }
         return expiryClock?.time(now, affectsPeers: isReplicated) ?? now.wallMs
     }
 }

@@ -137,7 +137,7 @@ final class PartitionLeader {
 
     /// Returns whether a segment that left the log at `sinceMs` is no longer kept.
     private func isExpired(_ segment: RemoteSegment, sinceMs: Int64) -> Bool {
-        let (config, now) = (survey.config, services.context.retentionNowMs)
+        let (config, now) = (survey.config, services.context.expiryMs(of: cell))
         let retentionMs = config.delete && config.retentionMs >= 0 ? config.retentionMs : .max
         return now.saturatingDifference(segment.maxTimestamp) > retentionMs
             || survey.isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs

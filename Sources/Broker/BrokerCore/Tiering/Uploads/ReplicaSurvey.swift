@@ -57,8 +57,10 @@ struct ReplicaSurvey: Sendable {
     let durability: Durability
     /// Milliseconds since 1970.
     let nowMs: Int64
-    /// The time by which a leader applies total retention; `nil` if it does not.
-    let retentionNowMs: Int64?
+    /// The time by which segments expire (`ExpiryClock`).
+    let expiryMs: Int64
+    /// Whether a leader applies total retention.
+    let expires: Bool
     /// Whether a leader rolls its active segment before the upload interval has passed.
     let rolls: Bool
     /// Whether to apply local retention, because more segments are known to be uploaded.
@@ -67,7 +69,7 @@ struct ReplicaSurvey: Sendable {
     /// Performs the survey. Blocks.
     func run() -> Report {
         var report = Report(role: .success(.none), outcome: NodeMaintenance.Outcome())
-        if trims { maintenance.applyRetention(to: cell, now: nowMs, &report.outcome) }
+        if trims { maintenance.applyRetention(to: cell, now: expiryMs, &report.outcome) }
         do throws(LogError) {
             report.role = .success(try role(&report.outcome, &report.expiry))
         } catch {
@@ -95,8 +97,8 @@ struct ReplicaSurvey: Sendable {
             return .follower(awaitsUpload: awaits)
         }
         if let tiering, !tiering.isCopyDisabled { try roll(tiering, epoch) }
-        if let retentionNowMs, tiering?.mode == .tiered,
-            let end = try expiredEnd(nowMs: retentionNowMs)
+        if expires, tiering?.mode == .tiered,
+            let end = try expiredEnd(nowMs: expiryMs)
         {
             let (start, config) = cell.locked { ($0.log.logStartOffset, $0.log.config) }
             outcome.wakes += cell.raiseLogStart(to: end, inEpoch: epoch)

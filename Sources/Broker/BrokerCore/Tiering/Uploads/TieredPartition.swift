@@ -105,7 +105,7 @@ final class TieredPartition {
             cell: cell,
             maintenance: NodeMaintenance(view: context.view, environment: context.environment),
             durability: context.view.settings.durability, nowMs: context.scheduler.wallMs,
-            retentionNowMs: expires ? context.retentionNowMs : nil,
+            expiryMs: context.expiryMs(of: cell), expires: expires,
             rolls: leader?.needsRoll == true,
             trims: mode == .tiered && uploadedEnd != trimmedEnd)
         trimmedEnd = uploadedEnd
