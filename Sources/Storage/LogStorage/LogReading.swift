@@ -110,7 +110,7 @@ extension PartitionLog {
             }
             let limit = first.position + max(firstBytes, min(maxBytes, segment.size))
             let (last, following) = try segment.readEnd(
-                from: first, at: offset, below: end, limit: limit, order)
+                from: first, at: max(offset, segment.baseOffset), below: end, limit: limit, order)
             order.next = last.nextOffset
             // The next read may start after the offsets that compaction has removed.
             let isExhausted =

@@ -78,7 +78,8 @@ extension PartitionLog {
     }
 
     /// Returns the log end offset after a truncation to `offset`, which removes whole batches only.
-    /// If records are missing at `offset`, the log ends before them, so that they are fetched again.
+    /// If records are missing at `offset`, the log ends before them, so that they are fetched
+    /// again.
     func end(cutAt offset: Offset) throws(FileError) -> Offset {
         guard offset >= segments[0].baseOffset, offset < logEndOffset else { return offset }
         let index = segmentIndex(of: offset)

@@ -209,7 +209,9 @@ import Testing
         try append(4, epoch: 1)
         _ = try replica.learn(highWatermark: Offset(8), logStartOffset: .zero)
         #expect(try !replica.prepareTruncation(to: Offset(4)))
-        try replica.truncate(to: Offset(4))
+        var planned = try #require(try replica.planSetAside(from: Offset(4)))
+        try planned.copy()
+        #expect(try replica.truncate(planned)?.highWatermark == Offset(8))
         #expect(replica.log.logEndOffset == Offset(4))
         #expect(replica.highWatermark == Offset(4))
     }

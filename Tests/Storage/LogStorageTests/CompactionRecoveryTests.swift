@@ -113,7 +113,8 @@ import Testing
         let (log, _) = try filledLog(files)
         for index in [1, 2, 4] { try empty(log.segments[index]) }
         let left = files.afterKill()
-        // Other cleaners remove this file when they open the log.
+        // Other cleaners remove these files when they open the log.
+        try LogManifest.remove(in: TestLog.directory, left)
         try left.remove(GapLimit.path(in: TestLog.directory))
         let found = try TestLog.open(left, Self.config)
         #expect(found.logEndOffset == log.logEndOffset)

@@ -57,6 +57,7 @@ import Testing
         let log = try filled()
         try log.trim(uploaded: 4)
         try files.remove("\(TestLog.directory)/\(RemoteStartFile.name)")
+        try LogManifest.remove(in: TestLog.directory, files)
         if let checkpoint { try TestLog.write(.logStartOffset, Offset(checkpoint), files) }
         #expect(try TestLog.open(files, TestLog.tiered).bounds == [checkpoint ?? 0, 4, 6])
     }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import LogStorage
 
-/// A read ends with the last batch that fits, which the index helps to find.
+/// A read ends with the last batch that fits.
 @Suite struct ReadLimitTests {
     private static let batchCount = 100
 
@@ -39,13 +39,16 @@ import Testing
             atLeastOneBatch: true, cachedOnly: true)
     }
 
-    /// Each read accesses the file twice: for the header after its end, and to check the cache.
+    /// Each read accesses the file for its headers and the next one, and to check the cache.
     @Test(arguments: [1, 3], [UpcomingBatches.capacity, UpcomingBatches.capacity + 1])
     func sequentialReadersSkipTheSearch(batches: Int, readers: Int) throws {
         let (files, log, size) = try makeLog(valueBytes: 5000)
         let starts = (0..<readers).map { 8 * $0 }
         for start in starts { _ = try read(log, from: start, maxBytes: batches * size + 100) }
-        files.fail(.init(after: 2 * readers, operation: "read", suffix: ".log", isPermanent: true))
+        files.fail(
+            .init(
+                after: (batches + 2) * readers, operation: "read", suffix: ".log", isPermanent: true
+            ))
         let positions = try? starts.map {
             try read(log, from: $0 + batches, maxBytes: batches * size + 100).slice?.position
         }
@@ -70,9 +73,9 @@ import Testing
         #expect((cold.position, cold.count) == (3 * size, 3 * size + LogSegment.walkBytes))
     }
 
-    @Test func skipsIntermediateBatchHeaders() throws {
+    @Test func readsEachBatchHeaderOnce() throws {
         let (files, log, size) = try makeLog(valueBytes: 16_000)
-        files.fail(.init(after: 5, operation: "read", suffix: ".log", isPermanent: true))
+        files.fail(.init(after: 92, operation: "read", suffix: ".log", isPermanent: true))
         let read = try log.read(
             from: .zero, maxBytes: 90 * size + 100, upTo: log.logEndOffset, atLeastOneBatch: true)
         #expect(read.nextOffset == Offset(90))

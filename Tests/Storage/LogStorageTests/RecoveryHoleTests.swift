@@ -104,6 +104,7 @@ import Testing
             try log.flush()
             try loseEnd(of: bases[1], to: bases[2] - 1, log)
             try TestLog.write(checkpoint, Offset(bases[2]), files)
+            try LogManifest.remove(in: TestLog.directory, files)
             let found = try TestLog.open(files.afterKill())
             #expect(found.logEndOffset == Offset(12), "\(checkpoint)")
         }

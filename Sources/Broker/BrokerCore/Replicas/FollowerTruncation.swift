@@ -4,8 +4,8 @@ import KafkaWire
 import LogStorage
 import Replication
 
-/// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime. Records
-/// that may be committed are set aside instead of deleted (ADR 51).
+/// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime.
+/// Records that may be committed are set aside instead of deleted (ADR 51).
 ///
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
 /// point without validating it. The cleaner checkpoint is lowered afterwards, before the follower

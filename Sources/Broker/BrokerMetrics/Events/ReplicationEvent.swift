@@ -71,8 +71,8 @@ public enum ReplicationEvent: Sendable {
         return EventMessage(
             "records-set-aside", .replication, isCommitted ? .error : .warn,
             "truncated \(partition) from offset \(end) to \(start), because its leader, broker "
-                + "\(leader), lacks these records. \(state). They were set aside in \(kept): export "
-                + "or remove them with martlet set-aside",
+                + "\(leader), lacks these records. \(state). They were set aside in \(kept): "
+                + "export or remove them with martlet set-aside",
             [
                 ("partition", "\(partition)"), ("start", "\(start)"), ("end", "\(end)"),
                 ("kept", kept),

@@ -28,7 +28,8 @@ struct ClusterIdentifiers {
     private var directories: [KafkaUUID] { brokers.values.flatMap(\.logDirs) }
     private var randomIDs: Set<KafkaUUID> { topics.union(directories).union(controllers.values) }
 
-    /// Returns why `later` cannot follow this state, which ends at offset `end`, or `nil` if it can.
+    /// Returns why `later` cannot follow this state, which ends at offset `end`, or `nil` if it
+    /// can.
     func contradiction(in later: ClusterIdentifiers, after end: Offset) -> String? {
         guard !topics.isEmpty else { return nil }
         if later.nextProducerID < nextProducerID {

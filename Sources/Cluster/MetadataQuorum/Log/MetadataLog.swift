@@ -176,7 +176,8 @@ final class MetadataLog {
 
     // MARK: Reading
 
-    /// Returns batches from `offset` to `end`, or to the end of the log. The range must not be empty.
+    /// Returns batches from `offset` to `end`, or to the end of the log. The range must not be
+    /// empty.
     ///
     /// - Throws: `corrupt` unless there is a batch, and all are intact and contiguous.
     func read(

@@ -27,7 +27,8 @@ final class PartialSnapshot {
 
     /// Verifies the file, durably renames it to the snapshot's name, and returns its contents.
     ///
-    /// - Throws: `corrupt` if the fetched bytes are not a complete snapshot, or the error of `check`.
+    /// - Throws: `corrupt` if the fetched bytes are not a complete snapshot, or the error of
+    ///   `check`.
     func finish(
         in log: MetadataLog, check: (SnapshotContents) throws(QuorumError) -> Void
     ) throws(QuorumError) -> SnapshotContents {

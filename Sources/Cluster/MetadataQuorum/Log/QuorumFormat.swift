@@ -25,8 +25,8 @@ public enum QuorumFormat {
     }
 
     public static let bootstrapFileName = "bootstrap.checkpoint"
-    /// The empty file in the log's directory that keeps a voter out of elections until it has caught
-    /// up with a leader.
+    /// The empty file in the log's directory that keeps a voter out of elections until it has
+    /// caught up with a leader.
     public static let replacementFileName = "replacement-voter"
     private static let firstSnapshot = SnapshotID(endOffset: .zero, epoch: LeaderEpoch(0))
     /// The maximum file size to read, far above any real size.

@@ -463,9 +463,13 @@ final class NodeProcess {
         }
         every(ms: cleaning?.roundMs ?? (isBrief ? DamagePlan.cleanerMs : 2700)) { [self] _ in
             guard let cleaning else {
-                return betweenFlushes { [self] in cleaner.round(view, now: view.expiryTime(node.now)) }
+                return betweenFlushes { [self] in
+                    cleaner.round(view, now: view.expiryTime(node.now))
+                }
             }
-            if cleaner.begin(view, now: view.expiryTime(node.now)) { clean(pauseUs: cleaning.pauseUs) }
+            if cleaner.begin(view, now: view.expiryTime(node.now)) {
+                clean(pauseUs: cleaning.pauseUs)
+            }
             return .init()
         }
         guard world.options.changes.directories > 1 else { return }

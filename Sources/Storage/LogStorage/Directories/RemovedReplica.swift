@@ -7,8 +7,8 @@ import KafkaWire
 package enum RemovedReplica {
     private static let setAsidePrefix = "set-aside-"
 
-    /// Deletes a directory. A `-delete` directory with set-aside records is instead reduced to those
-    /// and its topic ID, and renamed to `-stray`. An interrupted call can be repeated.
+    /// Deletes a directory. A `-delete` directory with set-aside records is instead reduced to
+    /// those and its topic ID, and renamed to `-stray`. An interrupted call can be repeated.
     ///
     /// - Returns: The path of the `-stray` directory, if any.
     static func delete(_ path: String, _ fileSystem: any FileSystem) throws(FileError) -> String? {

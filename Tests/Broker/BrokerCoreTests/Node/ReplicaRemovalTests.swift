@@ -7,7 +7,8 @@ import Testing
 @testable import BrokerCore
 
 extension TestCluster {
-    /// Returns a cluster whose node 1 is the only controller. Brokers 2 and 3 have one record of `t`.
+    /// Returns a cluster whose node 1 is the only controller. Brokers 2 and 3 have one record of
+    /// `t`.
     static func withRecord(keepsMetadataLog: Bool = true) throws -> TestCluster {
         let cluster = try TestCluster(voters: 1) { id, options in
             guard id == 1, !keepsMetadataLog else { return }
@@ -31,7 +32,8 @@ extension TestCluster {
     /// The state of `t-0` on the controller.
     var recordPartition: PartitionImage? { self[1].view.image.topics["t"]?[0] }
 
-    /// Appends enough batches for a controller that does not keep its log to delete all earlier ones.
+    /// Appends enough batches for a controller that does not keep its log to delete all earlier
+    /// ones.
     func outrunMetadataLog(by count: Int = 4) throws {
         for _ in 0..<count { try self[1].appendMetadata([.noOpRecord(NoOpRecord())]) }
     }

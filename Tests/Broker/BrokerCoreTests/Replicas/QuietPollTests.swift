@@ -118,7 +118,8 @@ private final class QuietTopic {
 
     @Test func otherLeadersAreNotOfferedLongWaits() throws {
         let topic = try QuietTopic(supportsLongPolls: false)
-        #expect(topic.fetches.allSatisfy { $0.request.maxWaitMs == 500 && $0.request.rackID == "" })
+        #expect(
+            topic.fetches.allSatisfy { $0.request.maxWaitMs == 500 && !$0.request.offersQuietPoll })
         #expect(topic.pollMs == 500)
     }
 
@@ -200,7 +201,7 @@ private final class QuietTopic {
         let broker = try #require(topic.cluster.brokers[1])
         let environment = NodeEnvironment(
             fileSystem: broker.fileSystem, makeLock: { TestLock() },
-            report: { Issue.record("\($0)") })
+            report: { #expect($0.words.text.hasPrefix("retention deleted")) })
         let outcome = NodeMaintenance(view: broker.loop.view, environment: environment)
             .applyRetention(now: topic.cluster.now.wallMs + 30 * 86_400_000)
         broker.loop.woken(outcome.wakes, now: topic.cluster.now)
