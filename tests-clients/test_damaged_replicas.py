@@ -2,12 +2,13 @@
 
 import os
 import struct
+import subprocess
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
-from martlet_server import wait_for
+from martlet_server import BINARY, wait_for
 
 CORRUPT_MESSAGE = 2
 BATCH_BYTES = len(wire.record_batch([b"value"]))
@@ -96,6 +97,12 @@ def test_a_damaged_leader_returns_errors_and_no_replica_copies_its_loss(new_clus
         assert batches(empty, topic) <= lost
         message = f"replica of {topic}-0 is damaged"
         wait_for(lambda text=message: text in leader.tail(1000), message)
+
+    command = [BINARY, "replica-verification", "--broker-list", leader.bootstrap, "--once",
+               "--time", "-2", "--topics-include", "first"]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert result.returncode == 1
+    assert "first-0 on broker 1 is damaged at offset 0" in result.stdout + result.stderr
 
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
     admin.delete_records([TopicPartition("head", 0, 6)])

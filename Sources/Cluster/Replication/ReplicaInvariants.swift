@@ -20,10 +20,11 @@ extension PartitionReplica {
             return "its offsets are out of order: log start \(start), high watermark "
                 + "\(highWatermark), flushed \(log.flushedOffset), log end \(end)"
         }
-        // New records would get an epoch that followers know with other records.
-        if let leaderEpoch, log.latestEpoch > leaderEpoch, !log.config.isReadOnly {
+        // Such a log cannot be compared with any other replica's.
+        if let epoch = currentEpoch, epoch != .none, log.latestEpoch > epoch, !log.config.isReadOnly
+        {
             return "its log has leader epoch \(log.latestEpoch), but the cluster's metadata has "
-                + "only reached \(leaderEpoch)"
+                + "only reached \(epoch)"
         }
         return nil
     }

@@ -100,7 +100,7 @@ extension PartitionLog {
             guard let first = try segment.extent(holding: offset, order) else {
                 order.next = max(order.next, offset)
                 guard order.isComplete else {
-                    throw .damage(in: segment.path(.log), order.missingRecords)
+                    throw order.missingRecords(after: segment.path(.log))
                 }
                 continue
             }

@@ -33,7 +33,7 @@ extension PartitionLog {
                     if try lacksRecords(afterSegment: index),
                         try segments[index + 1].firstTimestamp() ?? .max >= timestamp
                     {
-                        throw .damage(in: segment.path(.log), order.missingRecords)
+                        throw order.missingRecords(after: segment.path(.log))
                     }
                     continue
                 }
@@ -97,7 +97,7 @@ extension PartitionLog {
             found = try record(in: unreliableBatch, of: segment, notBefore: timestamp)
         }
         guard found != nil || order.isComplete else {
-            throw .damage(in: segment.path(.log), order.missingRecords)
+            throw order.missingRecords(after: segment.path(.log))
         }
         return found
     }

@@ -90,10 +90,10 @@ import Testing
         #expect(replica.log.latestEpoch == LeaderEpoch(3) && replica.log.logEndOffset == Offset(1))
     }
 
-    @Test func leaderWhoseLogIsAheadOfTheMetadataGoesOffline() throws {
-        replica.log.begin(epoch: LeaderEpoch(50))
+    @Test(arguments: [1, 2] as [Int32]) func logAheadOfTheMetadataGoesOffline(leader: Int32) {
         #expect(replica.failIfInconsistent() == nil)
-        follow(epoch: 10, of: 1)
+        replica.log.begin(epoch: LeaderEpoch(50))
+        follow(epoch: 10, of: leader)
         #expect(replica.failIfInconsistent()?.violation.contains("epoch 50") == true)
         #expect(replica.currentEpoch == nil)
     }

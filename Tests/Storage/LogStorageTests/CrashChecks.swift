@@ -126,7 +126,7 @@ struct CrashChecks {
             let kind = SegmentFileName(name)?.kind
             // After the cleaner has dropped aborted data, only the transaction index records it.
             let isNeeded = kind == .log || (kind == .transactionIndex && expected.isCompacted)
-            if !isNeeded, name != PartitionMetadataFile.fileName {
+            if !isNeeded, name != PartitionMetadataFile.fileName, name != LogManifest.name.text {
                 try files.removeTree("\(TestLog.directory)/\(name)")
             }
         }

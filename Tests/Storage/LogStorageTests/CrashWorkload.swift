@@ -76,6 +76,7 @@ final class CrashWorkload {
     func deleteRecords(before offset: Offset) throws {
         expected.mayBeDeleted(below: offset)
         try log.deleteRecords(before: offset)
+        try log.flush()
         try TestLog.write(.logStartOffset, log.logStartOffset, files)
         expected.isDeleted(below: offset)
     }

@@ -48,20 +48,14 @@ import Testing
         #expect(try slice.bytes().count == slice.count)
     }
 
-    @Test func reportsTruncatedIndex() throws {
+    @Test func rebuildsTruncatedIndex() throws {
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         try files.open(TestLog.path(0, .offsetIndex), .readWrite).truncate(to: 0)
-        let error = #expect(throws: LogError.self) {
-            try log.read(
-                from: Offset(3), maxBytes: 1000, upTo: log.logEndOffset, atLeastOneBatch: true)
-        }
-        guard case .io(let cause) = error else {
-            Issue.record("\(String(describing: error))")
-            return
-        }
-        #expect(cause.description.contains("the index file was truncated unexpectedly"))
-        // The next start rebuilds the index.
+        let read = try log.read(
+            from: Offset(3), maxBytes: 1, upTo: log.logEndOffset, atLeastOneBatch: true)
+        #expect(read.nextOffset == Offset(4))
+        #expect(try files.status(TestLog.path(0, .offsetIndex))?.size != 0)
         #expect(try TestLog.open(files.afterKill()).texts().count == 30)
     }
 

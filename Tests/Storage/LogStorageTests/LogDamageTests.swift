@@ -30,12 +30,13 @@ struct ClosedLog {
         try TestLog.write(.recoveryPoint, log.logEndOffset, files)
     }
 
-    static func clean(_ log: PartitionLog) throws {
+    static func clean(_ log: PartitionLog, now: Int64 = 1000, expiryMs: Int64? = nil) throws {
         var random = SplitMix64(seed: 1)
         let end = log.logEndOffset
         let range = try log.cleanableRange(checkpoint: nil, highWatermark: end, now: 1000)
         let work = CleanerWork(
-            try log.cleanerInput(range, highWatermark: end), settings: CleanerSettings(), now: 1000,
+            try log.cleanerInput(range, highWatermark: end), settings: CleanerSettings(), now: now,
+            expiryMs: expiryMs,
             using: &random)
         while true {
             let step = try work.step()
@@ -165,6 +166,28 @@ struct ClosedLog {
         let log = try closed.open(clean: at.clean)
         #expect(log.logEndOffset == Offset(Int64(20 + at.batch)))
         #expect(log.setAside?.bytes == (4 - at.batch) * ClosedLog.batchBytes)
+    }
+
+    @Test func newRecordsAreNotAppendedAfterDamage() throws {
+        var closed = try ClosedLog()
+        closed.config.segmentBytes = 1 << 20
+        let log = try closed.open()
+        try closed.flip(5, bit: 16 * 8 + 7)
+        #expect(try closed.firstError(in: log) == 20)
+        #expect(try log.append(testBatch([TestRecord("k", "v")])).rolled)
+    }
+
+    @Test func tombstoneExpiresByTheTrustedTimeAfterAHorizonByTheWallClock() throws {
+        var config = TestLog.config
+        (config.compact, config.deleteRetentionMs) = (true, 100)
+        let log = try TestLog.open(TestLog.fileSystem(), config)
+        try log.append(testBatch([TestRecord("k", nil)]))
+        try log.rollActiveSegment(olderThanMs: .min, now: 1000)
+        try log.flush()
+        for (now, expiry, count) in [(1000, 0, 1), (9000, 1099, 1), (9000, 1100, 0)] {
+            try ClosedLog.clean(log, now: Int64(now), expiryMs: Int64(expiry))
+            #expect(try log.allRecords().count == count)
+        }
     }
 
     @Test func batchesAfterDamageStayReadable() throws {

@@ -108,6 +108,30 @@ import Testing
         #expect(try closed.firstError(in: closed.open()) == closed.bases[segment])
     }
 
+    /// A cleanup of old files also removes the manifest.
+    @Test func leaderEpochRevealsALossWithoutManifest() throws {
+        let closed = try ClosedLog()
+        try LogManifest.remove(in: TestLog.directory, closed.files)
+        try closed.remove(0)
+        #expect(try closed.firstError(in: closed.open()) == 0)
+    }
+
+    @Test func errorNamesTheMissingFile() throws {
+        let closed = try ClosedLog()
+        try closed.remove(1)
+        #expect(try closed.open().knownDamage.map { $0.hasPrefix(TestLog.path(4, .log)) } == [true])
+    }
+
+    @Test func retentionNeedsNoFreeSpace() throws {
+        var closed = try ClosedLog()
+        closed.config.retentionMs = 0
+        let log = try closed.open()
+        closed.files.fail(.init(operation: "write", suffix: ".tmp", code: 28, isPermanent: true))
+        #expect(try log.applyRetention(now: 3500, highWatermark: Offset(24)).reasons == [.time])
+        let found = try TestLog.open(closed.files.afterPowerCut())
+        #expect(found.logStartOffset == Offset(4) && found.knownDamage == [])
+    }
+
     @Test func unconfirmedStartBeyondTheEndSetsTheLogAside() throws {
         let closed = try ClosedLog()
         try LogManifest.remove(in: TestLog.directory, closed.files)

@@ -24,7 +24,7 @@ public enum LogEvent: Sendable {
         case .segmentsDeleted(let partition, let count, let bytes, let start, let reason):
             EventMessage(
                 "segments-deleted", .storage, .info,
-                "retention deleted \(count) segments of \(partition) with \(bytes) bytes because of "
+                "retention deleted \(count) segments of \(partition) (\(bytes) bytes) because of "
                     + "\(reason); the local log starts at offset \(start)",
                 [("partition", "\(partition)"), ("start", "\(start)"), ("reason", reason)]
             ).unlimited
@@ -88,7 +88,7 @@ public enum LogEvent: Sendable {
             "log-damaged", .storage, .error,
             "this replica of \(partition) is damaged: \(reason). Reads there fail with "
                 + "CORRUPT_MESSAGE. Let an intact replica lead and replace this one, or accept the "
-                + "loss with martlet delete-records",
+                + "loss as docs/operations/damage.md describes",
             [("partition", "\(partition)"), ("reason", reason)])
     }
 }

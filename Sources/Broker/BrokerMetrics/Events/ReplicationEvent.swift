@@ -67,7 +67,7 @@ public enum ReplicationEvent: Sendable {
         let state =
             isCommitted
             ? "Those below offset \(highWatermark) were committed"
-            : "They are not known to be committed, which is usual after this node has crashed"
+            : "If the election was unclean, they may have been committed"
         return EventMessage(
             "records-set-aside", .replication, isCommitted ? .error : .warn,
             "truncated \(partition) from offset \(end) to \(start), because its leader, broker "

@@ -51,7 +51,7 @@ final class CleanerThreads: @unchecked Sendable {
             cleaners = (0..<wanted).map { makeCleaner(CleanerAssignment(index: $0, of: wanted)) }
             shell.fold.cleanersChanged()
         }
-        let now = view.expiryTime(clock.now)
+        let now = clock.wallMs
         let backoffMs = view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
         var nextMs = running.isEmpty ? backoffMs : 0
         for (index, cleaner) in cleaners.enumerated() where !running.contains(index) {
@@ -74,7 +74,7 @@ final class CleanerThreads: @unchecked Sendable {
         busy.withLock { _ = $0.insert(index) }
         threads.submit { [self] state in
             guard case .active = state else { return }
-            shell.carryOut(cleaner.round(view, now: now))
+            shell.carryOut(cleaner.round(view, now: now, expiryMs: view.compactionTime(clock.now)))
             shell.fold.take(cleaner.report, of: index)
             busy.withLock { _ = $0.remove(index) }
         }

@@ -464,10 +464,11 @@ final class NodeProcess {
         every(ms: cleaning?.roundMs ?? (isBrief ? DamagePlan.cleanerMs : 2700)) { [self] _ in
             guard let cleaning else {
                 return betweenFlushes { [self] in
-                    cleaner.round(view, now: view.expiryTime(node.now))
+                    cleaner.round(
+                        view, now: node.now.wallMs, expiryMs: view.compactionTime(node.now))
                 }
             }
-            if cleaner.begin(view, now: view.expiryTime(node.now)) {
+            if cleaner.begin(view, now: node.now.wallMs, expiryMs: view.compactionTime(node.now)) {
                 clean(pauseUs: cleaning.pauseUs)
             }
             return .init()

@@ -25,6 +25,9 @@ struct BatchCleaner {
         var highWatermark: Offset
         /// The active producers. The last batch of each is retained even if it becomes empty.
         var lastRecords: [ProducerID: LastRecord]
+        /// The time by which delete horizons have passed, if `now` is not trusted for that. New
+        /// horizons count from `now`, which is later.
+        var expiryMs: Int64?
     }
 
     /// The result of cleaning a batch.
@@ -85,7 +88,8 @@ struct BatchCleaner {
         }
         let marker = transactions.end(header, type: try Self.controlType(bytes, header))
         if let listed = marker.listed { self.listed.append(listed) }
-        let isPastHorizon = header.deleteHorizonMs.map { $0 <= rules.now } ?? false
+        let isPastHorizon =
+            header.deleteHorizonMs.map { $0 <= rules.expiryMs ?? rules.now } ?? false
         if PlantedBug.droppedMarker.isPlanted { return Class(dropsAllRecords: true) }
         return Class(
             dropsAllRecords: marker.isEmpty && isPastHorizon, isEmptyMarker: marker.isEmpty)
@@ -156,7 +160,7 @@ struct BatchCleaner {
         if let latest = map.get(key), latest > record.offset { return false }
         if record.value != nil { return true }
         guard header.magic == 2 else { return keepsLegacyTombstones }
-        let isKept = header.deleteHorizonMs.map { rules.now < $0 } ?? true
+        let isKept = header.deleteHorizonMs.map { rules.expiryMs ?? rules.now < $0 } ?? true
         sometimes(.tombstoneExpired, when: !isKept)
         return isKept
     }

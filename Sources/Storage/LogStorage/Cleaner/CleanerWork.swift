@@ -69,9 +69,10 @@ public final class CleanerWork {
 
     /// - Parameters:
     ///   - now: milliseconds since the epoch.
+    ///   - expiryMs: the time by which tombstones and markers expire; by default `now`.
     ///   - generator: generates the secret for hashing keys.
     public init(
-        _ input: CleanerInput, settings: CleanerSettings, now: Int64,
+        _ input: CleanerInput, settings: CleanerSettings, now: Int64, expiryMs: Int64? = nil,
         using generator: inout some RandomNumberGenerator
     ) {
         self.input = input
@@ -85,7 +86,8 @@ public final class CleanerWork {
             rules: BatchCleaner.Rules(
                 now: now, deleteRetentionMs: input.config.deleteRetentionMs,
                 decompressionLimit: input.config.maxDecompressedBatchBytes,
-                highWatermark: input.highWatermark, lastRecords: input.lastRecords))
+                highWatermark: input.highWatermark, lastRecords: input.lastRecords,
+                expiryMs: expiryMs))
         mapTransactions.add(input.aborted)
         cleaner.transactions.add(input.aborted)
         result = CleaningResult(endOffset: input.range.firstDirtyOffset)

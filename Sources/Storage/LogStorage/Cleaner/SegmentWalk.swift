@@ -33,7 +33,9 @@ struct SegmentWalk {
     }
 
     private func checkEnd() throws(CleanerError) {
-        if isAtEnd, !order.isComplete { throw .corrupt(path: path, reason: order.missingRecords) }
+        guard isAtEnd, !order.isComplete else { return }
+        let error = order.missingRecords(after: path)
+        throw .corrupt(path: error.path, reason: error.message)
     }
 
     var isAtEnd: Bool { position >= size }

@@ -36,10 +36,15 @@ package struct BatchOrder: Sendable {
     /// Whether the segment may end after the accepted batches.
     package var isComplete: Bool { gaps.allows(from: next, upTo: end) }
 
-    /// Describes why a segment that is not complete is damaged.
-    var missingRecords: String {
-        "the records from its end up to offset \(end) are missing, because the file was "
-            + "shortened or a segment was removed"
+    /// Returns the error for the segment at `path` if it is not complete. The error names a later
+    /// file if the manifest shows that one to be lost.
+    func missingRecords(after path: String) -> FileError {
+        let lost = gaps.lost.first { next < $0.end && $0.end <= end }
+            .map { SegmentFileName(baseOffset: $0.base, kind: .log).text }
+        return .damage(
+            in: lost.map { SmallFile.path(SmallFile.parent(of: path), $0) } ?? path,
+            "records below offset \(end) are missing, because the file was shortened or "
+                + (lost == nil ? "the next one was removed" : "removed"))
     }
 
     /// Describes a batch that is unreadable or was not accepted.

@@ -105,7 +105,19 @@ extension LogManifest {
         if !segments.isEmpty { try fileSystem.syncDirectory(directory) }
         let bytes = bytes
         for name in [Self.name, Self.copyName] {
-            try fileSystem.replaceFile(SmallFile.path(directory, name.text), with: bytes)
+            let path = SmallFile.path(directory, name.text)
+            do throws(FileError) {
+                try fileSystem.replaceFile(path, with: bytes)
+            } catch {
+                // Retention must be able to free space. If this write is torn, the other copy is
+                // whole.
+                guard error.isDiskFull else { throw error }
+                let file = try fileSystem.open(path, .create)
+                // Bytes have no padding.
+                try unsafe file.write(bytes.span.bytes, at: 0)
+                try file.truncate(to: bytes.count)
+                try file.sync()
+            }
         }
     }
 }

@@ -35,13 +35,16 @@ extension SegmentLoader {
 
     /// Records the segments that are missing or shortened.
     ///
-    /// Without a manifest, the only evidence is an index that has no segment after a clean
-    /// shutdown, because no deletion can then have been interrupted.
+    /// Without a manifest, the only evidence is a leader epoch or an index that has no segment
+    /// after a clean shutdown, because no deletion can then have been interrupted.
     mutating func findLosses(_ segments: [LogSegment], _ names: [String]) {
         guard let first = segments.first?.baseOffset else { return }
         if let manifest {
             gaps.lost = manifest.lostSegments(among: segments)
         } else if cleanShutdown {
+            if let start = epochs.entries.first?.startOffset, start < first {
+                gaps.lost.append(.init(base: start, end: first, size: 1))
+            }
             let files = names.compactMap { SegmentFileName($0) }
             let logs = Set(files.filter { $0.kind == .log }.map(\.baseOffset))
             for file in files where file.kind == .offsetIndex && file.state == .live {
@@ -81,7 +84,9 @@ extension PartitionLog {
             let isLost =
                 segments[index].size == 0
                 ? !order.isComplete : gaps.lost.contains { $0.end == order.end }
-            return isLost ? "\(segments[index].path(.log)): \(order.missingRecords)" : nil
+            guard isLost else { return nil }
+            let error = order.missingRecords(after: segments[index].path(.log))
+            return "\(error.path): \(error.message)"
         }
     }
 }

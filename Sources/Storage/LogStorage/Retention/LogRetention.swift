@@ -23,8 +23,13 @@ extension PartitionLog {
         -> RetentionResult
     {
         let reasons = try expire(now: now, upTo: highWatermark)
-        if !reasons.isEmpty { try failingLog { () throws(FileError) in try storeManifest() } }
+        if !reasons.isEmpty { try storeStart() }
         return try deleteExpired(because: reasons, now: now, highWatermark: highWatermark)
+    }
+
+    /// Makes the log start offset durable, even on a full disk. No flush may be running.
+    package func storeStart() throws(LogError) {
+        try failingLog { () throws(FileError) in try storeManifest() }
     }
 
     /// Advances the log start offset past the segments below `end` that are past retention, and

@@ -132,9 +132,7 @@ final class IndexFile {
             throw access.miss(slice, of: path)
         }
         guard count == bytes.count else {
-            throw FileError(
-                operation: "read", path: path, code: 5,
-                message: "the index file was truncated unexpectedly")
+            throw .damage(in: path, "the index file was truncated or removed")
         }
         return bytes
     }

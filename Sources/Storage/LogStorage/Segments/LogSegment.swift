@@ -519,6 +519,8 @@ final class LogSegment {
     ) throws(FileError) -> Bool {
         if lastOffset - baseOffset > Self.maxOffsetSpan { return true }
         guard size > 0 else { return false }
+        // Records after damage could not be found.
+        if isDamaged { return true }
         if size > config.segmentBytes - byteCount { return true }
         if try timeWaited(maxTimestamp, now) > config.segmentMs - jitterMs { return true }
         let indexes = try loadedIndexes()

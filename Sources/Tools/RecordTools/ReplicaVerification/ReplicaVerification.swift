@@ -131,6 +131,11 @@ final class ReplicaVerification {
                             replica: broker.rawValue, highWatermark: data.highWatermark,
                             frame: response.frame, range: range))
                 case .offsetOutOfRange: try skip(id)
+                case .corruptMessage:
+                    throw Failure(
+                        "The replica of \(id) on broker \(broker) is damaged at offset "
+                            + "\(comparisons[id]?.offset ?? 0).",
+                        remedy: "That broker's log names the file. Replace the replica.")
                 // Retry in a later round: the leader may be moving, or the replica may not exist
                 // yet.
                 default: break

@@ -1,6 +1,7 @@
 import BrokerMetrics
 import KafkaProtocol
 import KafkaWire
+import LogStorage
 import Replication
 
 /// The time by which a node deletes expired data. It is never ahead of the wall clock, and does not
@@ -114,9 +115,13 @@ extension ClockReading {
 }
 
 extension BrokerView {
-    /// Returns the time, in ms since 1970, by which this node deletes data of its own.
-    public func expiryTime(_ now: ClockReading) -> Int64 {
-        expiryClock?.time(now, affectsPeers: false) ?? now.wallMs
+    /// Returns the time, in ms since 1970, by which compaction lags and delete horizons pass. A
+    /// follower's compaction affects other nodes too, once it leads.
+    public func compactionTime(_ now: ClockReading) -> Int64 {
+        let isReplicated = allCells.contains {
+            $0.locked { $0.log.config.compact && $0.replicas.count > 1 }
+        }
+        return expiryClock?.time(now, affectsPeers: isReplicated) ?? now.wallMs
     }
 
     /// Returns the time, in ms since 1970, by which the data of a partition expires. The caller

@@ -30,6 +30,7 @@ public final class NodeCleaner: @unchecked Sendable {
     private final class Round {
         let view: BrokerView
         let now: Int64
+        let expiryMs: Int64
         /// The remaining directories; the first is being processed.
         var directories: ArraySlice<String>
         /// The partitions with compaction enabled in the first directory, once processing of it has
@@ -39,7 +40,8 @@ public final class NodeCleaner: @unchecked Sendable {
         var count = 0
         var cleaning: Cleaning?
 
-        init(_ view: BrokerView, now: Int64) {
+        init(_ view: BrokerView, now: Int64, expiryMs: Int64) {
+            self.expiryMs = expiryMs
             self.view = view
             self.now = now
             let online = view.directories.statuses().filter { $0.error == .none }
@@ -76,9 +78,13 @@ public final class NodeCleaner: @unchecked Sendable {
 
     /// Compacts the logs that are due at `now`, in milliseconds since 1970. Does nothing within
     /// `log.cleaner.backoff.ms` of the previous round.
-    public func round(_ view: BrokerView, now: Int64) -> NodeMaintenance.Outcome {
+    ///
+    /// - Parameter expiryMs: the result of `BrokerView.compactionTime`; by default `now`.
+    public func round(_ view: BrokerView, now: Int64, expiryMs: Int64? = nil)
+        -> NodeMaintenance.Outcome
+    {
         var outcome = NodeMaintenance.Outcome()
-        guard begin(view, now: now) else { return outcome }
+        guard begin(view, now: now, expiryMs: expiryMs) else { return outcome }
         while step(&outcome) {}
         return outcome
     }
@@ -106,14 +112,14 @@ public final class NodeCleaner: @unchecked Sendable {
     /// `log.cleaner.enable` is off.
     ///
     /// The dynamic `log.cleaner.*` configs are reread for each round.
-    public func begin(_ view: BrokerView, now: Int64) -> Bool {
+    public func begin(_ view: BrokerView, now: Int64, expiryMs: Int64? = nil) -> Bool {
         guard current == nil, isDue(view, now: now) else { return false }
         let configs = view.controller.brokerConfigs
         lastRound = now
         guard configs.flag("log.cleaner.enable") else { return false }
         settings = CleanerSettings(configs, cleaners: share.count)
         report.begin(now: now, uncleanable: uncleanable(view))
-        current = Round(view, now: now)
+        current = Round(view, now: now, expiryMs: expiryMs ?? now)
         return true
     }
 
@@ -159,7 +165,7 @@ public final class NodeCleaner: @unchecked Sendable {
     ) throws(FileError) {
         try lowerCheckpoints(ofTruncated: cells, in: directory, round.view.directories)
         guard round.count < Self.logsPerRound,
-            let (cell, range) = next(of: cells, round.view, round.now)
+            let (cell, range) = next(of: cells, round.view, round.expiryMs)
         else { return round.leaveDirectory() }
         // Advance the recovery point so that recovery need not read compacted data, although it
         // could. A log may have advanced since the previous log was compacted.
@@ -169,7 +175,8 @@ public final class NodeCleaner: @unchecked Sendable {
         round.count += 1
         do {
             let (input, delay) = try cell.prepareCleaning(range)
-            let work = CleanerWork(input, settings: settings, now: round.now, using: &random)
+            let work = CleanerWork(
+                input, settings: settings, now: round.now, expiryMs: round.expiryMs, using: &random)
             round.cleaning = Cleaning(cell: cell, work: work, deleteDelayMs: delay)
         } catch {
             environment.report(.log(.compactionFailed(cell.topicPartition, reason: "\(error)")))

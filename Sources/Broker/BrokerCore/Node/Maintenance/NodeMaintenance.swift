@@ -55,7 +55,7 @@ public struct NodeMaintenance: Sendable {
     /// idle producers (`producer.id.expiration.ms`).
     public func applyRetention(now: ClockReading) -> Outcome {
         var outcome = Outcome()
-        let own = view.expiryTime(now)
+        let own = view.expiryClock?.time(now, affectsPeers: false) ?? now.wallMs
         let shared = view.expiryClock?.time(now, affectsPeers: true) ?? own
         for cell in view.allCells {
             let isFollowed = cell.locked { $0.leaderEpoch != nil && $0.replicas.count > 1 }
@@ -92,13 +92,7 @@ public struct NodeMaintenance: Sendable {
             return try replica.log.retentionPlan(now: now, highWatermark: replica.highWatermark)
         }
         let reasons = try expire(cell, now, &outcome)
-        do throws(FileError) {
-            if !reasons.isEmpty {
-                outcome.wakes += try cell.flushManifest(view.settings.durability)
-            }
-        } catch {
-            throw .io(error)
-        }
+        if !reasons.isEmpty { outcome.wakes += try storeStart(of: cell) }
         let replica = cell.enter()
         defer { cell.leave() }
         guard replica.currentEpoch != nil else { return false }
@@ -108,6 +102,24 @@ public struct NodeMaintenance: Sendable {
         outcome.deletions += result.files.map { ($0, log.config.fileDeleteDelayMs) }
         report(result, of: log)
         return log.needsFlushForTiering
+    }
+
+    /// Makes the log start offset durable. A flush creates files, so on a full disk only the
+    /// manifest is written, under the partition's lock.
+    private func storeStart(of cell: PartitionCell) throws(LogError) -> [WaitTicket] {
+        guard environment.fileSystem.space(of: cell.logDirectory)?.usable ?? .max < 1 << 20 else {
+            do throws(FileError) {
+                return try cell.flushManifest(view.settings.durability)
+            } catch {
+                throw .io(error)
+            }
+        }
+        try cell.betweenFlushes { () throws(LogError) in
+            let replica = cell.enter()
+            defer { cell.leave() }
+            if replica.currentEpoch != nil { try replica.log.storeStart() }
+        }
+        return []
     }
 
     /// Advances the log start offset past expired segments, and returns the reason for each.
