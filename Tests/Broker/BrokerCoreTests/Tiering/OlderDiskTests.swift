@@ -58,14 +58,15 @@ import Testing
 
     /// The original is idle, so only its response to the probe distinguishes the copy from a
     /// restart.
-    @Test func copyOfARunningNodeYieldsToIt() throws {
+    @Test(arguments: [false, true]) func copyOfARunningNodeYieldsToIt(restarts: Bool) throws {
         let test = try UploadingNode()
         try test.produce(4)
         test.run(seconds: 8)
         let (stores, options) = (TestStores(own: test.stores.own), test.node.options)
-        let copy = try TestNode(on: test.node.fileSystem.afterKill(), seed: 9, stores: stores) {
+        var copy = try TestNode(on: test.node.fileSystem.afterKill(), seed: 9, stores: stores) {
             $0 = options
         }
+        if restarts { copy = try copy.restarted() }
         try copy.connect().produceSegments(3, to: "t")
         for _ in 0..<50 { for node in [copy, test.node] { node.run(ms: 100) } }
         #expect(copy.reports.all.contains { $0.contains(Self.remedy) })

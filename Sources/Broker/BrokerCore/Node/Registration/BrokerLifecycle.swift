@@ -75,6 +75,8 @@ struct BrokerLifecycle {
         heartbeatMs = configs.number("broker.heartbeat.interval.ms")
     }
 
+    /// Until when registration waits for the check of the metadata history, in monotonic ms.
+    var historyDeadline: Int64?
     /// When the last successful heartbeat response arrived, in monotonic ms.
     var heardMs = Int64.min
     /// When the next registration request or heartbeat is due, in monotonic ms; `.max` while one is
@@ -115,13 +117,27 @@ extension NodeController {
         switch lifecycle.stage {
         case .gone: return false
         case .registered where stepOpening(now: now): return true
-        case .unregistered where !quorum.sharesHistory: return false
-        case .unregistered, .registered, .serving, .leaving: break
+        case .unregistered where !quorum.sharesHistory:
+            awaitHistoryCheck(now: now)
+            return false
+        case .unregistered, .registered, .serving, .leaving: lifecycle.historyDeadline = nil
         }
         guard now >= lifecycle.nextAttempt, knowsController else { return false }
         lifecycle.isAsking = true
         if lifecycle.stage == .unregistered { register() } else { sendHeartbeat() }
         return true
+    }
+
+    /// Ends the node if a known controller stays unreachable, as a failing registration does.
+    private func awaitHistoryCheck(now: Int64) {
+        guard knowsController else { return lifecycle.historyDeadline = nil }
+        let deadline = lifecycle.historyDeadline ?? now + lifecycle.registrationTimeoutMs
+        lifecycle.historyDeadline = deadline
+        guard now >= deadline else { return }
+        end(
+            "could not register the broker: the active controller did not serve its metadata log "
+                + "within initial.broker.registration.timeout.ms; check that the controllers are "
+                + "running and reachable")
     }
 
     /// Opens the partitions once the metadata has caught up, and starts serving once they are open.

@@ -12,8 +12,8 @@ struct HistoryPosition: Sendable {
     fileprivate(set) var isCurrent = false
     /// The offset of the last metadata record that this process has applied.
     private(set) var lastRecord: Int64 = 0
-    /// Whether this controller started from a clean shutdown, so that its disk is not a copy of a
-    /// running node's.
+    /// Whether this controller started from a clean shutdown in an open term, so that its disk is
+    /// not a copy of a running node's.
     fileprivate(set) var wasStopped = false
     /// An offset above all applied metadata records, including those of a snapshot.
     fileprivate var end: Int64 = 0
@@ -51,10 +51,10 @@ extension NodeController {
     /// they close the term before any leader epoch can be issued a second time.
     func closingHistory(after records: [MetadataRecord]) -> [MetadataRecord] {
         guard environment.stores.own != nil, !history.isCurrent else { return records }
-        history.wasStopped = lifecycle.previousEpoch >= 0
         guard var config = StoreConfigs(controller.image, applying: records).history,
             config.closed == nil
         else { return records }
+        history.wasStopped = lifecycle.previousEpoch >= 0
         config.closed = history.end..<quorum.endOffset.rawValue
         return records + [config.record]
     }
