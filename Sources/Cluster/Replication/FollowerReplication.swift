@@ -124,7 +124,8 @@ extension PartitionReplica {
 
     /// Plans to set aside the records from `offset`, unless they are proven to be uncommitted.
     ///
-    /// The high watermark alone is no proof: a follower's lags, and a checkpointed one even more.
+    /// The high watermark alone proves nothing: a follower's lags, and a checkpointed one even
+    /// more.
     package func planSetAside(from offset: Offset) throws(LogError) -> SetAsideTruncation? {
         let isUncommitted = hasCompleteLeader && offset >= highWatermark
         if isUncommitted || PlantedBug.deletedCommitted.isPlanted { return nil }

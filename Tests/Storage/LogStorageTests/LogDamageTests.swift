@@ -98,7 +98,7 @@ struct ClosedLog {
     }
 }
 
-/// Tests that every reader tells damage from the end of the data and from compaction's gaps.
+/// Tests that every reader distinguishes damage from the end of the data and from valid gaps.
 @Suite struct LogDamageTests {
     enum Damage: CaseIterable {
         case zeroedHead, zeroedMiddle, cutInBatch, cutAtBatch, emptied, removedLog, removedSegment
@@ -188,6 +188,13 @@ struct ClosedLog {
             try ClosedLog.clean(log, now: Int64(now), expiryMs: Int64(expiry))
             #expect(try log.allRecords().count == count)
         }
+    }
+
+    @Test func recoveryAcceptsNoGapIntoTheNextSegment() throws {
+        let closed = try ClosedLog(compacted: true)
+        try closed.flip(1, bit: (ClosedLog.batchBytes + 7) * 8 + 3)
+        try TestLog.write(.recoveryPoint, .zero, closed.files)
+        #expect(try closed.open(clean: false).logEndOffset == Offset(5))
     }
 
     @Test func batchesAfterDamageStayReadable() throws {

@@ -116,6 +116,13 @@ import Testing
         #expect(try closed.firstError(in: closed.open()) == 0)
     }
 
+    @Test func segmentThatWasActiveMustExistBeforeALaterOne() throws {
+        let closed = try ClosedLog()
+        try closed.open().append(testBatch([TestRecord("k", "v")]))
+        try closed.remove(5)
+        #expect(try closed.open(clean: false).knownDamage.count == 1)
+    }
+
     @Test func errorNamesTheMissingFile() throws {
         let closed = try ClosedLog()
         try closed.remove(1)

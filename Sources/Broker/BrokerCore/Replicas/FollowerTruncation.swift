@@ -113,7 +113,9 @@ struct FollowerTruncation: Sendable {
             return nil
         }
         guard !target.needsRebuild(of: replica) else { return nil }
-        let end = target.end(in: replica)
+        var end = target.end(in: replica)
+        // A log that restarted at `end` could start above the leader's, so it copies all again.
+        if end < replica.log.logStartOffset { end = .zero }
         return (end, try replica.prepareTruncation(to: end))
     }
 

@@ -519,12 +519,18 @@ final class ReplicaFetcher: Resumable {
         suspend(key, .comparing)
         leader.offsets([.latest, .earliest], on: loop) { [weak self, unowned loop] found, now in
             guard let self, self.isUnchanged(partition, in: .comparing) else { return }
-            let end = partition.cell.locked { $0.log.logEndOffset }
+            let (end, last) = partition.cell.locked {
+                ($0.log.logEndOffset, $0.log.epoch(of: $0.log.logEndOffset + -1))
+            }
             switch (found[.earliest]?.offset, found[.latest]?.offset) {
             case (_?, let latest?) where latest < end:
                 self.truncate(key, .init(kind: .end, offset: latest), on: loop)
             case (let earliest?, _?) where earliest > end:
-                self.truncate(key, .init(kind: .start, offset: earliest), on: loop)
+                // Records of a later epoch than the leader's first were never in the leader's log.
+                let first = found[.earliest]?.epoch ?? .none
+                let hasDiverged = first != .none && last > first
+                self.truncate(
+                    key, .init(kind: .start, offset: earliest, hasDiverged: hasDiverged), on: loop)
             default: self.pause(key, now: now, on: loop)
             }
             self.step(on: loop)

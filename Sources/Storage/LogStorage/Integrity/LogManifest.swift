@@ -47,6 +47,12 @@ package struct LogManifest: Equatable, Sendable {
             expected = expected.filter { !swap.contains($0.base) } + [swap]
         }
         let sizes = Dictionary(found.map { ($0.baseOffset, $0.size) }) { first, _ in first }
+        // The segment that was active must exist too, although its size is unknown.
+        if let base = expected.map(\.end).max(), sizes[base] == nil,
+            let next = found.first(where: { $0.baseOffset > base })
+        {
+            expected.append(Segment(base: base, end: next.baseOffset, size: 1))
+        }
         return expected.filter { $0.end <= last.baseOffset && sizes[$0.base, default: 0] < $0.size }
     }
 }

@@ -44,9 +44,12 @@ struct SegmentRecovery {
         while index < segments.count,
             try continues(segments[index], found, logStart, index > first)
         {
+            // No gap that compaction has left reaches into the next segment.
+            let end = loader.manifest == nil ? nil : segments.dropFirst(index + 1).first?.baseOffset
             let scan = SegmentScan(
                 segment: segments[index], trustedBelow: loader.trustedBelow,
-                denseFrom: loader.gaps.denseFrom, largestBatch: loader.config.maxMessageBytes)
+                denseFrom: min(loader.gaps.denseFrom, end ?? Offset(.max)),
+                largestBatch: loader.config.maxMessageBytes)
             let isWhole = try scan.run(&found, &aside)
             segments[index].closeFiles()
             index += 1
