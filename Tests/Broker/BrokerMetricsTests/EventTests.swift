@@ -27,7 +27,7 @@ import Testing
             .logEndSetAside(
                 path: "/d/t-0", end: Offset(7), files: 2, bytes: 300, kept: "/d/t-0/set-aside-7")
         ).words
-        for word in ["/d/t-0 to offset 7", "2 files", "/d/t-0/set-aside-7", "dump-log"] {
+        for word in ["/d/t-0 to offset 7", "2 files", "/d/t-0/set-aside-7", "martlet set-aside"] {
             #expect(event.text.contains(word))
         }
         #expect(event.fields.map(\.value) == ["/d/t-0", "7", "2", "300", "/d/t-0/set-aside-7"])
