@@ -4,6 +4,15 @@
 /// builds count marks for the running simulation (`simulate --marks`, `make marks`). Release builds
 /// compile them out.
 @usableFromInline package enum Mark: String, CaseIterable, Sendable {
+    // Journal
+    /// A restart writes batches from the journal to their segments.
+    case journalReplayed = "journal-replayed"
+    /// A chunk of the journal is overwritten after a checkpoint.
+    case journalChunkReused = "journal-chunk-reused"
+    /// Logs are flushed because the journal has no room.
+    case journalFull = "journal-full"
+    /// A log with entries in the journal is truncated.
+    case journalEntriesInvalidated = "journal-entries-invalidated"
     // Logs
     /// A log is truncated to an offset within it.
     case logTruncated = "log-truncated"

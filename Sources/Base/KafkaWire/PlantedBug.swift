@@ -16,6 +16,23 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case ignoredSyncError = "ignored-sync-error"
     /// Unsynced data counts toward the high watermark.
     case eagerWatermark = "eager-watermark"
+    // Journal
+    /// A frame of the journal is not synced.
+    case unsyncedJournal = "unsynced-journal"
+    /// The directory entry of a new journal is not synced.
+    case unnamedJournal = "unnamed-journal"
+    /// A chunk of the journal is reused before a checkpoint covers it.
+    case overwrittenJournal = "overwritten-journal"
+    /// A checkpoint syncs no segment.
+    case skippedCheckpoint = "skipped-checkpoint"
+    /// The last batches of a segment that has just rolled are not journaled.
+    case unjournaledRoll = "unjournaled-roll"
+    /// Replay restores batches that a truncation has removed.
+    case replayedTruncation = "replayed-truncation"
+    /// A truncation invalidates a log's entries without syncing the batches that it keeps.
+    case droppedJournalEntries = "dropped-journal-entries"
+    /// Replay writes to a segment that compaction or retention may have replaced.
+    case replayedClosedSegment = "replayed-closed-segment"
     // Recovery
     /// After a crash, the log's files are trusted without recovery.
     case unrecoveredLog = "unrecovered-log"

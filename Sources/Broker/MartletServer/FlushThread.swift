@@ -5,45 +5,63 @@ import LogStorage
 import NIOConcurrencyHelpers
 import Replication
 
-/// Flushes the partitions of one log directory with group commit: one `fdatasync` serves all
-/// waiting requests.
+/// Runs the `GroupCommit` of one log directory, and the flushes and checkpoints that it requests.
 ///
 /// Requests that arrive during a round are batched into the next, so the busier the node, the more
 /// requests each sync completes.
 final class FlushThread: @unchecked Sendable {
-    // Sendable: `schedule`, `wakesAt` and `stopping` are guarded by `condition`.
+    // Sendable: the variables are guarded by `condition`, and only the flush thread uses `commits`.
+
+    /// The maximum number of flushes that run beside the journal while requests wait for them.
+    private static let maxConcurrentFlushes = 8
+    /// The longest pause between two partitions of a checkpoint, in ns.
+    private static let maxCheckpointPause: Int64 = 20_000_000
+
     private let condition = TimedCondition()
     private var schedule: FlushSchedule
     /// When the sleeping flush thread wakes up unless it is signaled (monotonic ns); `nil` while it
     /// is running.
     private var wakesAt: Int64?
     private var stopping = false
+    /// Whether a checkpoint has succeeded since the flush thread last checked.
+    private var hasCheckpointed = false
+    /// The last value of `GroupCommit.isBehind`.
+    private var isBehind = false
+    private let commits: GroupCommit
+    private let directory: String
+    private let concurrent = IOThreads(count: maxConcurrentFlushes, name: "sync")
+    private let background = IOThreads(count: 1, name: "checkpoint")
     private let ended = ConditionLock(value: false)
     private let clock = Clock()
     private let durability: Durability
     private let wake: @Sendable ([WaitTicket]) -> Void
-    private let failed: @Sendable (PartitionCell, FileError) -> Void
+    private let failed: @Sendable (_ directory: String, FileError) -> Void
 
     init(
-        name: String, durability: Durability, pace: FlushPace,
+        directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
         wake: @escaping @Sendable ([WaitTicket]) -> Void,
-        failed: @escaping @Sendable (PartitionCell, FileError) -> Void
+        failed: @escaping @Sendable (_ directory: String, FileError) -> Void
     ) {
-        self.schedule = FlushSchedule(pace: pace)
+        schedule = FlushSchedule(pace: pace)
+        commits = GroupCommit(
+            directory: directory, durability: durability, pace: pace, fileSystem: fileSystem,
+            seed: .random(in: 0 ... .max))
+        self.directory = directory
         self.durability = durability
         self.wake = wake
         self.failed = failed
         Thread.detachNewThread { [self] in
             // The name reaches the operating system only if it is set on a running thread.
-            Thread.current.name = name
+            Thread.current.name = "flush"
             run()
         }
     }
 
-    /// Requests a flush of everything currently in the partition's log.
-    func request(_ cell: PartitionCell, _ urgency: FlushUrgency) {
+    /// Requests that everything currently in the partitions' logs becomes durable.
+    func request(_ flushes: [(cell: PartitionCell, urgency: FlushUrgency)]) {
+        let now = clock.monotonicNs
         condition.lock()
-        schedule.want(cell, urgency, now: clock.now.monotonicNs)
+        for (cell, urgency) in flushes { schedule.want(cell, urgency, now: now) }
         let isLate = wakesAt.map { (schedule.nextDue ?? .max) < $0 } ?? false
         // Mark the flush thread as running, so that further requests do not signal it again.
         if isLate { wakesAt = nil }
@@ -52,28 +70,32 @@ final class FlushThread: @unchecked Sendable {
         if isLate { condition.signal() }
     }
 
-    /// Stops the thread and waits for the round in progress.
+    /// Stops the threads and waits for the syncs in progress.
     func stop() {
-        condition.lock()
-        stopping = true
+        condition.withLock { stopping = true }
         condition.signal()
-        condition.unlock()
         ended.lock(whenValue: true)
         ended.unlock()
+        concurrent.stop()
+        background.stop()
     }
 
     private func run() {
         while let round = nextRound() {
-            let began = clock.now.monotonicNs
-            flush(round)
-            condition.lock()
-            schedule.finished(began: began, now: clock.now.monotonicNs)
-            condition.unlock()
+            do throws(FileError) {
+                if !round.isEmpty { try commit(round) }
+                if let cells = try commits.beginCheckpoint(now: clock.monotonicNs) {
+                    background.submit { [self] _ in checkpoint(cells) }
+                }
+            } catch {
+                failed(directory, error)
+            }
         }
         ended.lock()
         ended.unlock(withValue: true)
     }
 
+    /// Waits for partitions or a checkpoint to become due. Returns `nil` if the thread must end.
     private func nextRound() -> [PartitionCell]? {
         condition.lock()
         defer {
@@ -81,28 +103,62 @@ final class FlushThread: @unchecked Sendable {
             condition.unlock()
         }
         while !stopping {
-            let round = schedule.takeDue(now: clock.now.monotonicNs)
-            if !round.isEmpty { return round }
-            let due = schedule.nextDue
-            wakesAt = due ?? .max
-            condition.wait(until: due)
+            if exchange(&hasCheckpointed, with: false) { commits.completeCheckpoint() }
+            isBehind = commits.isBehind
+            let (now, checkpointDue) = (clock.monotonicNs, commits.nextDue ?? .max)
+            let round = schedule.takeDue(now: now)
+            if !round.isEmpty || checkpointDue <= now { return round }
+            let due = min(schedule.nextDue ?? .max, checkpointDue)
+            wakesAt = due
+            condition.wait(until: due == .max ? nil : due)
         }
         return nil
     }
 
-    private func flush(_ cells: [PartitionCell]) {
+    private func commit(_ cells: [PartitionCell]) throws(FileError) {
+        let began = clock.monotonicNs
+        var round = cells[...]
+        while !round.isEmpty {
+            carryOut(commits.stage(&round, now: began))
+            carryOut(try commits.commit(now: began))
+        }
+        condition.withLock { schedule.finished(began: began, now: clock.monotonicNs) }
+    }
+
+    private func carryOut(_ effects: GroupCommit.Effects) {
+        wake(effects.wakes)
+        for cell in effects.concurrent { flush(cell, on: concurrent) }
+        for cell in effects.background { flush(cell, on: background) }
         // Start writeback for all files first. Each sync then waits less, and the first one also
         // commits the other files' entries in the file system's journal.
-        if cells.count > 1 { for cell in cells { cell.locked { $0.beginFlush() }?.startWriting() } }
-        for cell in cells { flush(cell) }
+        if effects.inline.count > 1 {
+            for cell in effects.inline { cell.locked { $0.beginFlush() }?.startWriting() }
+        }
+        for cell in effects.inline { flush(cell) }
+    }
+
+    private func flush(_ cell: PartitionCell, on threads: IOThreads) {
+        threads.submit { [self] state in if case .active = state { flush(cell) } }
     }
 
     private func flush(_ cell: PartitionCell) {
-        do {
-            let wakes = try cell.flush(durability)
-            if !wakes.isEmpty { wake(wakes) }
-        } catch {
-            failed(cell, error)
+        do { wake(try cell.flush(durability)) } catch { failed(cell.logDirectory, error) }
+    }
+
+    /// Pauses after each sync for as long as it took, which leaves the disk to the journal.
+    private func checkpoint(_ cells: [PartitionCell]) {
+        var pause: Int64 = 0
+        for cell in cells {
+            let (isStopping, isUrgent) = condition.withLock { (stopping, isBehind) }
+            if isStopping { return }
+            if !isUrgent { usleep(UInt32(pause / 1000)) }
+            let began = clock.monotonicNs
+            do { wake(try cell.checkpoint(in: directory)) } catch {
+                return failed(directory, error)
+            }
+            pause = min(clock.monotonicNs - began, Self.maxCheckpointPause)
         }
+        condition.withLock { hasCheckpointed = true }
+        condition.signal()
     }
 }

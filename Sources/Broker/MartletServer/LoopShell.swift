@@ -24,6 +24,7 @@ final class LoopShell: @unchecked Sendable {
     private var unswept: [ConnectionID] = []
     private var timer: Scheduled<Void>?
     private var timerInstant = Int64.max
+    private var flushes: [(cell: PartitionCell, urgency: FlushUrgency)] = []
     private var isDraining = false
     /// The batch of the broker logic's effects, such as responses to send, that is being executed.
     private var effects: [LoopEffect] = []
@@ -322,8 +323,18 @@ final class LoopShell: @unchecked Sendable {
         while true {
             core.takeEffects(into: &effects)
             if effects.isEmpty { return }
+            requestFlushes()
             for effect in effects { carryOut(effect) }
         }
+    }
+
+    /// Requests the flushes among the effects together, so that they share a sync, and first, so
+    /// that the sync overlaps replication.
+    private func requestFlushes() {
+        for case .flush(let cell, let urgency) in effects { flushes.append((cell, urgency)) }
+        guard !flushes.isEmpty else { return }
+        node.flush(flushes)
+        flushes.clear()
     }
 
     private func carryOut(_ effect: LoopEffect) {
@@ -343,7 +354,8 @@ final class LoopShell: @unchecked Sendable {
         case .wake(let tickets):
             core.woken(tickets, now: clock.now)
             node.wake(tickets, except: core.index)
-        case .flush(let cell, let urgency): node.flush(cell, urgency)
+        // See `requestFlushes`.
+        case .flush: break
         case .controller(let job): node.submit(job)
         case .background(let job): node.submit(job)
         case .tiering(let job): node.submit(job)

@@ -121,9 +121,9 @@ final class NodeShell: @unchecked Sendable {
         files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
         for directory in directories {
             flushers[directory] = FlushThread(
-                name: "flush", durability: view.settings.durability, pace: limits.flushPace,
-                wake: { [self] in wake($0, except: nil) },
-                failed: { [self] cell, error in directoryFailed(cell.logDirectory, error) })
+                directory: directory, durability: view.settings.durability, pace: limits.flushPace,
+                fileSystem: environment.fileSystem, wake: { [self] in wake($0, except: nil) },
+                failed: { [self] in directoryFailed($0, $1) })
         }
         tiering = stores.map { stores in
             TieringThread(view: view, stores: stores, pool: pool) { [self] in carryOut($0) }
@@ -242,8 +242,11 @@ final class NodeShell: @unchecked Sendable {
         }
     }
 
-    func flush(_ cell: PartitionCell, _ urgency: FlushUrgency) {
-        flushers[cell.logDirectory]?.request(cell, urgency)
+    func flush(_ flushes: [(cell: PartitionCell, urgency: FlushUrgency)]) {
+        if flushers.count == 1, let only = flushers.values.first { return only.request(flushes) }
+        for (directory, own) in Dictionary(grouping: flushes, by: { $0.cell.logDirectory }) {
+            flushers[directory]?.request(own)
+        }
     }
 
     func submit(_ job: ControllerJob) { controllerThread?.submit(job: job) }
@@ -309,7 +312,7 @@ final class NodeShell: @unchecked Sendable {
     func carryOut(_ outcome: NodeMaintenance.Outcome) {
         wake(outcome.wakes, except: nil)
         for (directory, error) in outcome.failures { directoryFailed(directory, error) }
-        for cell in outcome.flushes { flush(cell, .required) }
+        flush(outcome.flushes.map { ($0, .required) })
         if !outcome.wakes.isEmpty || !outcome.flushes.isEmpty || !outcome.deletions.isEmpty {
             maintenance.request(.afterLogChange)
         }

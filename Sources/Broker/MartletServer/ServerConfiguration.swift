@@ -172,6 +172,7 @@ extension ServerConfiguration {
             1, Int(config.number("martlet.unauthenticated.connections.max")) / networkThreads)
         limits.flushPace.intervalMs = config.number("martlet.flush.interval.ms")
         limits.flushPace.intervalBytes = Int(config.number("martlet.flush.interval.bytes"))
+        limits.flushPace.journalBytes = Int(config.number("martlet.journal.max.bytes"))
         limits.outstandingPerConnection = min(
             limits.outstandingPerConnection, Int(config.number("queued.max.requests")))
     }

@@ -14,7 +14,7 @@ extension PartitionReplica {
 
     /// Whether acknowledged records are hidden from readers because they are not synced yet.
     public var withholdsAcknowledged: Bool {
-        leaderEpoch != nil && log.flushedOffset < min(acknowledgedEnd, log.logEndOffset)
+        leaderEpoch != nil && log.durableOffset < min(acknowledgedEnd, log.logEndOffset)
     }
 
     /// Wakes `ticket` once all acknowledged records are on disk. Returns their end offset, or `nil`
@@ -28,6 +28,6 @@ extension PartitionReplica {
 
     /// Returns whether a reader can stop waiting for a sync up to `offset`.
     public func isSettled(upTo offset: Offset) -> Bool {
-        leaderEpoch == nil || log.flushedOffset >= min(offset, log.logEndOffset)
+        leaderEpoch == nil || log.durableOffset >= min(offset, log.logEndOffset)
     }
 }

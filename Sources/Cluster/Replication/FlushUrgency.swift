@@ -58,9 +58,26 @@ extension PartitionReplica {
         return flushed(durability: durability)
     }
 
-    /// Handles a possible advance of the flushed offset. Returns the requests to wake.
+    /// Adds the records that are not durable to the journal's next frame, if it accepts them.
+    package func stage(in journal: Journal, isAlone: Bool) -> Journal.Staging {
+        let staging = journal.stage(log, isAlone: isAlone)
+        if case .staged(let ticket) = staging {
+            flush = FlushProgress(
+                syncingOffset: ticket.endOffset, bytesAtSyncStart: log.appendedBytes)
+        }
+        return staging
+    }
+
+    /// Records that the journal has synced the ticket's records. Returns the requests to wake.
+    package func complete(_ ticket: JournalTicket) -> Wakes {
+        flush.syncingOffset = nil
+        log.complete(ticket)
+        return flushed(durability: .flushed)
+    }
+
+    /// Handles a possible advance of the durable offset. Returns the requests to wake.
     public func flushed(durability: Durability) -> Wakes {
-        let synced = waiters.takeSynced(log.flushedOffset)
+        let synced = waiters.takeSynced(log.durableOffset)
         let wakes = advanceHighWatermark(durability: durability)
         return synced.isEmpty ? wakes : wakes + synced
     }
@@ -78,6 +95,6 @@ struct FlushProgress {
     /// Returns the offset below which records are on disk, or will be once the sync in progress
     /// completes.
     func covered(_ log: PartitionLog) -> Offset {
-        syncingOffset.map { max($0, log.flushedOffset) } ?? log.flushedOffset
+        syncingOffset.map { max($0, log.durableOffset) } ?? log.durableOffset
     }
 }

@@ -202,7 +202,7 @@ public final class PartitionReplica {
     /// Returns the end of the records that count as durable under `durability`.
     func held(_ durability: Durability) -> Offset {
         durability == .flushed && !PlantedBug.eagerWatermark.isPlanted
-            ? log.flushedOffset : log.logEndOffset
+            ? log.durableOffset : log.logEndOffset
     }
 
     /// Handles an append on the leader. Returns the requests to wake: the follower fetches and, if

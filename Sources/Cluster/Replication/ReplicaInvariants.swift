@@ -15,10 +15,10 @@ extension PartitionReplica {
     private var violation: String? {
         let (start, end) = (log.logStartOffset, log.logEndOffset)
         guard Offset.zero <= start, start <= highWatermark, highWatermark <= end,
-            log.flushedOffset <= end
+            log.durableOffset <= end
         else {
             return "its offsets are out of order: log start \(start), high watermark "
-                + "\(highWatermark), flushed \(log.flushedOffset), log end \(end)"
+                + "\(highWatermark), flushed \(log.durableOffset), log end \(end)"
         }
         // Such a log cannot be compared with any other replica's.
         if let epoch = currentEpoch, epoch != .none, log.latestEpoch > epoch, !log.config.isReadOnly

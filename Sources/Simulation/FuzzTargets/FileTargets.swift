@@ -1,3 +1,4 @@
+import KafkaRecords
 import KafkaWire
 import LogStorage
 
@@ -10,6 +11,7 @@ let fileTargets = [
     FuzzTarget("producer-snapshot", fuzzProducerSnapshot),
     FuzzTarget("clean-shutdown", fuzzCleanShutdown),
     FuzzTarget("directory-names", fuzzDirectoryNames),
+    FuzzTarget("journal", fuzzJournal),
 ]
 
 /// Returns an in-memory disk with these files in its only directory, `/d`.
@@ -34,6 +36,25 @@ private func fuzzOffsetCheckpoint(_ bytes: RawSpan) {
     guard let offsets = try? file.read() else { return }
     require((try? file.write(offsets)) != nil, "a checkpoint cannot be written")
     require((try? file.read()) == offsets, "a checkpoint changed in a round trip: \(offsets)")
+}
+
+/// Replays the input as it is, and as a frame with a valid length and checksum.
+private func fuzzJournal(_ bytes: RawSpan) {
+    var body = WireWriter()
+    body.write(Int32(bytes.byteCount + 16))
+    body.writeRaw(bytes)
+    var frame = WireWriter()
+    frame.writeRaw("MartletJ".utf8)
+    frame.write(CRC32C.checksum(body.bytes))
+    frame.writeRaw(body.bytes)
+    for journal in [bytes.toArray(), frame.toArray()] {
+        let disk = disk([Journal.fileName: journal])
+        require((try? disk.createDirectory("/d/t-0")) != nil, "a directory cannot be created")
+        let result = try? JournalReplay.run(in: "/d", among: ["/d"], disk)
+        let isKept = (try? disk.status("/d/\(Journal.fileName)")) != nil
+        require(isKept == (result == nil), "a journal must be kept exactly if its replay fails")
+        require(result?.bytes ?? 0 == 0, "a log without a manifest was written to")
+    }
 }
 
 private func fuzzMetaProperties(_ bytes: RawSpan) {

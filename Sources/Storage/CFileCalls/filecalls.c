@@ -33,6 +33,12 @@ void mf_start_writing(int file) {
     (void)sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
+int mf_set_direct(int file, int is_direct) {
+    int flags = fcntl(file, F_GETFL);
+    int wanted = is_direct ? flags | O_DIRECT : flags & ~O_DIRECT;
+    return flags >= 0 && wanted != flags && fcntl(file, F_SETFL, wanted) == 0;
+}
+
 size_t mf_bring_in(int file, int64_t position, size_t count) {
     int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
     if (nowhere < 0) return 0;

@@ -5,6 +5,7 @@ public import KafkaWire
 public final class FlushTicket: Sendable {
     /// All lower offsets are durable once `run` has succeeded.
     public let endOffset: Offset
+    let appendedBytes: Int
     let generation: Int
     private let log: LogIdentity
     /// The offsets of the rolled segments and the snapshots that this flush syncs.
@@ -23,7 +24,7 @@ public final class FlushTicket: Sendable {
     let failure: FileError?
 
     init(
-        endOffset: Offset, of log: LogIdentity, files: [any StorageFile],
+        endOffset: Offset, appendedBytes: Int, of log: LogIdentity, files: [any StorageFile],
         unsynced: PartitionLog.Unsynced, epochs: (path: String, text: String)?,
         start: RemoteStartFile.Change?, manifest: (directory: String, contents: LogManifest)?,
         directories: [String], fileSystem: any FileSystem, failure: FileError? = nil
@@ -31,6 +32,7 @@ public final class FlushTicket: Sendable {
         self.failure = failure
         self.log = log
         self.endOffset = endOffset
+        self.appendedBytes = appendedBytes
         generation = unsynced.generation
         segments = unsynced.segments.map(\.baseOffset)
         snapshots = unsynced.snapshots
@@ -111,8 +113,9 @@ extension PartitionLog {
     private func ticket(_ files: [any StorageFile], _ failure: FileError?) -> FlushTicket {
         let start = unsynced.start ? beginStartChange() : nil
         return FlushTicket(
-            endOffset: logEndOffset, of: identity, files: files, unsynced: unsynced,
-            epochs: unsynced.epochs ? (epochPath, epochs.text) : nil, start: start,
+            endOffset: logEndOffset, appendedBytes: appendedBytes, of: identity, files: files,
+            unsynced: unsynced, epochs: unsynced.epochs ? (epochPath, epochs.text) : nil,
+            start: start,
             manifest: unsynced.manifest ? (directory, manifest) : nil,
             directories: directoriesToSync, fileSystem: fileSystem, failure: failure)
     }
@@ -172,6 +175,7 @@ extension PartitionLog {
             throw error
         }
         let ticket = result.ticket
+        journaled.hasRequestedFlush = false
         if let manifest = ticket.manifest {
             storedManifest = manifest.contents
             updateUnsyncedManifest()
@@ -185,6 +189,7 @@ extension PartitionLog {
             return
         }
         advanceFlushedOffset(to: min(ticket.endOffset, logEndOffset))
+        journaled.flushed(bytes: ticket.appendedBytes)
         if let epochs = ticket.epochs, epochs.text == self.epochs.text { unsynced.epochs = false }
         unsynced.segments.removeAll { ticket.segments.contains($0.baseOffset) }
         unsynced.snapshots.removeAll { ticket.snapshots.contains($0) }

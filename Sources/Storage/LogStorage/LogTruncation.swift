@@ -39,6 +39,7 @@ extension PartitionLog {
         }
         try failingLog { () throws(FileError) in
             sometimes(.logTruncated)
+            try leaveJournal()
             if index + 1 < segments.count {
                 sometimes(.truncationRemovesSegments)
                 // Newest first, so that a crash leaves no gap.
@@ -72,6 +73,7 @@ extension PartitionLog {
         let end = try reading { () throws(FileError) in try self.end(cutAt: offset) }
         unsynced.generation += 1
         moving?.truncated(to: end)
+        journaled.truncated(to: end)
         guard flushedOffset > end, !PlantedBug.trustedTruncation.isPlanted else { return false }
         flushedOffset = end
         return true
@@ -117,6 +119,7 @@ extension PartitionLog {
         updateUnsyncedStart()
         lowestTruncation = min(lowestTruncation ?? end, end)
         flushedOffset = min(flushedOffset, end)
+        journaled.truncated(to: end)
         moving?.truncated(to: end)
         unsynced.generation += 1
         unsynced.names = true
@@ -141,6 +144,7 @@ extension PartitionLog {
         }
         try failingLog { () throws(FileError) in
             sometimes(.logBegunAnew)
+            try leaveJournal()
             try lowerGapLimit(to: offset)
             // An event loop may lower the start of an empty log, which cannot leave a gap.
             let mayDeferManifest = hasNoBatches && offset <= active.baseOffset

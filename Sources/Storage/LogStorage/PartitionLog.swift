@@ -7,9 +7,9 @@ public import KafkaWire
 /// `FileSlice` run without the lock.
 ///
 /// Invariants: `logStartOffset` ≤ `localStartOffset` ≤ `logEndOffset`, and `flushedOffset` ≤
-/// `logEndOffset`. A power failure loses nothing below `flushedOffset`. After a failed sync, or a
-/// failed write that could not be rolled back, the log rejects all reads and writes until it is
-/// reopened and recovered.
+/// `durableOffset` ≤ `logEndOffset`. A power failure loses nothing below `durableOffset`. After a
+/// failed sync, or a failed write that could not be rolled back, the log rejects all reads and
+/// writes until it is reopened and recovered.
 public final class PartitionLog {
     public let topicPartition: TopicPartition
     /// The id of the topic; `nil` only for a log that has no `partition.metadata`.
@@ -33,7 +33,7 @@ public final class PartitionLog {
     package private(set) var localStartOffset = Offset.zero
     /// The offset of the next record to be appended.
     public internal(set) var logEndOffset: Offset
-    /// All lower offsets are durable. Crash recovery starts here.
+    /// All lower offsets are synced in their segments. Crash recovery starts here.
     public internal(set) var flushedOffset: Offset
     /// Bytes appended since the log was opened.
     public internal(set) var appendedBytes = 0
@@ -76,6 +76,7 @@ public final class PartitionLog {
     var epochs: LeaderEpochCache
     var unsynced: Unsynced
     var tier = TierState()
+    var journaled = JournaledAppends()
 
     /// The state that the next flush must make durable, in addition to the active segment.
     struct Unsynced {
@@ -125,6 +126,7 @@ public final class PartitionLog {
         unsynced = loaded.unsynced
         setAside = loaded.setAside
         gaps = loaded.gaps
+        if flushedOffset >= logEndOffset { journaled.flushed(bytes: 0) }
         shareAccess()
         updateLocalStart()
     }

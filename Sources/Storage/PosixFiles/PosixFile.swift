@@ -138,7 +138,12 @@ final class PosixFile: DiscardableFile {
             }
             let mayReclaim = !isDiscardable.load(ordering: .relaxed)
             let count = mayReclaim ? space.reclaiming(call) : retrying(call)
-            guard count >= 0 else { return FileError.current("write", path) }
+            guard count >= 0 else {
+                let error = FileError.current("write", path)
+                // Direct I/O may need a coarser alignment than the caller's.
+                if error.code == EINVAL, mf_set_direct(descriptor, 0) == 1 { continue }
+                return error
+            }
             done += count
         }
         return nil
@@ -159,6 +164,8 @@ final class PosixFile: DiscardableFile {
     func startWriting() {
         mf_start_writing(number.load(ordering: .relaxed))
     }
+
+    func bypassCache() { _ = mf_set_direct(number.load(ordering: .relaxed), 1) }
 
     var size: Int {
         get throws(FileError) {

@@ -18,6 +18,7 @@ extension Seeds {
         ],
         "partition-metadata": ["version: 0\ntopic_id: AAAAAAAAAAEAAAAAAAAAAg"],
         "epoch-checkpoint": ["0\n2\n0 0\n3 17\n", "0\n0\n"],
+        "journal": ["MartletJ", "\0\0\0\u{1}" + String(repeating: "\0", count: 74)],
         "clean-shutdown": ["{\"version\":0,\"brokerEpoch\":12}", ""],
         "directory-names": [
             "00000000000000000017.log\n00000000000000000000.timeindex.swap\n5.snapshot.deleted",

@@ -12,11 +12,11 @@ import Testing
         var testDescription: String { rawValue }
     }
 
-    @Test(arguments: Script.allCases)
-    func recoversFromCrashAtAnyCall(_ script: Script) throws {
+    @Test(arguments: Script.allCases, [false, true])
+    func recoversFromCrashAtAnyCall(_ script: Script, journaled: Bool) throws {
         var tally = PowerCutTally()
         while try run(
-            script, until: tally.calls,
+            script, journaled, until: tally.calls,
             { files, checks in
                 let cuts = PowerCuts(of: files, limit: PowerCutTally.limit)
                 try check(files.afterKill(), tally.calls, "nothing lost", checks)
@@ -27,8 +27,24 @@ import Testing
             })
         {}
         #expect(tally.calls > 40, "the workload makes file system calls")
-        tally.report("\(script)")
+        tally.report("\(script)\(journaled ? ", journaled" : "")")
     }
+
+    #if DEBUG
+        @Test(arguments: [
+            (PlantedBug.unsyncedJournal, Script.append), (.unnamedJournal, .append),
+            (.overwrittenJournal, .append), (.unjournaledRoll, .roll),
+            (.replayedTruncation, .truncate), (.droppedJournalEntries, .truncate),
+            (.replayedClosedSegment, .compact),
+        ])
+        func findsPlantedJournalBug(_ bug: PlantedBug, _ script: Script) {
+            withKnownIssue {
+                try PlantedBug.$active.withValue(bug) {
+                    try recoversFromCrashAtAnyCall(script, journaled: true)
+                }
+            }
+        }
+    #endif
 
     /// Runs the follow-up checks for only one case in eight, because they barely depend on which
     /// data was lost.
@@ -44,12 +60,12 @@ import Testing
 
     /// Crashes at each call of a recovery. The first crash is tried at every thirteenth call of the
     /// script, or at every call if `POWER_CUTS` is set.
-    @Test(arguments: Script.allCases)
-    func recoversFromCrashDuringRecovery(_ script: Script) throws {
+    @Test(arguments: Script.allCases, [false, true])
+    func recoversFromCrashDuringRecovery(_ script: Script, journaled: Bool) throws {
         let step = PowerCutTally.isThorough ? 1 : 13
         var count = script.rawValue.utf8.count % step
         while try run(
-            script, until: count,
+            script, journaled, until: count,
             { files, checks in
                 try crashRecovery(of: files.afterPowerCut(seed: UInt64(count)), checks)
             })
@@ -79,13 +95,13 @@ import Testing
     /// Runs the script up to file system call number `count`. Returns false if it makes fewer
     /// calls.
     private func run(
-        _ script: Script, until count: Int,
+        _ script: Script, _ journaled: Bool, until count: Int,
         _ check: (MemoryFileSystem, CrashChecks) throws -> Void
     ) throws -> Bool {
         let files = try TestLog.fileSystem()
         var config = TestLog.config
         script.configure(&config)
-        let workload = try CrashWorkload(files, config)
+        let workload = try CrashWorkload(files, config, journaled: journaled)
         try workload.flush()
         files.fail(.init(after: count, isPermanent: true, partialBytes: .max))
         var fault: FileError?

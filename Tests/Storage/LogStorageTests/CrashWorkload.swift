@@ -16,12 +16,14 @@ final class CrashWorkload {
     private(set) var now: Int64 = 1_000_000
     private var generator = SplitMix64(seed: 1)
     private var discarded: [String] = []
+    private var journal: Journal?
 
-    init(_ files: MemoryFileSystem, _ config: LogConfig) throws {
+    init(_ files: MemoryFileSystem, _ config: LogConfig, journaled: Bool = false) throws {
         self.files = files
         self.config = config
         expected.isCompacted = config.compact
         log = try TestLog.open(files, config, now: now)
+        if journaled { journal = .smallest(files, seed: generator.next()) }
     }
 
     /// The current log end offset.
@@ -54,6 +56,7 @@ final class CrashWorkload {
         let texts = records.map { TestRecord($0.key, $0.value, at: now) }
         expected.add(texts, at: log.logEndOffset, epoch, writer)
         try log.append(try testBatch(texts, by: writer), epoch: epoch, now: now)
+        if journal != nil, generator.next() % 2 == 0 { try flush() }
     }
 
     func end(_ id: Int64, commit: Bool) throws {
@@ -67,11 +70,14 @@ final class CrashWorkload {
     // MARK: Log operations
 
     func flush() throws {
-        try log.flush()
+        if let journal { try journal.makeDurable([log]) } else { try log.flush() }
         expected.isFlushed(upTo: log.logEndOffset)
     }
 
-    func checkpoint() throws { try TestLog.write(.recoveryPoint, log.flushedOffset, files) }
+    func checkpoint() throws {
+        if journal != nil, generator.next() % 2 == 0 { try journal?.checkpoint([log]) }
+        try TestLog.write(.recoveryPoint, log.flushedOffset, files)
+    }
 
     func deleteRecords(before offset: Offset) throws {
         expected.mayBeDeleted(below: offset)
@@ -82,12 +88,12 @@ final class CrashWorkload {
     }
 
     func retain() throws {
-        let plan = try log.retentionPlan(now: now, highWatermark: log.flushedOffset)
+        let plan = try log.retentionPlan(now: now, highWatermark: log.durableOffset)
         if plan.count > 0 {
             let next = plan.count < log.segments.count ? log.segments[plan.count] : nil
             expected.mayBeDeleted(below: next?.baseOffset ?? log.logEndOffset)
         }
-        discarded += try log.applyRetention(now: now, highWatermark: log.flushedOffset).files
+        discarded += try log.applyRetention(now: now, highWatermark: log.durableOffset).files
         try removeDiscarded()
     }
 
@@ -115,6 +121,7 @@ final class CrashWorkload {
 
     func compact() throws {
         try flush()
+        try log.flush()
         let highWatermark = log.flushedOffset
         let range = try log.cleanableRange(
             checkpoint: try TestLog.checkpoint(.cleaner, files), highWatermark: highWatermark,
@@ -141,6 +148,7 @@ final class CrashWorkload {
     /// Simulates a process crash and a restart.
     func restartAfterKill() throws {
         log = try TestLog.open(files, config, now: now)
+        if journal != nil { journal = .smallest(files, seed: generator.next()) }
         try flush()
     }
 }

@@ -32,7 +32,10 @@ enum TestLog {
         _ files: MemoryFileSystem, _ config: LogConfig = config, clean: Bool = false,
         now: Int64 = 1000
     ) throws -> PartitionLog {
-        try PartitionLog.open(
+        do { _ = try JournalReplay.run(in: root, among: [root], files) } catch {
+            throw LogError(error)
+        }
+        return try PartitionLog.open(
             directory: directory, topicPartition: partition, topicID: nil, config: config,
             fileSystem: files, recoveryPoint: try checkpoint(.recoveryPoint, files) ?? .zero,
             logStartOffset: try checkpoint(.logStartOffset, files) ?? .zero,

@@ -17,6 +17,7 @@ import Testing
                 "martlet.otlp.endpoint", "martlet.schema.compatibility.level",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",
                 "martlet.dynamic.configs.ignored", "martlet.share.memory.max",
+                "martlet.journal.max.bytes",
             ])
     }
 

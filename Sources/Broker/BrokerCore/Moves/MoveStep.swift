@@ -36,6 +36,7 @@ struct MoveStep {
             case .copying, .placed: return try copy()
             case .settled:
                 sometimes(.movePlaced)
+                try flushOriginal(&outcome)
                 try place()
                 return 0
             case .closed: return try replace(&outcome)
@@ -55,6 +56,12 @@ struct MoveStep {
         defer { move.cell.leave() }
         guard !move.isEnded, replica.isServing else { throw .ended }
         do throws(LogMoveError) { return try body(replica) } catch { throw .failed(error) }
+    }
+
+    private func lockedBetweenFlushes<R>(
+        _ body: (PartitionReplica) throws(LogMoveError) -> R
+    ) throws(Stop) -> R {
+        try move.cell.betweenFlushes { () throws(Stop) in try locked(body) }
     }
 
     private func writing(_ body: () throws(FileError) -> Void) throws(Stop) {
@@ -103,6 +110,15 @@ struct MoveStep {
         }
     }
 
+    /// Makes the original independent of its directory's journal, which it does not use while it is
+    /// being moved.
+    private func flushOriginal(_ outcome: inout NodeMaintenance.Outcome) throws(Stop) {
+        guard view.settings.durability == .flushed else { return }
+        do throws(FileError) { outcome.wakes += try move.cell.flush(.flushed) } catch {
+            throw .failed(.original(.io(error)))
+        }
+    }
+
     /// Writes the copy's state to the target's checkpoints, then renames the copy to the
     /// partition's name.
     private func place() throws(Stop) {
@@ -136,7 +152,8 @@ struct MoveStep {
     private func replace(_ outcome: inout NodeMaintenance.Outcome) throws(Stop) -> Int? {
         let aside = "\(move.source)/\(moves.newName(partition, .delete))"
         let isStartKnown = moves.locked { move.state.logStartOffset } == move.log.logStartOffset
-        let done = try locked { replica throws(LogMoveError) in
+        // A running flush would not find the original's directory after the rename.
+        let done = try lockedBetweenFlushes { replica throws(LogMoveError) in
             let done =
                 isStartKnown
                 ? try move.log.replace(replica.log, movingItTo: aside, now: now) : .superseded

@@ -27,7 +27,8 @@ public enum NodeStart {
             throw NodeError(reason)
         }
         do {
-            let (directories, ensemble) = try openDirectories(options, environment, &random)
+            let (directories, ensemble, replays) = try openDirectories(
+                options, environment, &random)
             guard let clusterID = ensemble.clusterID else {
                 throw NodeError("no log directory has a cluster id")
             }
@@ -42,6 +43,7 @@ public enum NodeStart {
                 options: options, environment: environment, quorum: quorum,
                 directories: directories, plans: try planLoads(directories, environment),
                 tieredTopics: tiered, random: random, clock: clock)
+            for replay in replays { node.table.damage.count(replay) }
             try node.begin()
             return node
         } catch let error as NodeError {
@@ -55,7 +57,7 @@ public enum NodeStart {
 
     private static func openDirectories(
         _ options: NodeOptions, _ environment: NodeEnvironment, _ random: inout SplitMix64
-    ) throws -> (NodeDirectories, MetaPropertiesEnsemble) {
+    ) throws -> (NodeDirectories, MetaPropertiesEnsemble, [JournalReplay.Result]) {
         let fileSystem = environment.fileSystem
         var directories = try LogDirectories.open(options.logDirectories, in: fileSystem)
         let isApart = directories.directory(at: options.metadataDirectory) == nil
@@ -80,13 +82,42 @@ public enum NodeStart {
             ensemble.complete(clusterID: nil, nodeID: nil, in: fileSystem, using: &random)
         }
         directories.adopt(ensemble)
+        let replays = try replayJournals(&directories, options, environment)
         for (path, reason) in directories.offline {
             environment.report(.directory(.offlineAtStart(path, reason: reason)))
         }
         let shared = NodeDirectories(
             directories, metadata: metadata, fileSystem: fileSystem,
             random: SplitMix64(seed: random.next()), makeLock: environment.makeLock)
-        return (shared, ensemble)
+        return (shared, ensemble, replays)
+    }
+
+    /// A directory whose journal cannot be replayed starts offline, because its logs may lack
+    /// acknowledged records.
+    private static func replayJournals(
+        _ directories: inout LogDirectories, _ options: NodeOptions, _ environment: NodeEnvironment
+    ) throws(NodeError) -> [JournalReplay.Result] {
+        var results: [JournalReplay.Result] = []
+        for path in directories.online.map(\.path) {
+            do throws(LogDirectoryError) {
+                let online = directories.online.map(\.path)
+                guard
+                    let result = try JournalReplay.run(
+                        in: path, among: online, environment.fileSystem)
+                else { continue }
+                results.append(result)
+                for event in result.events(in: path) {
+                    environment.report(.recovery(.journal(event)))
+                }
+            } catch {
+                let reason = "cannot replay the journal of \(path): \(error)"
+                guard path != options.metadataDirectory, directories.online.count > 1 else {
+                    throw NodeError(reason)
+                }
+                directories.fail(path, reason: reason)
+            }
+        }
+        return results
     }
 
     /// Writes `bootstrap.checkpoint` and the quorum's first voter, like `storage format
@@ -138,6 +169,15 @@ public enum NodeStart {
             directoryID: directoryID, clusterID: clusterID, settings: options.quorumSettings,
             fileSystem: environment.fileSystem, random: SplitMix64(seed: seed),
             now: now.quorumTime)
+    }
+}
+
+extension JournalReplay.Result {
+    fileprivate func events(in directory: String) -> [JournalEvent] {
+        var events = [JournalEvent.replayed(path: directory, logs: logs, bytes: bytes)]
+        events += setAside.map { .setAside(path: $0.log, bytes: $0.bytes, kept: $0.directory) }
+        guard let damage else { return events }
+        return events + [.damaged(path: directory, frames: damage.frames, kept: damage.kept)]
     }
 }
 

@@ -60,6 +60,7 @@ extension NodeController {
         guard hasOpenedPartitions else { return }
         for directory in directories.online where !failed.contains(directory.path) {
             do throws(FileError) {
+                try Journal.remove(in: directory.path, environment.fileSystem)
                 try directory.cleanShutdownFile(in: environment.fileSystem)
                     .write(brokerEpoch: lifecycle.hasFalseClaim ? -1 : brokerEpoch)
             } catch {

@@ -37,6 +37,14 @@ final class DamageReports: @unchecked Sendable {
         for reason in log.knownDamage { readFailed(.corrupt(reason), in: log.topicPartition) }
     }
 
+    /// Counts the findings from replaying a journal.
+    func count(_ replay: JournalReplay.Result) {
+        locked {
+            counts.damage += replay.damage?.frames ?? 0
+            for files in replay.setAside { counts.bytes += files.bytes }
+        }
+    }
+
     /// Reports `error` if it means damage.
     func readFailed(_ error: LogError, in partition: TopicPartition) {
         guard case .corrupt(let reason) = error else { return }

@@ -11,6 +11,10 @@ public struct FlushPace: Sendable {
     /// The maximum time in ms that records are withheld from a waiting consumer so that syncs use
     /// at most half of the disk's time.
     public var consumerMs: Int64 = 5
+    /// `martlet.journal.max.bytes`
+    package var journalBytes = 256 << 20
+    /// The time in ms after which journaled batches are synced in their segments.
+    package var checkpointMs: Int64 = 30_000
     public init() {}
 }
 
@@ -59,7 +63,10 @@ public struct FlushSchedule {
             due += awaited.filter { take($0, .awaited) }
             awaited.removeAll(keepingCapacity: true)
         }
-        let ripe = paced.prefix { $0.due <= now }.count
+        guard let first = paced.first, first.due <= now else { return due }
+        // Those that are nearly due share the sync.
+        let soon = now.saturatingSum(pace.intervalMs.saturatingProduct(100_000))
+        let ripe = paced.prefix { $0.due <= soon }.count
         due += paced.prefix(ripe).map(\.cell).filter { take($0, .paced) }
         paced.removeFirst(ripe)
         return due

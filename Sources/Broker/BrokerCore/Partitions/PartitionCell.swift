@@ -127,7 +127,7 @@ public final class PartitionCell: @unchecked Sendable {
 
     /// Runs `body` while no flush of the log is in progress. If the directory were renamed and
     /// recreated during a flush, the flush would write to the new directory.
-    func betweenFlushes<R>(_ body: () throws(LogError) -> R) throws(LogError) -> R {
+    func betweenFlushes<R, Failure>(_ body: () throws(Failure) -> R) throws(Failure) -> R {
         flushLock.enter()
         defer { flushLock.leave() }
         return try body()

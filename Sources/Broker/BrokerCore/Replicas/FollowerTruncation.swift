@@ -73,11 +73,11 @@ struct FollowerTruncation: Sendable {
         do {
             var (isCut, start) = (false, Offset.zero)
             while !isCut {
-                let directory = cell.logDirectory
-                guard let (end, needsCheckpoint) = try prepare() else { return result }
-                sometimes(.recoveryPointLowered, when: needsCheckpoint)
-                if needsCheckpoint { try directories.checkpoint(.recoveryPoint, of: directory) }
+                // A flush after `prepare` would raise the recovery point again.
                 isCut = try cell.betweenFlushes { () throws(LogError) in
+                    let directory = cell.logDirectory
+                    guard let (end, needsCheckpoint) = try prepare() else { return true }
+                    if needsCheckpoint { try lowerRecoveryPoint(in: directory) }
                     start = cell.locked { $0.log.logStartOffset }
                     var planned = try planSetAside()
                     try planned?.copy()
@@ -117,6 +117,13 @@ struct FollowerTruncation: Sendable {
         // A log that restarted at `end` could start above the leader's, so it copies all again.
         if end < replica.log.logStartOffset { end = .zero }
         return (end, try replica.prepareTruncation(to: end))
+    }
+
+    private func lowerRecoveryPoint(in directory: String) throws(LogError) {
+        sometimes(.recoveryPointLowered)
+        do throws(FileError) { try directories.checkpoint(.recoveryPoint, of: directory) } catch {
+            throw .io(error)
+        }
     }
 
     private func planSetAside() throws(LogError) -> SetAsideTruncation? {

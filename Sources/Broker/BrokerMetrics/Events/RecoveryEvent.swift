@@ -12,9 +12,11 @@ public enum RecoveryEvent: Sendable {
     case onlyCopyKept(path: String, TopicPartition)
     /// A wrong checkpoint or manifest was not used to open the log in `path`.
     case fileIgnored(path: String, reason: String)
+    case journal(JournalEvent)
 
     var message: EventMessage {
         switch self {
+        case .journal(let event): event.message
         case .logNotClosed(let partition, let reason):
             EventMessage(
                 "log-not-closed", .storage, .warn,

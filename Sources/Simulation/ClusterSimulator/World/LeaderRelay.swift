@@ -92,7 +92,7 @@ final class LeaderRelay {
     }
 
     private func hasUnsynced(_ relay: Relay) -> Bool {
-        formerLeader(relay)?.locked { $0.log.flushedOffset < $0.log.logEndOffset } ?? false
+        formerLeader(relay)?.locked { $0.log.durableOffset < $0.log.logEndOffset } ?? false
     }
 
     private func formerLeader(_ relay: Relay) -> PartitionCell? {

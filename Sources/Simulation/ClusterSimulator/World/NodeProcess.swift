@@ -29,11 +29,12 @@ final class NodeProcess {
     /// The jobs that wait for the controller thread, which runs them as a group.
     private var controllerJobs: [ControllerJob] = []
     private let controllerTimer = NodeTimer()
-    /// The pending flushes, and whether the flush thread is busy.
-    private var schedule = FlushSchedule(pace: FlushPace())
-    private var isFlushing = false
-    /// Tasks that flush logs themselves and must therefore wait for the current flush round.
-    private var afterFlush: [() -> Void] = []
+    private lazy var flusher = SimulatedFlusher(
+        on: node, durability: view.settings.durability,
+        wake: { [unowned self] in wake($0, except: nil) },
+        failed: { [unowned self] path, error in
+            onController { $0.fail(directory: path, reason: error.description) }
+        })
     private var isLeaving = false
     /// Whether the broker has caught up and opened its partitions.
     private var serves = false
@@ -226,9 +227,7 @@ final class NodeProcess {
         case .close(let id, let reason, _):
             world.trace.record(world.scheduler.now, "connection \(id.rawValue) closed: \(reason)")
             connections.removeValue(forKey: id)?.closeByServer()
-        case .flush(let cell, let urgency):
-            schedule.want(cell, urgency, now: world.scheduler.now)
-            flushDue()
+        case .flush(let cell, let urgency): flusher.request(cell, urgency)
         case .wake(let tickets):
             loops[index].woken(tickets, now: node.now)
             wake(tickets, except: index)
@@ -390,62 +389,8 @@ final class NodeProcess {
         }
     }
 
-    // MARK: Flush thread
-
-    /// Runs work that may flush logs itself: now, or once the current flush round has finished.
-    func whenNotFlushing(_ work: @escaping () -> Void) {
-        if isFlushing { afterFlush.append(work) } else { work() }
-    }
-
-    private func flushDue() {
-        guard !isFlushing else { return }
-        let round = schedule.takeDue(now: world.scheduler.now)
-        guard !round.isEmpty else {
-            guard let due = schedule.nextDue else { return }
-            return node.after(max(0, due - world.scheduler.now), generation) { [self] in
-                flushDue()
-            }
-        }
-        isFlushing = true
-        let stallUs = node.syncs()
-        let began = world.scheduler.now
-        after(us: stallUs + 1...stallUs + world.options.syncUs) { [self] in
-            let start = round.compactMap { cell in
-                cell.locked { $0.beginFlush() }.map { (cell, $0) }
-            }
-            finish(start[...], began: began)
-        }
-    }
-
-    /// Syncs the partitions sequentially, each with its own delay.
-    private func finish(_ start: ArraySlice<(PartitionCell, FlushTicket)>, began: Int64) {
-        after(us: 1...world.options.syncUs) { [self] in
-            if let (cell, ticket) = start.first {
-                sync(cell, ticket)
-                finish(start.dropFirst(), began: began)
-            } else {
-                isFlushing = false
-                let waiting = afterFlush
-                afterFlush = []
-                for work in waiting { work() }
-                schedule.finished(began: began, now: world.scheduler.now)
-                flushDue()
-            }
-        }
-    }
-
-    private func sync(_ cell: PartitionCell, _ ticket: FlushTicket) {
-        // Skip a log that was deleted or replaced. In production, that waits for a flush in
-        // progress, but the simulation cannot block.
-        if cell.locked({ $0.log.isRetired }) { return }
-        do throws(FileError) {
-            wake(
-                try cell.completeFlush(ticket.run(), durability: view.settings.durability),
-                except: nil)
-        } catch {
-            onController { $0.fail(directory: cell.logDirectory, reason: error.description) }
-        }
-    }
+    /// Runs work that may flush logs itself: now, or once the running flushes have finished.
+    func whenNotFlushing(_ work: @escaping () -> Void) { flusher.whenNotFlushing(work) }
 
     // MARK: Maintenance
 
@@ -503,8 +448,8 @@ final class NodeProcess {
     private func betweenFlushes(
         _ work: @escaping () -> NodeMaintenance.Outcome
     ) -> NodeMaintenance.Outcome {
-        guard isFlushing else { return work() }
-        afterFlush.append { [self] in carryOut(work()) }
+        guard flusher.isFlushing else { return work() }
+        whenNotFlushing { [self] in carryOut(work()) }
         return .init()
     }
 
@@ -519,10 +464,7 @@ final class NodeProcess {
 
     private func carryOut(_ outcome: NodeMaintenance.Outcome) {
         wake(outcome.wakes, except: nil)
-        for cell in outcome.flushes {
-            schedule.want(cell, .required, now: world.scheduler.now)
-            flushDue()
-        }
+        for cell in outcome.flushes { flusher.request(cell, .required) }
         onController { controller in
             for (directory, error) in outcome.failures {
                 controller.fail(directory: directory, reason: error.description)
@@ -540,7 +482,7 @@ final class NodeProcess {
     /// Breaks retain cycles after the process has ended.
     func dropCallbacks() {
         connections = [:]
-        afterFlush = []
+        flusher.dropCallbacks()
         tiering?.stop()
     }
 

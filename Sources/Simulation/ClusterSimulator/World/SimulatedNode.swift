@@ -232,6 +232,9 @@ final class SimulatedNode {
             fileSystem: disk, makeLock: { NoLock() },
             report: { event in
                 let node = node.value
+                if case .recovery(.journal(.damaged)) = event, !node.world.isDamaged(node.id) {
+                    node.world.violation("\(node.name) reports damage: \(event.words.text)")
+                }
                 node.world.trace.record(
                     node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")
             })

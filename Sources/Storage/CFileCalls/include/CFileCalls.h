@@ -11,6 +11,10 @@
 // Starts writeback of a file's dirty pages, without waiting for it.
 void mf_start_writing(int file);
 
+// Turns direct I/O on or off for an open file. Returns 1 if that changed the setting, and 0 if it
+// was already in effect or the file system does not support it.
+int mf_set_direct(int file, int is_direct);
+
 // Like `pread`, but only from the page cache. Fails with EAGAIN instead of waiting for the disk.
 // The read is short where the cached range or the file ends (even 0 bytes on Linux 5.9 and 5.10).
 long mf_read_cached(int file, int64_t position, void *bytes, size_t count);

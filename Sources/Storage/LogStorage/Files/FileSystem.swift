@@ -114,11 +114,19 @@ public protocol StorageFile: AnyObject, Sendable {
     func sync() throws(FileError)
     /// Starts writeback of unsynced bytes. This is a hint with no durability guarantee.
     func startWriting()
+    /// Hints that the file will not be read, and that writes are aligned to 4096 bytes in memory,
+    /// position and size.
+    func bypassCache()
     var size: Int { get throws(FileError) }
     /// Closes the file immediately. Every later call fails.
     func close()
     /// The descriptor for `sendfile`; `nil` if this is not an operating system file.
     var descriptor: Int32? { get }
+}
+
+extension StorageFile {
+    /// Does nothing by default.
+    public func bypassCache() {}
 }
 
 extension FileSystem {

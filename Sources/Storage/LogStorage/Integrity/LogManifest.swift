@@ -16,6 +16,14 @@ package struct LogManifest: Equatable, Sendable {
         func contains(_ offset: Offset) -> Bool { base <= offset && offset < end }
     }
 
+    /// Selects the journal entries that replay applies to the log (ADR 54).
+    struct JournalLink: Equatable, Sendable {
+        /// A random number. It changes before batches are removed from the end of the log.
+        var incarnation: Int64
+        /// The segments below this base offset are synced, and may have been compacted or deleted.
+        var firstSegment: Offset
+    }
+
     var logStartOffset = Offset.zero
     /// Every offset from this one to the log end offset has a record.
     var denseFrom = Offset.zero
@@ -23,6 +31,7 @@ package struct LogManifest: Equatable, Sendable {
     var segments: [Segment] = []
     /// A cleaned segment that may have replaced the segments in its range.
     var swap: Segment?
+    var journal: JournalLink?
 
     /// The file's name: that of unfinished cleaner output at an offset that no segment has.
     package static let name = SegmentFileName(
@@ -66,6 +75,7 @@ extension LogManifest {
         var lines = ["start \(logStartOffset)", "dense \(denseFrom)"]
         lines += segments.map { entry("segment", $0) }
         if let swap { lines.append(entry("swap", swap)) }
+        if let journal { lines.append("journal \(journal.incarnation) \(journal.firstSegment)") }
         let bytes = Array(lines.joined(separator: "\n").utf8)
         // Bytes have no padding.
         let checksum = unsafe CRC32C.checksum(bytes.span.bytes)
@@ -89,6 +99,26 @@ extension LogManifest {
         return manifest
     }
 
+    /// Returns the first intact copy in a partition directory, and why earlier ones were skipped.
+    static func read(
+        in directory: String, _ fileSystem: any FileSystem
+    ) throws(FileError) -> (manifest: Self?, skipped: [String]) {
+        var skipped: [String] = []
+        for name in [name, copyName] {
+            let path = SmallFile.path(directory, name.text)
+            do throws(LogDirectoryError) {
+                guard let bytes = try SmallFile.read(path, in: fileSystem) else {
+                    throw .corrupt(path: path, reason: "the file is missing")
+                }
+                return (try parse(bytes, path: path), skipped)
+            } catch {
+                if case .io(let cause) = error { throw cause }
+                skipped.append(error.description)
+            }
+        }
+        return (nil, skipped)
+    }
+
     private mutating func apply(_ fields: [Substring]) -> Bool {
         let numbers = fields.dropFirst().compactMap { Int64($0) }.filter { $0 >= 0 }
         var segment: Segment {
@@ -99,6 +129,8 @@ extension LogManifest {
         case ("dense", 1): denseFrom = Offset(numbers[0])
         case ("segment", 3): segments.append(segment)
         case ("swap", 3): swap = segment
+        case ("journal", 2):
+            journal = JournalLink(incarnation: numbers[0], firstSegment: Offset(numbers[1]))
         case ("crc32c", 1): break
         default: return false
         }

@@ -22,7 +22,10 @@ extension PartitionLog {
         }
         return LogManifest(
             logStartOffset: logStartOffset, denseFrom: gaps.denseFrom,
-            segments: listed.filter { $0.end > logStartOffset }, swap: announcedSwap)
+            segments: listed.filter { $0.end > logStartOffset }, swap: announcedSwap,
+            journal: journaled.incarnation.map {
+                .init(incarnation: $0, firstSegment: active.baseOffset)
+            })
     }
 
     /// Records whether the next flush must write the manifest.
@@ -43,6 +46,7 @@ extension PartitionLog {
         var manifest = replacement ?? manifest
         if let first = unsynced.segments.first {
             manifest.segments.removeAll { $0.base >= first.baseOffset }
+            manifest.journal?.firstSegment = segments[segmentIndex(of: flushedOffset)].baseOffset
         }
         try manifest.write(in: directory, fileSystem)
         try fileSystem.syncDirectory(directory)

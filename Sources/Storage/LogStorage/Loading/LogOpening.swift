@@ -82,6 +82,9 @@ extension PartitionLog {
             }
             if let topicID, found == nil { try log.writeMetadata(topicID) }
             (log.storedManifest, log.ignoredFiles) = (loader.manifest, loader.ignoredFiles)
+            if log.setAside == nil {
+                log.journaled.incarnation = loader.manifest?.journal?.incarnation
+            }
             log.updateUnsyncedManifest()
             try log.trimStoredManifest()
             if !log.ignoredFiles.isEmpty { log.unsynced.manifest = log.keepsManifest }

@@ -7,17 +7,10 @@ extension SegmentLoader {
     mutating func readManifest(among names: [String]) throws(LogError) {
         let copies = [LogManifest.name.text, LogManifest.copyName.text]
         guard copies.contains(where: names.contains) else { return }
-        for name in copies where manifest == nil {
-            let path = SmallFile.path(directory, name)
-            do throws(LogDirectoryError) {
-                guard let bytes = try SmallFile.read(path, in: fileSystem) else {
-                    throw .corrupt(path: path, reason: "the file is missing")
-                }
-                manifest = try LogManifest.parse(bytes, path: path)
-            } catch {
-                guard case .corrupt = error else { throw LogError(error) }
-                ignoredFiles.append(error.description)
-            }
+        do throws(FileError) {
+            (manifest, ignoredFiles) = try LogManifest.read(in: directory, fileSystem)
+        } catch {
+            throw .io(error)
         }
         guard let manifest else { return }
         gaps.denseFrom = manifest.denseFrom

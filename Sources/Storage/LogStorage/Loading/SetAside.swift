@@ -85,12 +85,14 @@ struct SetAsideFiles {
         try fileSystem.syncDirectory(directory)
     }
 
-    private mutating func count(_ bytes: Int) {
-        result?.files += 1
+    /// Adds data that was written to the directory to `result`.
+    mutating func count(_ bytes: Int, files: Int = 1) {
+        result?.files += files
         result?.bytes += bytes
     }
 
-    private mutating func makeDirectory(_ end: Offset) throws(FileError) -> String {
+    /// Returns the path of the directory, which is named after `end` if it is new.
+    mutating func makeDirectory(_ end: Offset) throws(FileError) -> String {
         if let result { return result.directory }
         var path = "\(directory)/set-aside-\(end)"
         var number = 1

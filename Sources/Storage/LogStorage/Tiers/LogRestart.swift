@@ -40,6 +40,7 @@ extension PartitionLog {
         history.truncate(fromEnd: commit.offset)
         self.now = max(self.now, now)
         try failingLog { () throws(FileError) in
+            try leaveJournal()
             try lowerGapLimit(to: commit.offset)
             closeIdleFiles()
             try commit.write(history, snapshot, in: directory, fileSystem)

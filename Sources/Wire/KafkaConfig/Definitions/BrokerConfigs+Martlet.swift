@@ -39,6 +39,12 @@ extension BrokerConfigs {
             "With `martlet.durability=flushed`, the number of unsynced bytes in a partition that "
                 + "triggers an immediate sync."),
         implemented(
+            "martlet.journal.max.bytes", .long, "268435456", .between(0, 4_294_967_296), .low,
+            .readOnly,
+            "With `martlet.durability=flushed`, the maximum size of each log directory's journal, "
+                + "through which partitions share one sync. Below 131072 there is no journal, and "
+                + "each partition is synced separately."),
+        implemented(
             "martlet.gateway.allowed.origins", .list, nil, .any, .low, .readOnly,
             "Origins that browsers may send cross-origin (CORS) requests to the gateway from, "
                 + "such as https://console.example.com, or * for all."),

@@ -194,6 +194,7 @@ public struct DiskJob: Sendable {
 
     private func rename(_ plan: PlannedDiscard) throws(LogError) {
         do throws(FileError) {
+            try plan.cell?.releaseJournalEntriesIfRetired(syncing: plan.cause == .unexplained)
             try fileSystem.rename("\(plan.directory)/\(plan.name)", to: plan.target)
             if plan.cause == .topicDeleted {
                 try RemovedReplica.releaseSetAside(in: plan.target, fileSystem)

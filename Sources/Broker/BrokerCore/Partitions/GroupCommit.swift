@@ -1,0 +1,146 @@
+import KafkaWire
+import LogStorage
+import Replication
+
+/// Makes the partitions of one log directory durable: small appends together through the journal,
+/// others by a flush of their own. Also schedules the journal's checkpoints (ADR 54).
+///
+/// Used only by the directory's flush thread. Times are monotonic, in ns.
+package final class GroupCommit {
+    /// The work that the caller must do.
+    package struct Effects {
+        package var wakes: [WaitTicket] = []
+        /// Partitions to flush on the caller's thread.
+        package var inline: [PartitionCell] = []
+        /// Partitions to flush at once on other threads, so that the journal does not wait.
+        package var concurrent: [PartitionCell] = []
+        /// Partitions to flush in the background. No request waits for them.
+        package var background: [PartitionCell] = []
+    }
+
+    /// For this long after a commit, another is expected.
+    private static let busyNs: Int64 = 1_000_000_000
+
+    /// The log directory.
+    package let directory: String
+    private let journal: Journal?
+    private let checkpointNs: Int64
+    private var staged: [(cell: PartitionCell, ticket: JournalTicket)] = []
+    /// The partitions that the next checkpoint must flush, and when the first was added.
+    private var dirty: [PartitionCell] = []
+    private var dirtyIDs: Set<ObjectIdentifier> = []
+    private var dirtySince: Int64 = 0
+    private var lastCommit: Int64?
+    private var isCheckpointing = false
+
+    package init(
+        directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
+        seed: UInt64
+    ) {
+        self.directory = directory
+        checkpointNs = pace.checkpointMs * 1_000_000
+        journal =
+            durability == .flushed && pace.journalBytes >= Journal.minBytes
+            ? Journal(
+                in: directory, maxBytes: pace.journalBytes, fileSystem: fileSystem, seed: seed)
+            : nil
+    }
+
+    // MARK: Rounds
+
+    /// Removes partitions from `round` until it is empty or the journal's next frame is full.
+    /// `commit` must follow.
+    package func stage(_ round: inout ArraySlice<PartitionCell>, now: Int64) -> Effects {
+        guard let journal else { return Effects(inline: Array(exchange(&round, with: []))) }
+        var effects = Effects()
+        let isAlone = round.count == 1
+        staging: while let cell = round.first {
+            let replica = cell.enter()
+            defer { cell.leave() }
+            let isHere = cell.logDirectory == directory
+            switch isHere ? replica.stage(in: journal, isAlone: isAlone) : .ineligible {
+            case .staged(let ticket): staged.append((cell, ticket))
+            case .frameIsFull: break staging
+            case .ineligible where !isAlone: effects.concurrent.append(cell)
+            case .ineligible, .bypassed: effects.inline.append(cell)
+            }
+            round.removeFirst()
+        }
+        if !staged.isEmpty || lastCommit.map({ now - $0 < Self.busyNs }) == true {
+            effects.concurrent += exchange(&effects.inline, with: [])
+        }
+        return effects
+    }
+
+    /// Writes and syncs the staged batches. Blocks.
+    ///
+    /// - Throws: if the journal has failed. The caller takes the directory offline.
+    package func commit(now: Int64) throws(FileError) -> Effects {
+        guard let journal, !staged.isEmpty else { return Effects() }
+        defer { staged.removeAll(keepingCapacity: true) }
+        // Flushing inline slows the producers to the speed of the segments' syncs.
+        guard try journal.commit() else { return Effects(inline: staged.map(\.cell)) }
+        lastCommit = now
+        if dirty.isEmpty { dirtySince = now }
+        var effects = Effects()
+        for (cell, ticket) in staged {
+            if dirtyIDs.insert(ObjectIdentifier(cell)).inserted { dirty.append(cell) }
+            if ticket.wantsFlush { effects.background.append(cell) }
+            effects.wakes += cell.locked { $0.complete(ticket) }
+        }
+        return effects
+    }
+
+    // MARK: Checkpoints
+
+    /// When `beginCheckpoint` has work; `nil` if it has none.
+    package var nextDue: Int64? {
+        guard let journal, let lastCommit, !isCheckpointing, !journal.hasFailed else { return nil }
+        if dirty.isEmpty { return lastCommit + 2 * checkpointNs }
+        return journal.needsCheckpoint ? 0 : dirtySince + checkpointNs
+    }
+
+    /// Whether the running checkpoint must not pause between partitions.
+    package var isBehind: Bool { journal?.isBehind ?? false }
+
+    /// Starts a checkpoint if one is due, or removes a journal that is idle. The caller passes each
+    /// returned partition to `PartitionCell.checkpoint`, and calls `completeCheckpoint` only if all
+    /// succeed. Nothing may be staged.
+    package func beginCheckpoint(now: Int64) throws(FileError) -> [PartitionCell]? {
+        guard let journal, let due = nextDue, due <= now else { return nil }
+        guard !dirty.isEmpty else {
+            lastCommit = nil
+            try journal.close()
+            return nil
+        }
+        isCheckpointing = true
+        try journal.beginCheckpoint()
+        dirtyIDs = []
+        let cells = exchange(&dirty, with: [])
+        return PlantedBug.skippedCheckpoint.isPlanted ? [] : cells
+    }
+
+    /// Frees the space in the journal that the running checkpoint covers.
+    package func completeCheckpoint() {
+        isCheckpointing = false
+        journal?.completeCheckpoint()
+    }
+}
+
+extension PartitionCell {
+    /// Syncs the segments for which the journal of `directory` has entries. Blocks. Returns the
+    /// requests to wake.
+    package func checkpoint(in directory: String) throws(FileError) -> [WaitTicket] {
+        // A log is flushed before it leaves a directory.
+        let wakes = try flush(.flushed) { _ in logDirectory == directory }
+        try releaseJournalEntriesIfRetired(syncing: true)
+        return wakes
+    }
+
+    /// Flushes skip a retired log, but its directory may be kept as a stray.
+    func releaseJournalEntriesIfRetired(syncing: Bool) throws(FileError) {
+        let log = enter().log
+        defer { leave() }
+        if log.isRetired { try log.releaseJournalEntries(syncing: syncing) }
+    }
+}

@@ -1,0 +1,173 @@
+import BrokerCore
+import KafkaWire
+import LogStorage
+import Replication
+
+/// The flush and checkpoint threads of one process, for all of its log directories.
+///
+/// The simulation cannot block, so one queue replaces the flush locks of all partitions. Journal
+/// commits do not take those locks, so they overlap everything else.
+final class SimulatedFlusher {
+    private final class Directory {
+        let commits: GroupCommit
+        var schedule = FlushSchedule(pace: FlushPace())
+        var isCommitting = false
+        /// The time of the earliest scheduled wakeup.
+        var wakesAt = Int64.max
+
+        init(_ commits: GroupCommit) { self.commits = commits }
+    }
+
+    private unowned let node: SimulatedNode
+    private let generation: Int
+    private let durability: Durability
+    private let directories: [Directory]
+    private let wake: ([WaitTicket]) -> Void
+    private let failed: (_ directory: String, FileError) -> Void
+    /// The partitions that wait for a flush of their own, and whether such flushes are running.
+    private var queued: [PartitionCell] = []
+    private(set) var isFlushing = false
+    private var afterFlush: [() -> Void] = []
+
+    private var world: SimulatedWorld { node.world }
+    private var now: Int64 { world.scheduler.now }
+
+    init(
+        on node: SimulatedNode, durability: Durability, wake: @escaping ([WaitTicket]) -> Void,
+        failed: @escaping (_ directory: String, FileError) -> Void
+    ) {
+        (self.node, generation, self.durability) = (node, node.generation, durability)
+        (self.wake, self.failed) = (wake, failed)
+        let world = node.world
+        var pace = FlushPace()
+        pace.journalBytes = [0, 1, 1, 4, 4, 16, 16, 16][Int(world.draw(0...7))] * Journal.minBytes
+        pace.checkpointMs = [100, 2000, 30_000][Int(world.draw(0...2))]
+        directories = NodeProcess.directories(world.options.changes.directories).map {
+            Directory(
+                GroupCommit(
+                    directory: $0, durability: durability, pace: pace, fileSystem: node.disk,
+                    seed: world.random.next()))
+        }
+    }
+
+    /// Requests that the partition's log becomes durable.
+    func request(_ cell: PartitionCell, _ urgency: FlushUrgency) {
+        for directory in directories where directory.commits.directory == cell.logDirectory {
+            directory.schedule.want(cell, urgency, now: now)
+            wakeUp(directory)
+        }
+    }
+
+    /// Runs work that may flush logs itself: now, or once the running flushes have finished.
+    func whenNotFlushing(_ work: @escaping () -> Void) {
+        if isFlushing { afterFlush.append(work) } else { work() }
+    }
+
+    /// Breaks retain cycles after the process has ended.
+    func dropCallbacks() { afterFlush = [] }
+
+    private func afterSync(stallUs: Int64 = 0, _ action: @escaping () -> Void) {
+        node.after((stallUs + world.draw(1...world.options.syncUs)) * 1000, generation, action)
+    }
+
+    // MARK: Journal
+
+    private func wakeUp(_ directory: Directory) {
+        let next = min(directory.schedule.nextDue ?? .max, directory.commits.nextDue ?? .max)
+        let due = max(next, now)
+        guard !directory.isCommitting, due < directory.wakesAt else { return }
+        directory.wakesAt = due
+        // A strong reference would keep the disk of an ended process for as long as the timer.
+        node.after(due - now, generation) { [unowned self, unowned directory] in
+            guard directory.wakesAt == due else { return }
+            (directory.wakesAt, directory.isCommitting) = (.max, true)
+            afterSync { [self] in run(directory) }
+        }
+    }
+
+    private func run(_ directory: Directory) {
+        do throws(FileError) {
+            if let cells = try directory.commits.beginCheckpoint(now: now) {
+                checkpoint(cells[...], of: directory)
+            }
+        } catch {
+            failed(directory.commits.directory, error)
+        }
+        commit(directory.schedule.takeDue(now: now)[...], in: directory, began: now)
+    }
+
+    private func commit(_ cells: ArraySlice<PartitionCell>, in directory: Directory, began: Int64) {
+        guard !cells.isEmpty else {
+            directory.isCommitting = false
+            directory.schedule.finished(began: began, now: now)
+            return wakeUp(directory)
+        }
+        var rest = cells
+        let stallUs = node.syncs()
+        carryOut(directory.commits.stage(&rest, now: now), stallUs: stallUs)
+        afterSync(stallUs: stallUs) { [self] in
+            do throws(FileError) { carryOut(try directory.commits.commit(now: now)) } catch {
+                failed(directory.commits.directory, error)
+            }
+            commit(rest, in: directory, began: began)
+        }
+    }
+
+    private func checkpoint(_ cells: ArraySlice<PartitionCell>, of directory: Directory) {
+        guard let cell = cells.first else {
+            directory.commits.completeCheckpoint()
+            return wakeUp(directory)
+        }
+        afterSync { [self] in
+            whenNotFlushing { [self] in
+                let path = directory.commits.directory
+                do throws(FileError) { wake(try cell.checkpoint(in: path)) } catch {
+                    return failed(path, error)
+                }
+                checkpoint(cells.dropFirst(), of: directory)
+            }
+        }
+    }
+
+    // MARK: Flushes
+
+    private func carryOut(_ effects: GroupCommit.Effects, stallUs: Int64 = 0) {
+        wake(effects.wakes)
+        flush(effects.inline + effects.concurrent, stallUs: stallUs)
+        guard !effects.background.isEmpty else { return }
+        afterSync(stallUs: world.draw(0...500_000)) { [self] in flush(effects.background) }
+    }
+
+    private func flush(_ cells: [PartitionCell], stallUs: Int64 = 0) {
+        for cell in cells where !queued.contains(where: { $0 === cell }) { queued.append(cell) }
+        guard !isFlushing, !queued.isEmpty else { return }
+        isFlushing = true
+        let tickets = exchange(&queued, with: []).compactMap { cell in
+            cell.locked { $0.beginFlush() }.map { (cell, $0) }
+        }
+        finish(tickets[...], stallUs: stallUs)
+    }
+
+    /// Syncs the partitions sequentially, each with its own delay.
+    private func finish(_ tickets: ArraySlice<(PartitionCell, FlushTicket)>, stallUs: Int64 = 0) {
+        guard let (cell, ticket) = tickets.first else {
+            isFlushing = false
+            for work in exchange(&afterFlush, with: []) { node.run(generation, work) }
+            return flush([])
+        }
+        afterSync(stallUs: stallUs) { [self] in
+            sync(cell, ticket)
+            finish(tickets.dropFirst())
+        }
+    }
+
+    private func sync(_ cell: PartitionCell, _ ticket: FlushTicket) {
+        // Skip a log that was deleted or replaced. In production, that waits for the flush.
+        if cell.locked({ $0.log.isRetired }) { return }
+        do throws(FileError) {
+            wake(try cell.completeFlush(ticket.run(), durability: durability))
+        } catch {
+            failed(cell.logDirectory, error)
+        }
+    }
+}

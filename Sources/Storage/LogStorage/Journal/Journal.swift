@@ -1,0 +1,159 @@
+import KafkaWire
+
+/// Makes the small appends of all logs in a log directory durable with one sync (ADR 54).
+///
+/// The owner calls `stage` for each log, then `commit`, then `PartitionLog.complete` for each log.
+/// Between `beginCheckpoint` and `completeCheckpoint`, it flushes all logs that were committed
+/// before. Not thread-safe.
+package final class Journal {
+    /// The file's name in the log directory.
+    package static let fileName = "martlet.journal"
+    /// The smallest size in bytes at which a journal can work.
+    package static let minBytes = 2 * JournalFrame.blockBytes * JournalFile.maxChunks
+    /// Above this many bytes, writing a log's batches twice costs more than syncing its segment.
+    static let maxAppendBytes = 256 << 10
+    /// The same limit for a log that would not share the journal's sync.
+    static let maxLoneAppendBytes = 32 << 10
+
+    /// The result of `stage`.
+    package enum Staging {
+        case staged(JournalTicket)
+        /// Stage the log again after `commit`.
+        case frameIsFull
+        /// The log must be flushed, because that is cheaper.
+        case bypassed
+        /// The log must be flushed, because replay could not restore its state.
+        case ineligible
+    }
+
+    private let directory: String
+    private let fileSystem: any FileSystem
+    private let chunkBytes: Int
+    private let frameBytes: Int
+    private var random: SplitMix64
+    private var frame: JournalFrameWriter?
+    private var file: JournalFile?
+    /// The first frame that the running checkpoint does not cover.
+    private var checkpointEnd: Int64?
+    /// Whether a frame has found no room since the last checkpoint.
+    private var isFull = false
+    /// Whether a write has failed. The file is then kept as it is, for the next start.
+    package private(set) var hasFailed = false
+
+    /// Creates a journal without touching the disk. `JournalReplay` must have run.
+    ///
+    /// - Parameter maxBytes: the largest size of the file, at least `minBytes`.
+    package init(in directory: String, maxBytes: Int, fileSystem: any FileSystem, seed: UInt64) {
+        precondition(maxBytes >= Self.minBytes, "the journal is too small")
+        (self.directory, self.fileSystem) = (directory, fileSystem)
+        chunkBytes = maxBytes / Self.minBytes * 2 * JournalFrame.blockBytes
+        frameBytes = min(chunkBytes / 2, JournalFrame.maxBytes)
+        random = SplitMix64(seed: seed)
+    }
+
+    private var path: String { SmallFile.path(directory, Self.fileName) }
+    /// Whether the file exists.
+    package var isOpen: Bool { file != nil }
+    /// Whether a quarter of the journal is in use.
+    package var needsCheckpoint: Bool { isFull || liveChunks > JournalFile.maxChunks / 4 }
+    /// Whether half of the journal is in use.
+    package var isBehind: Bool { isFull || liveChunks > JournalFile.maxChunks / 2 }
+    private var liveChunks: Int { file?.liveChunks ?? 0 }
+
+    // MARK: Appends
+
+    /// Writes the batches of `log` that are not durable to their segment, and copies them to the
+    /// next frame. The caller holds the log's lock. An I/O error fails the log.
+    ///
+    /// - Parameter isAlone: whether no other log is waiting for a sync.
+    package func stage(_ log: PartitionLog, isAlone: Bool) -> Staging {
+        log.joinJournal(using: &random)
+        guard !hasFailed, let pending = log.unjournaledRange else { return .ineligible }
+        let size = pending.bytes + pending.segments * log.journalEntryBytes
+        let isCheaper =
+            !isOpen || pending.bytes > max(Self.maxLoneAppendBytes, log.journaled.unsyncedBytes)
+        guard pending.bytes <= Self.maxAppendBytes, JournalFrame.headerBytes + size <= frameBytes,
+            !(isAlone && isCheaper)
+        else { return .bypassed }
+        let frame = frame ?? JournalFrameWriter(capacity: frameBytes + JournalFile.maxFillBytes)
+        self.frame = frame
+        guard frame.count + size <= frameBytes else { return .frameIsFull }
+        let start = frame.count
+        do throws(FileError) {
+            if let ticket = try log.copy(pending, to: frame) { return .staged(ticket) }
+        } catch {
+            log.markFailed(error)
+        }
+        frame.count = start
+        return .ineligible
+    }
+
+    /// Makes the staged batches durable. Blocks. Returns `false` if their logs must be flushed
+    /// instead, because the journal or the disk is full.
+    package func commit() throws(FileError) -> Bool {
+        guard let frame, !frame.isEmpty else { return true }
+        defer { frame.count = JournalFrame.headerBytes }
+        if frame.imitatesFrame { return false }
+        do throws(FileError) {
+            guard try append(frame) else {
+                sometimes(.journalFull)
+                isFull = true
+                return false
+            }
+            try file?.sync()
+            return true
+        } catch {
+            hasFailed = true
+            throw error
+        }
+    }
+
+    private func append(_ frame: JournalFrameWriter) throws(FileError) -> Bool {
+        // The last space on a disk is left to the logs.
+        let hasSpace = { [self] in fileSystem.space(of: directory)?.usable ?? .max > 4 * chunkBytes
+        }
+        do throws(FileError) {
+            if file == nil, hasSpace() {
+                let created = try fileSystem.open(path, .create)
+                if try created.size > 0 { try created.truncate(to: 0) }
+                if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
+                created.bypassCache()
+                file = JournalFile(created, chunkBytes: chunkBytes)
+            }
+            return try file?.append(frame, mayGrow: hasSpace) ?? false
+        } catch {
+            guard error.isDiskFull, !error.operation.hasPrefix("sync") else { throw error }
+            return false
+        }
+    }
+
+    // MARK: Checkpoints
+
+    /// Starts a checkpoint of all committed frames. A file that was deleted is created again.
+    package func beginCheckpoint() throws(FileError) {
+        if try fileSystem.status(path) == nil { file = nil }
+        checkpointEnd = file?.nextSequence
+    }
+
+    /// Allows the frames that the checkpoint covers to be overwritten.
+    package func completeCheckpoint() {
+        if let end = checkpointEnd.take() { file?.firstLive = end }
+        isFull = false
+    }
+
+    /// Frees the file and the memory until the next append. A checkpoint must cover all frames.
+    package func close() throws(FileError) {
+        precondition(liveChunks == 0, "the journal has records that are not synced elsewhere")
+        (file, frame) = (nil, nil)
+        try Self.remove(in: directory, fileSystem)
+    }
+
+    /// Durably removes a directory's journal, if it has one. All its logs must be flushed.
+    package static func remove(in directory: String, _ fileSystem: any FileSystem) throws(FileError)
+    {
+        let path = SmallFile.path(directory, fileName)
+        guard try fileSystem.status(path) != nil else { return }
+        try fileSystem.remove(path)
+        try fileSystem.syncDirectory(directory)
+    }
+}

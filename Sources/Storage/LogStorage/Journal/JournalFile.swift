@@ -1,0 +1,80 @@
+import KafkaWire
+
+/// Places frames in an open journal file. The file grows on demand, and its chunks are reused once
+/// a checkpoint has covered them, because overwriting needs no sync of file system metadata.
+struct JournalFile {
+    static let maxChunks = 16
+    /// The largest number of zeros that are written ahead of small frames.
+    static let maxFillBytes = 512 << 10
+
+    private let file: any StorageFile
+    private let chunkBytes: Int
+    /// The sequence number of the last frame in each chunk.
+    private var chunks: [Int64] = []
+    /// The chunk in use, and its unused part.
+    private var chunk = 0
+    private var free = 0..<0
+    private var size = 0
+    private(set) var nextSequence: Int64 = 1
+    /// See `JournalFrame.firstLive`.
+    var firstLive: Int64 = 1
+    /// The highest durable `firstLive`. Replay would report an overwritten later frame as damage.
+    private var storedFirstLive: Int64 = 1
+
+    /// - Parameter file: must be empty.
+    init(_ file: any StorageFile, chunkBytes: Int) {
+        (self.file, self.chunkBytes) = (file, chunkBytes)
+    }
+
+    /// The number of chunks that cannot be reused yet.
+    var liveChunks: Int { chunks.count { $0 >= firstLive } }
+
+    /// Writes a frame without syncing it. Returns `false` if there is no room.
+    mutating func append(
+        _ frame: JournalFrameWriter, mayGrow: () -> Bool
+    ) throws(FileError) -> Bool {
+        let count = JournalFrame.padded(frame.count)
+        if count > free.count, try !switchChunk(mayGrow) { return false }
+        var filled = count
+        if free.lowerBound + count > size, count < Self.maxFillBytes / 4 {
+            filled = min(count + min(size, Self.maxFillBytes), free.count)
+        }
+        try frame.write(
+            sequence: nextSequence, firstLive: firstLive, size: filled, to: file,
+            at: free.lowerBound)
+        size = max(size, free.lowerBound + filled)
+        free = free.lowerBound + count..<free.upperBound
+        chunks[chunk] = nextSequence
+        nextSequence += 1
+        return true
+    }
+
+    /// Makes the last frame durable.
+    mutating func sync() throws(FileError) {
+        if !PlantedBug.unsyncedJournal.isPlanted { try file.sync() }
+        storedFirstLive = firstLive
+    }
+
+    private mutating func switchChunk(_ mayGrow: () -> Bool) throws(FileError) -> Bool {
+        let isHasty = PlantedBug.overwrittenJournal.isPlanted
+        if let index = chunks.firstIndex(where: { $0 < firstLive || isHasty }) {
+            sometimes(.journalChunkReused)
+            if chunks[index] >= storedFirstLive { try storeFirstLive() }
+            chunk = index
+        } else {
+            guard chunks.count < Self.maxChunks, mayGrow() else { return false }
+            chunk = chunks.count
+            chunks.append(0)
+        }
+        free = max(chunk * chunkBytes, JournalFrame.blockBytes)..<(chunk + 1) * chunkBytes
+        return true
+    }
+
+    /// Writes a frame without entries to the first block, which is reserved for that.
+    private mutating func storeFirstLive() throws(FileError) {
+        let block = JournalFrame.blockBytes
+        try JournalFrameWriter(capacity: block)
+            .write(sequence: firstLive - 1, firstLive: firstLive, size: block, to: file, at: 0)
+        try sync()
+    }
+}

@@ -1,0 +1,185 @@
+import KafkaRecords
+import KafkaWire
+
+/// Writes the batches of a journal to their segments, before any log is opened. An interrupted
+/// replay can be repeated, because an entry states the position of its batches.
+package struct JournalReplay {
+    /// The findings of a replay.
+    package struct Result: Sendable {
+        /// The number of logs that were written to, and of bytes.
+        package var logs = 0
+        package var bytes = 0
+        /// The batches that do not continue their log, or whose log another program has opened.
+        package var setAside: [SetAside] = []
+        /// The number of synced frames that cannot be read, and the path of the kept journal.
+        package var damage: (frames: Int, kept: String)?
+    }
+
+    /// A partition directory with the name in an entry.
+    private struct Replica {
+        let directory: String
+        let topicID: KafkaUUID?
+        let manifest: LogManifest?
+    }
+
+    private let directories: [String]
+    private let fileSystem: any FileSystem
+    private var replicas: [TopicPartition: [Replica]] = [:]
+    private var setAside: [String: SetAsideFiles] = [:]
+    private var open: [String: any StorageFile] = [:]
+    private var written: Set<String> = []
+    private var result = Result()
+
+    /// Replays the journal of `directory`, syncs the segments and removes the journal. Returns
+    /// `nil` if there is none.
+    ///
+    /// - Parameter directories: all log directories, because an operator may have moved a log.
+    package static func run(
+        in directory: String, among directories: [String], _ fileSystem: any FileSystem
+    ) throws(LogDirectoryError) -> Result? {
+        let path = SmallFile.path(directory, Journal.fileName)
+        guard let size = try io({ () throws(FileError) in try fileSystem.status(path)?.size })
+        else { return nil }
+        let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
+        let (positions, missing) = try liveFrames(in: file, size: size, path: path)
+        var replay = JournalReplay(directories: directories, fileSystem: fileSystem)
+        for position in positions {
+            guard let frame = try JournalFrame.read(at: position, of: file, path: path) else {
+                throw .corrupt(path: path, reason: "two reads differ; check the disk")
+            }
+            try io { () throws(FileError) in try replay.apply(frame) }
+        }
+        try io { () throws(FileError) in try replay.finish(path, missingFrames: missing) }
+        return replay.result
+    }
+
+    private static func io<T>(_ body: () throws(FileError) -> T) throws(LogDirectoryError) -> T {
+        do throws(FileError) { return try body() } catch { throw .io(error) }
+    }
+
+    /// Returns the positions of the frames that no checkpoint covers, oldest first, and the number
+    /// of such frames that are missing. A torn frame has no successor, so it does not count.
+    private static func liveFrames(
+        in file: any StorageFile, size: Int, path: String
+    ) throws(LogDirectoryError) -> (positions: [Int], missing: Int) {
+        var frames: [(sequence: Int64, position: Int)] = []
+        var (position, firstLive) = (0, Int64(1))
+        while position < size {
+            let frame = try JournalFrame.read(at: position, of: file, path: path)
+            if let frame {
+                frames.append((frame.sequence, position))
+                firstLive = max(firstLive, frame.firstLive)
+            }
+            position += JournalFrame.padded(frame?.bytes.count ?? 1)
+        }
+        let live = frames.filter { $0.sequence >= firstLive }.sorted(by: <)
+        let expected = live.last.map { Int($0.sequence - firstLive) + 1 } ?? 0
+        return (live.map(\.position), expected - Set(live.map(\.sequence)).count)
+    }
+
+    private mutating func apply(_ frame: JournalFrame) throws(FileError) {
+        for (entry, start) in frame.entries {
+            let batches = Array(frame.bytes[start..<start + entry.count])
+            for replica in try replicas(of: entry.partition) {
+                try apply(entry, batches, to: replica)
+            }
+        }
+    }
+
+    private mutating func apply(
+        _ entry: JournalEntry, _ batches: [UInt8], to replica: Replica
+    ) throws(FileError) {
+        let name = SegmentFileName(baseOffset: entry.segment, kind: .log).text
+        let path = SmallFile.path(replica.directory, name)
+        guard let manifest = replica.manifest else {
+            // Apache Kafka or an earlier release has opened the log, and may have changed it.
+            guard replica.topicID ?? .zero == entry.topicID else { return }
+            let found = try existing(path)?.readBytes(at: entry.position, count: entry.count)
+            if found != batches { try keep(batches, as: name, beside: replica) }
+            return
+        }
+        guard let link = manifest.journal, link.incarnation == entry.incarnation,
+            entry.segment >= link.firstSegment || PlantedBug.replayedClosedSegment.isPlanted
+        else { return }
+        let segment = try existing(path)
+        if segment == nil, entry.endOffset <= manifest.logStartOffset { return }
+        guard try entry.position <= segment?.size ?? 0 else {
+            return try keep(batches, as: name, beside: replica)
+        }
+        // Equal bytes are written too: after a failed sync, they may exist only in the page cache.
+        try write(batches, at: entry.position, of: path)
+        result.bytes += entry.count
+    }
+
+    private mutating func keep(
+        _ batches: [UInt8], as name: String, beside replica: Replica
+    ) throws(FileError) {
+        var files =
+            setAside[replica.directory]
+            ?? SetAsideFiles(directory: replica.directory, fileSystem: fileSystem)
+        // Bytes have no padding.
+        let first = try? unsafe RecordBatchHeader(batches.span.bytes).baseOffset
+        let path = SmallFile.path(try files.makeDirectory(first ?? .zero), name)
+        let size = try existing(path)?.size ?? 0
+        try write(batches, at: size, of: path)
+        files.count(batches.count, files: size == 0 ? 1 : 0)
+        setAside[replica.directory] = files
+    }
+
+    // MARK: Files
+
+    private mutating func replicas(of partition: TopicPartition) throws(FileError) -> [Replica] {
+        if let known = replicas[partition] { return known }
+        var found: [Replica] = []
+        for parent in directories {
+            let directory = SmallFile.path(parent, "\(partition)")
+            guard try fileSystem.status(directory)?.isDirectory == true else { continue }
+            // Opening the log reports any corrupt file.
+            let manifest = try LogManifest.read(in: directory, fileSystem).manifest
+            let topicID = try? PartitionMetadataFile.read(directory, fileSystem)
+            found.append(Replica(directory: directory, topicID: topicID, manifest: manifest))
+        }
+        replicas[partition] = found
+        return found
+    }
+
+    private mutating func existing(_ path: String) throws(FileError) -> (any StorageFile)? {
+        if let file = open[path] { return file }
+        return try fileSystem.status(path) == nil ? nil : try file(path)
+    }
+
+    private mutating func file(_ path: String) throws(FileError) -> any StorageFile {
+        if let file = open[path] { return file }
+        if open.count >= fileSystem.maxOpenFilesPerOperation { open = [:] }
+        let file = try fileSystem.open(path, .create)
+        open[path] = file
+        return file
+    }
+
+    private mutating func write(_ bytes: [UInt8], at position: Int, of path: String)
+        throws(FileError)
+    {
+        // Bytes have no padding.
+        try unsafe file(path).write(bytes.span.bytes, at: position)
+        written.insert(path)
+    }
+
+    private mutating func finish(_ journal: String, missingFrames: Int) throws(FileError) {
+        sometimes(.journalReplayed, when: result.bytes > 0)
+        let paths = written.sorted()
+        for path in paths { try file(path).startWriting() }
+        for path in paths { try file(path).sync() }
+        let parents = Set(paths.map(SmallFile.parent))
+        for parent in parents.union(setAside.keys).sorted() { try fileSystem.syncDirectory(parent) }
+        result.logs = parents.count - setAside.count
+        result.setAside = setAside.sorted { $0.key < $1.key }.compactMap(\.value.result)
+        let directory = SmallFile.parent(of: journal)
+        guard missingFrames > 0 else { return try Journal.remove(in: directory, fileSystem) }
+        var number = 1
+        while try fileSystem.status("\(journal).damaged-\(number)") != nil { number += 1 }
+        let kept = "\(journal).damaged-\(number)"
+        try fileSystem.rename(journal, to: kept)
+        try fileSystem.syncDirectory(directory)
+        result.damage = (missingFrames, kept)
+    }
+}

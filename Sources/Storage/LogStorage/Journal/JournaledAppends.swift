@@ -1,0 +1,132 @@
+package import KafkaWire
+
+/// The part of a log that its directory's journal makes durable. Byte counts are values of
+/// `PartitionLog.appendedBytes`.
+struct JournaledAppends {
+    /// See `LogManifest.JournalLink`; `nil` until the journal assigns one.
+    var incarnation: Int64?
+    /// Whether the journal may have entries with this incarnation.
+    var hasEntries = false
+    /// All lower offsets are durable, in the journal or in their segments.
+    var endOffset = Offset.zero
+    /// The bytes that are durable; `nil` if only a flush can establish that.
+    var durableBytes: Int?
+    /// The bytes that are synced in their segments.
+    var flushedBytes = 0
+    /// Whether a ticket has requested a flush since the last one completed.
+    var hasRequestedFlush = false
+
+    /// The number of bytes that are durable only in the journal.
+    var unsyncedBytes: Int { (durableBytes ?? flushedBytes) - flushedBytes }
+
+    mutating func flushed(bytes: Int) {
+        (flushedBytes, durableBytes) = (bytes, max(bytes, durableBytes ?? 0))
+    }
+
+    mutating func truncated(to end: Offset) {
+        (endOffset, durableBytes) = (min(endOffset, end), nil)
+    }
+}
+
+/// A log's share of one journal frame.
+package struct JournalTicket {
+    /// All lower offsets are durable once the frame is.
+    package let endOffset: Offset
+    /// Whether the log should be flushed soon, because a segment has rolled or its leader epochs
+    /// or its manifest have changed. No request needs to wait for that.
+    package let wantsFlush: Bool
+    fileprivate let log: LogIdentity
+    fileprivate let generation: Int
+    fileprivate let appendedBytes: Int
+}
+
+extension PartitionLog {
+    /// The last `bytes` of the log, which start at `position` in the first of its last `segments`.
+    typealias TailRange = (bytes: Int, segments: Int, position: Int)
+
+    /// A power failure loses no lower offset. Those from `flushedOffset` depend on the journal.
+    package var durableOffset: Offset { max(flushedOffset, journaled.endOffset) }
+
+    var journalEntryBytes: Int { JournalEntry.fixedBytes + topicPartition.topic.utf8.count }
+
+    /// Assigns an incarnation if the log has none. The next flush stores it.
+    func joinJournal(using random: inout SplitMix64) {
+        guard journaled.incarnation == nil, keepsManifest else { return }
+        journaled.incarnation = Int64(random.next() >> 1)
+        unsynced.manifest = true
+    }
+
+    /// The batches that are not durable; `nil` if recovery needs more than them.
+    var unjournaledRange: TailRange? {
+        guard let durable = journaled.durableBytes, let link = storedManifest?.journal,
+            link.incarnation == journaled.incarnation, failure == nil, moving == nil,
+            !unsynced.directory, !unsynced.metadata, !unsynced.start, !hasUnrecordedGaps
+        else { return nil }
+        let bytes = appendedBytes - durable
+        var position = -bytes
+        for index in segments.indices.reversed()
+        where segments[index].baseOffset >= link.firstSegment {
+            position += segments[index].size
+            if position >= 0 { return (bytes, segments.count - index, position) }
+        }
+        return nil
+    }
+
+    /// Adds an entry for each segment of `range`. Returns `nil` if a file is too short.
+    func copy(_ range: TailRange, to frame: JournalFrameWriter) throws(FileError) -> JournalTicket?
+    {
+        guard let incarnation = journaled.incarnation else { return nil }
+        var position = range.position
+        for index in segments.count - range.segments..<segments.count {
+            let (segment, isActive) = (segments[index], index == segments.count - 1)
+            let entry = JournalEntry(
+                partition: topicPartition, topicID: topicID ?? .zero, incarnation: incarnation,
+                segment: segment.baseOffset,
+                endOffset: isActive ? logEndOffset : segments[index + 1].baseOffset,
+                position: position, count: segment.size - position)
+            position = 0
+            if entry.count == 0 || !isActive && PlantedBug.unjournaledRoll.isPlanted { continue }
+            journaled.hasEntries = true
+            guard try frame.add(entry, from: segment.file()) else { return nil }
+            if !isActive { segment.closeFiles() }
+        }
+        let wantsFlush = (unsynced.manifest || unsynced.epochs) && !journaled.hasRequestedFlush
+        if wantsFlush { journaled.hasRequestedFlush = true }
+        return JournalTicket(
+            endOffset: logEndOffset, wantsFlush: wantsFlush, log: identity,
+            generation: unsynced.generation, appendedBytes: appendedBytes)
+    }
+
+    /// Records that the ticket's frame is durable, unless the log was truncated or replaced since.
+    package func complete(_ ticket: JournalTicket) {
+        guard ticket.log === identity, ticket.generation == unsynced.generation else { return }
+        journaled.endOffset = ticket.endOffset
+        journaled.durableBytes = max(ticket.appendedBytes, journaled.durableBytes ?? 0)
+    }
+
+    /// Durably invalidates the log's entries, so that replay cannot undo a truncation. No flush may
+    /// be running, unless the log has no batches.
+    func leaveJournal() throws(FileError) {
+        if PlantedBug.replayedTruncation.isPlanted { return }
+        journaled.incarnation = nil
+        // The manifest of an empty log already excludes the entries of its deleted segments.
+        guard journaled.hasEntries, !hasNoBatches else { return }
+        sometimes(.journalEntriesInvalidated)
+        try releaseJournalEntries(syncing: !PlantedBug.droppedJournalEntries.isPlanted)
+        try storeManifest()
+    }
+
+    /// Ends the dependence of a retired or truncated log on the journal. Blocks.
+    ///
+    /// - Parameter syncing: `false` if the log's records are being deleted.
+    package func releaseJournalEntries(syncing: Bool) throws(FileError) {
+        if syncing, journaled.hasEntries, flushedOffset < logEndOffset {
+            for segment in unsynced.segments + [active] {
+                try segment.file().sync()
+                segment.closeFiles()
+            }
+            try fileSystem.syncDirectory(directory)
+        }
+        journaled.hasEntries = false
+    }
+}

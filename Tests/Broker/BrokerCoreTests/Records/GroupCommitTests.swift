@@ -1,0 +1,118 @@
+import KafkaRecords
+import KafkaWire
+import LogStorage
+import Replication
+import Testing
+
+@testable import BrokerCore
+
+/// Tests the rounds and checkpoints of a log directory with three partitions.
+@Suite struct GroupCommitTests {
+    private final class Unlocked: PartitionLock {
+        func enter() {}
+        func leave() {}
+    }
+
+    private static let interval = FlushPace().checkpointMs * 1_000_000
+    private let files = MemoryFileSystem()
+    private let commits: GroupCommit
+    private var cells: [PartitionCell] = []
+
+    init() throws {
+        try files.createDirectory("/d")
+        try files.syncDirectory("/")
+        commits = GroupCommit(
+            directory: "/d", durability: .flushed, pace: FlushPace(), fileSystem: files, seed: 1)
+        cells = try (0..<3).map {
+            let replica = PartitionReplica(
+                log: try open($0, files), role: .leader(LeaderEpoch(0)), highWatermark: .zero)
+            return PartitionCell(replica: replica, topicID: .zero, logDirectory: "/d") {
+                Unlocked()
+            }
+        }
+        for cell in try stage(bytes: [1, 1, 1]).concurrent { _ = try cell.flush(.flushed) }
+        try #require(highWatermarks == [1, 1, 1])
+    }
+
+    private func open(_ partition: Int32, _ files: MemoryFileSystem) throws -> PartitionLog {
+        try PartitionLog.open(
+            directory: "/d/t-\(partition)",
+            topicPartition: TopicPartition(topic: "t", partition: partition), topicID: nil,
+            config: LogConfig(), fileSystem: files, recoveryPoint: .zero, logStartOffset: .zero,
+            cleanShutdown: false, now: 0)
+    }
+
+    /// Appends a record of each size to the partitions, and stages them.
+    @discardableResult
+    private func stage(bytes: [Int] = [1, 1, 1], epoch: Int32 = 0) throws -> GroupCommit.Effects {
+        for (cell, count) in zip(cells, bytes) {
+            var builder = RecordBatchBuilder(.init(compression: .none))
+            builder.append(timestamp: 0, key: nil, value: [UInt8](repeating: 1, count: count))
+            var batch = try builder.finish()
+            var span = batch.mutableSpan
+            // Bytes have no padding.
+            var raw = unsafe span.mutableBytes
+            _ = try cell.locked { $0.log }
+                .append(&raw, origin: .client, leaderEpoch: LeaderEpoch(epoch), now: 0)
+        }
+        var round = cells[...]
+        return commits.stage(&round, now: 0)
+    }
+
+    private var highWatermarks: [Int64] { cells.map { $0.locked { $0.highWatermark.rawValue } } }
+
+    @Test func smallAppendsDoNotWaitForALargeOne() throws {
+        #expect(try stage(bytes: [1, 500_000, 1]).concurrent.count == 1)
+        #expect(highWatermarks == [1, 1, 1])
+        _ = try commits.commit(now: 0)
+        #expect(highWatermarks == [2, 1, 2])
+    }
+
+    @Test func largeAppendsAloneStayOnTheFlushThread() throws {
+        #expect(try stage(bytes: [500_000, 500_000, 500_000]).inline.count == 3)
+        #expect(commits.nextDue == nil)
+    }
+
+    @Test func newEpochIsFlushedOnceInTheBackground() throws {
+        for expected in [3, 0] {
+            try stage(epoch: 1)
+            #expect(try commits.commit(now: 0).background.count == expected)
+        }
+        #expect(highWatermarks == [3, 3, 3])
+    }
+
+    @Test func idleJournalIsRemovedOnceEvenRetiredLogsAreSynced() throws {
+        try stage()
+        _ = try commits.commit(now: 0)
+        cells[1].locked { $0.log.retire() }
+        #expect(try commits.beginCheckpoint(now: Self.interval - 1) == nil)
+        for cell in try #require(try commits.beginCheckpoint(now: Self.interval)) {
+            _ = try cell.checkpoint(in: "/d")
+        }
+        commits.completeCheckpoint()
+        #expect(try commits.beginCheckpoint(now: 2 * Self.interval) == nil)
+        #expect(commits.nextDue == nil)
+        let left = files.afterPowerCut()
+        #expect(try left.status("/d/martlet.journal") == nil)
+        #expect(try (0..<3).map { try open($0, left).logEndOffset.rawValue } == [2, 2, 2])
+    }
+
+    @Test func failedSegmentSyncKeepsTheJournal() throws {
+        try stage()
+        _ = try commits.commit(now: 0)
+        // Another thread gets the error, which the operating system reports only once.
+        files.fail(.init(operation: "sync", suffix: ".log"))
+        #expect(throws: FileError.self) { try cells[0].flush(.flushed) }
+        let first = try #require(try commits.beginCheckpoint(now: Self.interval)?.first)
+        #expect(throws: FileError.self) { try first.checkpoint(in: "/d") }
+        #expect(commits.nextDue == nil)
+        let left = files.afterPowerCut()
+        #expect(try JournalReplay.run(in: "/d", among: ["/d"], left)?.logs == 3)
+        #expect(try open(0, left).logEndOffset == Offset(2))
+    }
+
+    @Test func partitionThatHasMovedAwayIsNotJournaled() throws {
+        cells[0].moved(to: "/other")
+        #expect(try stage().concurrent.first === cells[0])
+    }
+}
