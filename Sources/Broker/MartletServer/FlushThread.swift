@@ -27,6 +27,8 @@ final class FlushThread: @unchecked Sendable {
     private var hasCheckpointed = false
     /// The last value of `GroupCommit.isBehind`.
     private var isBehind = false
+    /// For each partition with a job on `concurrent`, whether it needs a flush that has not begun.
+    private var jobs: [ObjectIdentifier: Bool] = [:]
     private let commits: GroupCommit
     private let directory: String
     private let concurrent = IOThreads(count: maxConcurrentFlushes, name: "sync")
@@ -127,8 +129,10 @@ final class FlushThread: @unchecked Sendable {
 
     private func carryOut(_ effects: GroupCommit.Effects) {
         wake(effects.wakes)
-        for cell in effects.concurrent { flush(cell, on: concurrent) }
-        for cell in effects.background { flush(cell, on: background) }
+        for cell in effects.concurrent { flushConcurrently(cell) }
+        for cell in effects.background {
+            background.submit { [self] state in if case .active = state { flush(cell) } }
+        }
         // Start writeback for all files first. Each sync then waits less, and the first one also
         // commits the other files' entries in the file system's journal.
         if effects.inline.count > 1 {
@@ -137,8 +141,17 @@ final class FlushThread: @unchecked Sendable {
         for cell in effects.inline { flush(cell) }
     }
 
-    private func flush(_ cell: PartitionCell, on threads: IOThreads) {
-        threads.submit { [self] state in if case .active = state { flush(cell) } }
+    /// Gives a partition at most one job, because a second would only block a thread.
+    private func flushConcurrently(_ cell: PartitionCell) {
+        let id = ObjectIdentifier(cell)
+        guard condition.withLock({ jobs.updateValue(true, forKey: id) }) == nil else { return }
+        concurrent.submit { [self] state in
+            guard case .active = state else { return }
+            condition.withLock { jobs[id] = false }
+            flush(cell)
+            let isWanted = condition.withLock { jobs.removeValue(forKey: id) }
+            if isWanted == true { request([(cell, .required)]) }
+        }
     }
 
     private func flush(_ cell: PartitionCell) {

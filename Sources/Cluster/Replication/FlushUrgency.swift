@@ -95,6 +95,6 @@ struct FlushProgress {
     /// Returns the offset below which records are on disk, or will be once the sync in progress
     /// completes.
     func covered(_ log: PartitionLog) -> Offset {
-        syncingOffset.map { max($0, log.durableOffset) } ?? log.durableOffset
+        max(syncingOffset ?? .zero, log.hasUnrecordedGaps ? log.flushedOffset : log.durableOffset)
     }
 }

@@ -41,7 +41,8 @@ private func fuzzOffsetCheckpoint(_ bytes: RawSpan) {
 /// Replays the input as it is, and as a frame with a valid length and checksum.
 private func fuzzJournal(_ bytes: RawSpan) {
     var body = WireWriter()
-    body.write(Int32(bytes.byteCount + 16))
+    body.write(Int32(bytes.byteCount + 24))
+    body.write(Int64(1))
     body.writeRaw(bytes)
     var frame = WireWriter()
     frame.writeRaw("MartletJ".utf8)

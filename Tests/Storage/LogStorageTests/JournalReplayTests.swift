@@ -45,6 +45,24 @@ import Testing
         #expect(try files.recoveredValues() == ["first", "x"])
     }
 
+    @Test func journalThatReturnsAfterAStartOverwritesNothing() throws {
+        let files = node.files.afterPowerCut()
+        try files.rename(JournaledLogs.path, to: "/away")
+        let log = try JournaledLogs.open(files)
+        try log.append("x")
+        try log.close()
+        try files.rename("/away", to: JournaledLogs.path)
+        #expect(try files.recoveredValues() == ["first", "x"])
+    }
+
+    @Test func ignoresAFrameOfAnotherJournal() throws {
+        let files = node.files.afterPowerCut()
+        try JournalFrameWriter(capacity: 4096).write(
+            fileID: 5, sequence: 90, firstLive: 80, size: 4096,
+            to: files.open(JournaledLogs.path, .readWrite), at: 4 * 4096)
+        #expect(try files.recoveredValues() == all)
+    }
+
     @Test func removedReplicaStaysRemoved() throws {
         try node.files.removeTree(TestLog.directory)
         try node.files.replayJournal()
@@ -81,7 +99,7 @@ import Testing
         #expect(try files.recoveredValues() == ["first", "a", "b"])
     }
 
-    @Test(arguments: [1, 2], [0, 9, 14, 25, 33, 120])
+    @Test(arguments: [1, 2], [0, 9, 14, 18, 33, 41, 120])
     func damagedEarlierFrameIsReportedAndLaterOnesAreKept(frame: Int, byte: Int) throws {
         let files = node.files.afterPowerCut()
         try files.overwrite(JournaledLogs.path, at: frame * 4096 + byte, with: [0x5A, 0x5A])
@@ -99,8 +117,9 @@ import Testing
 
     @Test func rejectsAnUnknownVersion() throws {
         let file = try node.files.open(JournaledLogs.path, .read)
-        var bytes = try #require(try JournalFrame.read(at: 4096, of: file, path: "")).bytes
-        bytes[19] = 2
+        var bytes = try #require(try JournalFrame.read(at: 4096, of: file, fileID: nil, path: ""))
+            .bytes
+        bytes[27] = 2
         let checked = Array(bytes[12...])
         bytes.removeSubrange(8...)
         // Bytes have no padding.

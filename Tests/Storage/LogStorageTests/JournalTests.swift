@@ -109,15 +109,6 @@ import Testing
         #expect(try node.write("b") == 0)
     }
 
-    @Test func recordsCannotImitateAFrame() throws {
-        let node = try JournaledLogs()
-        let accepted = try (0..<8).map {
-            try node.write(
-                String(repeating: " ", count: $0) + String(repeating: "MartletJ", count: 600))
-        }
-        #expect(accepted.reduce(0, +) == 7)
-    }
-
     @Test func deletedFileIsReplacedAtTheNextCheckpoint() throws {
         let node = try JournaledLogs()
         try node.write("a")

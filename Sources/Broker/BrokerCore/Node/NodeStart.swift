@@ -110,7 +110,9 @@ public enum NodeStart {
                     environment.report(.recovery(.journal(event)))
                 }
             } catch {
-                let reason = "cannot replay the journal of \(path): \(error)"
+                let reason =
+                    "cannot replay the journal of \(path): \(error). Fix the cause, but "
+                    + "do not delete the journal, which may hold acknowledged records"
                 guard path != options.metadataDirectory, directories.online.count > 1 else {
                     throw NodeError(reason)
                 }

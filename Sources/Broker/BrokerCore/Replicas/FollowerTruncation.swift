@@ -71,6 +71,9 @@ struct FollowerTruncation: Sendable {
     func run() -> BackgroundResult {
         var result = BackgroundResult(message: FetchResponse())
         do {
+            result.wakes += try cell.flush(view.settings.durability) {
+                $0.follows(leader, in: epoch) && $0.log.prepareToLeaveJournal()
+            }
             var (isCut, start) = (false, Offset.zero)
             while !isCut {
                 // A flush after `prepare` would raise the recovery point again.

@@ -46,7 +46,9 @@ extension PartitionLog {
         var manifest = replacement ?? manifest
         if let first = unsynced.segments.first {
             manifest.segments.removeAll { $0.base >= first.baseOffset }
-            manifest.journal?.firstSegment = segments[segmentIndex(of: flushedOffset)].baseOffset
+            manifest.journal?.firstSegment = max(
+                segments[segmentIndex(of: flushedOffset)].baseOffset,
+                storedManifest?.journal?.firstSegment ?? .zero)
         }
         try manifest.write(in: directory, fileSystem)
         try fileSystem.syncDirectory(directory)

@@ -93,7 +93,6 @@ package final class Journal {
     package func commit() throws(FileError) -> Bool {
         guard let frame, !frame.isEmpty else { return true }
         defer { frame.count = JournalFrame.headerBytes }
-        if frame.imitatesFrame { return false }
         do throws(FileError) {
             guard try append(frame) else {
                 sometimes(.journalFull)
@@ -118,7 +117,8 @@ package final class Journal {
                 if try created.size > 0 { try created.truncate(to: 0) }
                 if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
                 created.bypassCache()
-                file = JournalFile(created, chunkBytes: chunkBytes)
+                let id = Int64(bitPattern: random.next())
+                file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
             }
             return try file?.append(frame, mayGrow: hasSpace) ?? false
         } catch {

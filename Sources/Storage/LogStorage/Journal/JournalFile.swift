@@ -8,6 +8,7 @@ struct JournalFile {
     static let maxFillBytes = 512 << 10
 
     private let file: any StorageFile
+    private let id: Int64
     private let chunkBytes: Int
     /// The sequence number of the last frame in each chunk.
     private var chunks: [Int64] = []
@@ -22,8 +23,9 @@ struct JournalFile {
     private var storedFirstLive: Int64 = 1
 
     /// - Parameter file: must be empty.
-    init(_ file: any StorageFile, chunkBytes: Int) {
-        (self.file, self.chunkBytes) = (file, chunkBytes)
+    init(_ file: any StorageFile, id: Int64, chunkBytes: Int) throws(FileError) {
+        (self.file, self.id, self.chunkBytes) = (file, id, chunkBytes)
+        try writeFirstBlock()
     }
 
     /// The number of chunks that cannot be reused yet.
@@ -40,7 +42,7 @@ struct JournalFile {
             filled = min(count + min(size, Self.maxFillBytes), free.count)
         }
         try frame.write(
-            sequence: nextSequence, firstLive: firstLive, size: filled, to: file,
+            fileID: id, sequence: nextSequence, firstLive: firstLive, size: filled, to: file,
             at: free.lowerBound)
         size = max(size, free.lowerBound + filled)
         free = free.lowerBound + count..<free.upperBound
@@ -59,7 +61,10 @@ struct JournalFile {
         let isHasty = PlantedBug.overwrittenJournal.isPlanted
         if let index = chunks.firstIndex(where: { $0 < firstLive || isHasty }) {
             sometimes(.journalChunkReused)
-            if chunks[index] >= storedFirstLive { try storeFirstLive() }
+            if chunks[index] >= storedFirstLive {
+                try writeFirstBlock()
+                try sync()
+            }
             chunk = index
         } else {
             guard chunks.count < Self.maxChunks, mayGrow() else { return false }
@@ -71,10 +76,11 @@ struct JournalFile {
     }
 
     /// Writes a frame without entries to the first block, which is reserved for that.
-    private mutating func storeFirstLive() throws(FileError) {
+    private func writeFirstBlock() throws(FileError) {
         let block = JournalFrame.blockBytes
         try JournalFrameWriter(capacity: block)
-            .write(sequence: firstLive - 1, firstLive: firstLive, size: block, to: file, at: 0)
-        try sync()
+            .write(
+                fileID: id, sequence: firstLive - 1, firstLive: firstLive, size: block, to: file,
+                at: 0)
     }
 }

@@ -24,13 +24,16 @@ struct JournalEntry: Equatable {
 struct JournalFrame {
     static let blockBytes = 4096
     static let maxBytes = 4 << 20
-    static let headerBytes = 36
-    /// "MartletJ" in ASCII. Only the first block of a frame starts with it.
+    static let headerBytes = 44
+    /// "MartletJ" in ASCII.
     static let magic: Int64 = 0x4D61_7274_6C65_744A
     static let version: Int32 = 1
     /// The position of the first byte that the checksum covers.
     static let checkedFrom = 12
 
+    /// A random number for each file. It distinguishes frames from a producer's imitation, and from
+    /// those of a deleted journal whose blocks a power failure has exposed.
+    let fileID: Int64
     /// Frames are numbered consecutively, and each is synced before the next is written.
     let sequence: Int64
     /// The batches of all frames below this number are synced in their segments.
@@ -45,13 +48,15 @@ struct JournalFrame {
 
     /// Reads the frame at `position`. Returns `nil` if there is none, or its checksum is wrong.
     ///
+    /// - Parameter fileID: the required ID, if it is known.
     /// - Throws: `corrupt` if an intact frame cannot be understood.
     static func read(
-        at position: Int, of file: any StorageFile, path: String
+        at position: Int, of file: any StorageFile, fileID: Int64?, path: String
     ) throws(LogDirectoryError) -> JournalFrame? {
         let bytes: [UInt8]
         do throws(FileError) {
-            guard let header = Self.header(try file.readBytes(at: position, count: headerBytes))
+            guard let header = Self.header(try file.readBytes(at: position, count: headerBytes)),
+                header.fileID == fileID ?? header.fileID
             else { return nil }
             bytes = try file.readBytes(at: position, count: header.length)
             guard bytes.count == header.length else { return nil }
@@ -71,14 +76,16 @@ struct JournalFrame {
         return frame
     }
 
-    private static func header(_ bytes: [UInt8]) -> (checksum: UInt32, length: Int)? {
+    private static func header(_ bytes: [UInt8]) -> (checksum: UInt32, length: Int, fileID: Int64)?
+    {
         // Bytes have no padding.
         let span = unsafe bytes.span.bytes
         var reader = WireReader(span)
         guard (try? reader.readInt64()) == magic, let checksum = try? reader.readUInt32(),
-            let length = try? Int(reader.readInt32()), (headerBytes...maxBytes).contains(length)
+            let length = try? Int(reader.readInt32()), (headerBytes...maxBytes).contains(length),
+            let fileID = try? reader.readInt64()
         else { return nil }
-        return (checksum, length)
+        return (checksum, length, fileID)
     }
 
     private init?(_ bytes: [UInt8]) throws(WireError) {
@@ -87,6 +94,7 @@ struct JournalFrame {
         let span = unsafe bytes.span.bytes
         var reader = WireReader(span)
         _ = try reader.take(Self.checkedFrom + 4)
+        fileID = try reader.readInt64()
         guard try reader.readInt32() == Self.version else { return nil }
         sequence = try reader.readInt64()
         firstLive = try reader.readInt64()
@@ -151,23 +159,16 @@ struct JournalFrame {
         return try unsafe file.read(at: entry.position, into: reserve(entry.count)) == entry.count
     }
 
-    /// Whether a producer's bytes would look like the start of a frame.
-    var imitatesFrame: Bool {
-        stride(from: JournalFrame.blockBytes, through: count - 8, by: JournalFrame.blockBytes)
-            .contains {
-                unsafe buffer.load(fromByteOffset: $0, as: Int64.self)
-                    == JournalFrame.magic.bigEndian
-            }
-    }
-
     /// Completes the frame and writes it, followed by zeros up to `size` bytes.
     func write(
-        sequence: Int64, firstLive: Int64, size: Int, to file: any StorageFile, at position: Int
+        fileID: Int64, sequence: Int64, firstLive: Int64, size: Int, to file: any StorageFile,
+        at position: Int
     ) throws(FileError) {
         let length = count
         _ = unsafe reserve(size - length).initializeMemory(as: UInt8.self, repeating: 0)
         count = JournalFrame.checkedFrom
         put(Int32(length))
+        put(fileID)
         put(JournalFrame.version)
         put(sequence)
         put(firstLive)

@@ -20,11 +20,13 @@ package struct JournalReplay {
         let directory: String
         let topicID: KafkaUUID?
         let manifest: LogManifest?
+        /// The base offset of the first segment.
+        let start: Offset
     }
 
     private let directories: [String]
     private let fileSystem: any FileSystem
-    private var replicas: [TopicPartition: [Replica]] = [:]
+    private var replicas: [TopicPartition: Replica?] = [:]
     private var setAside: [String: SetAsideFiles] = [:]
     private var open: [String: any StorageFile] = [:]
     private var written: Set<String> = []
@@ -42,9 +44,10 @@ package struct JournalReplay {
         else { return nil }
         let file = try io { () throws(FileError) in try fileSystem.open(path, .read) }
         let (positions, missing) = try liveFrames(in: file, size: size, path: path)
-        var replay = JournalReplay(directories: directories, fileSystem: fileSystem)
+        var replay = JournalReplay(directories: [directory] + directories, fileSystem: fileSystem)
         for position in positions {
-            guard let frame = try JournalFrame.read(at: position, of: file, path: path) else {
+            guard let frame = try JournalFrame.read(at: position, of: file, fileID: nil, path: path)
+            else {
                 throw .corrupt(path: path, reason: "two reads differ; check the disk")
             }
             try io { () throws(FileError) in try replay.apply(frame) }
@@ -64,9 +67,11 @@ package struct JournalReplay {
     ) throws(LogDirectoryError) -> (positions: [Int], missing: Int) {
         var frames: [(sequence: Int64, position: Int)] = []
         var (position, firstLive) = (0, Int64(1))
+        var fileID: Int64?
         while position < size {
-            let frame = try JournalFrame.read(at: position, of: file, path: path)
+            let frame = try JournalFrame.read(at: position, of: file, fileID: fileID, path: path)
             if let frame {
+                fileID = frame.fileID
                 frames.append((frame.sequence, position))
                 firstLive = max(firstLive, frame.firstLive)
             }
@@ -79,10 +84,8 @@ package struct JournalReplay {
 
     private mutating func apply(_ frame: JournalFrame) throws(FileError) {
         for (entry, start) in frame.entries {
-            let batches = Array(frame.bytes[start..<start + entry.count])
-            for replica in try replicas(of: entry.partition) {
-                try apply(entry, batches, to: replica)
-            }
+            guard let replica = try replica(of: entry.partition) else { continue }
+            try apply(entry, Array(frame.bytes[start..<start + entry.count]), to: replica)
         }
     }
 
@@ -93,7 +96,9 @@ package struct JournalReplay {
         let path = SmallFile.path(replica.directory, name)
         guard let manifest = replica.manifest else {
             // Apache Kafka or an earlier release has opened the log, and may have changed it.
-            guard replica.topicID ?? .zero == entry.topicID else { return }
+            guard replica.topicID ?? .zero == entry.topicID, entry.endOffset > replica.start else {
+                return
+            }
             let found = try existing(path)?.readBytes(at: entry.position, count: entry.count)
             if found != batches { try keep(batches, as: name, beside: replica) }
             return
@@ -128,18 +133,22 @@ package struct JournalReplay {
 
     // MARK: Files
 
-    private mutating func replicas(of partition: TopicPartition) throws(FileError) -> [Replica] {
+    private mutating func replica(of partition: TopicPartition) throws(FileError) -> Replica? {
         if let known = replicas[partition] { return known }
-        var found: [Replica] = []
-        for parent in directories {
+        var found: Replica?
+        for parent in directories where found == nil {
             let directory = SmallFile.path(parent, "\(partition)")
             guard try fileSystem.status(directory)?.isDirectory == true else { continue }
             // Opening the log reports any corrupt file.
             let manifest = try LogManifest.read(in: directory, fileSystem).manifest
             let topicID = try? PartitionMetadataFile.read(directory, fileSystem)
-            found.append(Replica(directory: directory, topicID: topicID, manifest: manifest))
+            let first = try fileSystem.list(directory).lazy.compactMap { SegmentFileName($0) }
+                .first { $0.kind == .log && $0.state == .live }
+            found = Replica(
+                directory: directory, topicID: topicID, manifest: manifest,
+                start: first?.baseOffset ?? .zero)
         }
-        replicas[partition] = found
+        replicas[partition] = .some(found)
         return found
     }
 

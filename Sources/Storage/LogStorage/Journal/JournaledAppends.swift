@@ -5,8 +5,8 @@ package import KafkaWire
 struct JournaledAppends {
     /// See `LogManifest.JournalLink`; `nil` until the journal assigns one.
     var incarnation: Int64?
-    /// Whether the journal may have entries with this incarnation.
-    var hasEntries = false
+    /// The incarnation of the last entry.
+    var lastUsed: Int64?
     /// All lower offsets are durable, in the journal or in their segments.
     var endOffset = Offset.zero
     /// The bytes that are durable; `nil` if only a flush can establish that.
@@ -18,6 +18,13 @@ struct JournaledAppends {
 
     /// The number of bytes that are durable only in the journal.
     var unsyncedBytes: Int { (durableBytes ?? flushedBytes) - flushedBytes }
+
+    /// Replaces the incarnation with an unrelated one.
+    mutating func renew(now: Int64) {
+        guard let old = incarnation else { return }
+        var random = SplitMix64(seed: UInt64(bitPattern: old ^ now))
+        incarnation = Int64(random.next() >> 1)
+    }
 
     mutating func flushed(bytes: Int) {
         (flushedBytes, durableBytes) = (bytes, max(bytes, durableBytes ?? 0))
@@ -86,7 +93,7 @@ extension PartitionLog {
                 position: position, count: segment.size - position)
             position = 0
             if entry.count == 0 || !isActive && PlantedBug.unjournaledRoll.isPlanted { continue }
-            journaled.hasEntries = true
+            journaled.lastUsed = incarnation
             guard try frame.add(entry, from: segment.file()) else { return nil }
             if !isActive { segment.closeFiles() }
         }
@@ -104,14 +111,30 @@ extension PartitionLog {
         journaled.durableBytes = max(ticket.appendedBytes, journaled.durableBytes ?? 0)
     }
 
+    /// Whether replay may write to the log.
+    private var hasJournalEntries: Bool {
+        journaled.lastUsed != nil && journaled.lastUsed == storedManifest?.journal?.incarnation
+    }
+
+    /// Makes the next flush invalidate the log's entries, which a truncation would otherwise do
+    /// under the log's lock. Returns whether there are any.
+    package func prepareToLeaveJournal() -> Bool {
+        let isPlanted =
+            PlantedBug.replayedTruncation.isPlanted || PlantedBug.droppedJournalEntries.isPlanted
+        guard hasJournalEntries, !isPlanted else { return false }
+        sometimes(.journalEntriesInvalidated)
+        journaled.renew(now: now)
+        unsynced.manifest = true
+        return true
+    }
+
     /// Durably invalidates the log's entries, so that replay cannot undo a truncation. No flush may
     /// be running, unless the log has no batches.
     func leaveJournal() throws(FileError) {
-        if PlantedBug.replayedTruncation.isPlanted { return }
-        journaled.incarnation = nil
+        guard hasJournalEntries, !PlantedBug.replayedTruncation.isPlanted else { return }
+        journaled.renew(now: now)
         // The manifest of an empty log already excludes the entries of its deleted segments.
-        guard journaled.hasEntries, !hasNoBatches else { return }
-        sometimes(.journalEntriesInvalidated)
+        if hasNoBatches { return }
         try releaseJournalEntries(syncing: !PlantedBug.droppedJournalEntries.isPlanted)
         try storeManifest()
     }
@@ -120,13 +143,13 @@ extension PartitionLog {
     ///
     /// - Parameter syncing: `false` if the log's records are being deleted.
     package func releaseJournalEntries(syncing: Bool) throws(FileError) {
-        if syncing, journaled.hasEntries, flushedOffset < logEndOffset {
+        if syncing, hasJournalEntries, flushedOffset < logEndOffset {
             for segment in unsynced.segments + [active] {
                 try segment.file().sync()
                 segment.closeFiles()
             }
             try fileSystem.syncDirectory(directory)
         }
-        journaled.hasEntries = false
+        journaled.lastUsed = nil
     }
 }
