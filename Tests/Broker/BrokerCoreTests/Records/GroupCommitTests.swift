@@ -23,7 +23,7 @@ import Testing
         try files.syncDirectory("/")
         commits = GroupCommit(
             directory: "/d", durability: .flushed, pace: FlushPace(), fileSystem: files, seed: 1)
-        cells = try (0..<3).map {
+        cells = try (0..<Int32(3)).map {
             let replica = PartitionReplica(
                 log: try open($0, files), role: .leader(LeaderEpoch(0)), highWatermark: .zero)
             return PartitionCell(replica: replica, topicID: .zero, logDirectory: "/d") {
@@ -94,7 +94,7 @@ import Testing
         #expect(commits.nextDue == nil)
         let left = files.afterPowerCut()
         #expect(try left.status("/d/martlet.journal") == nil)
-        #expect(try (0..<3).map { try open($0, left).logEndOffset.rawValue } == [2, 2, 2])
+        #expect(try (0..<Int32(3)).map { try open($0, left).logEndOffset.rawValue } == [2, 2, 2])
     }
 
     @Test func failedSegmentSyncKeepsTheJournal() throws {

@@ -175,6 +175,8 @@ public struct DiskJob: Sendable {
         // is served.
         if log.flushedOffset < log.logEndOffset || log.needsFlushForTiering { try log.flush() }
         try log.recordGapLimit()
+        // A shortage of descriptors cannot close the files of a log that is not published yet.
+        log.closeIdleFiles()
         return OpenedPartition(
             log: log, highWatermark: load.highWatermark, directory: plan.directory)
     }
