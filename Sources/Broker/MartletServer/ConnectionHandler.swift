@@ -30,7 +30,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, Pl
     private static let maxJoinedBytes = 65_536
     /// Record slices up to this size in bytes are copied into the response, because `sendfile`
     /// would cost two more system calls and a packet. `maxCopiedBytes` limits the bytes copied per
-    /// response, since they stay in memory.
+    /// response that the socket does not accept at once, since they stay in memory.
     private static let maxCopiedSliceBytes = 16_384
     private static let maxCopiedBytes = 262_144
     /// The number of writes queued in the channel that the socket has not accepted yet.
@@ -272,7 +272,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, Pl
                 write(bytes[position..<splice.position], context)
                 position = splice.position
                 if slice.count <= Self.maxCopiedSliceBytes, copied < Self.maxCopiedBytes {
-                    copied += slice.count
+                    if socket == nil || queued > 0 { copied += slice.count }
                     join(slice, context)
                 } else {
                     writeFile(slice, context)
@@ -291,7 +291,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, Pl
         }
         if joined.readableBytes == 0 { joined.clear() }
         joined.writeBytes(bytes)
-        if joined.readableBytes > Self.maxJoinedBytes { writeJoined(context) }
+        sendJoinedIfFull(context)
     }
 
     private func join(_ slice: FileSlice, _ context: ChannelHandlerContext) {
@@ -302,7 +302,13 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, Pl
             loop.log.connectionError(id, "cannot read the records for a response: \(error.reason)")
             return close()
         }
-        if joined.readableBytes > Self.maxJoinedBytes { writeJoined(context) }
+        sendJoinedIfFull(context)
+    }
+
+    private func sendJoinedIfFull(_ context: ChannelHandlerContext) {
+        guard joined.readableBytes > Self.maxJoinedBytes else { return }
+        if let socket, queued == 0, sendJoined(to: socket) { return }
+        writeJoined(context)
     }
 
     private func writeJoined(_ context: ChannelHandlerContext) {

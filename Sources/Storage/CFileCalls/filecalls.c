@@ -33,6 +33,10 @@ void mf_start_writing(int file) {
     (void)sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
+void mf_skip_access_times(int file) {
+    (void)fcntl(file, F_SETFL, O_NOATIME);
+}
+
 int mf_set_direct(int file, int is_direct) {
     int flags = fcntl(file, F_GETFL);
     int wanted = is_direct ? flags | O_DIRECT : flags & ~O_DIRECT;

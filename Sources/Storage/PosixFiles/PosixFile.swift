@@ -15,6 +15,7 @@ final class PosixFile: DiscardableFile {
     private let space: ReclaimableSpace
     private let isDiscardable = Atomic(false)
     private let wasDiscarded = Atomic(false)
+    private let dirty = Mutex(DirtyRange())
 
     init(descriptor: Int32, path: String, space: ReclaimableSpace, cachedRead: @escaping CachedRead)
     {
@@ -96,6 +97,9 @@ final class PosixFile: DiscardableFile {
     }
 
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
+        if !isDiscarded, dirty.withLock({ $0.contains(position..<position + count) }) {
+            return true
+        }
         let status = mf_is_cached(number.load(ordering: .relaxed), Int64(position), count)
         // The page cache check failed. Read one byte, which throws if the disk has failed and
         // succeeds if the check is merely unsupported.
@@ -126,6 +130,8 @@ final class PosixFile: DiscardableFile {
         try checkNotDiscarded("write")
         let failed = bytes.withUnsafeBytes { buffer in writeAll(buffer, at: position) }
         if let failed { throw failed }
+        let range = position..<position + bytes.byteCount
+        dirty.withLock { $0.add(range) }
     }
 
     private func writeAll(_ buffer: UnsafeRawBufferPointer, at position: Int) -> FileError? {
@@ -150,12 +156,14 @@ final class PosixFile: DiscardableFile {
     }
 
     func truncate(to size: Int) throws(FileError) {
+        dirty.withLock { $0 = DirtyRange() }
         guard retrying({ ftruncate(number.load(ordering: .relaxed), off_t(size)) }) == 0 else {
             throw FileError.current("truncate", path)
         }
     }
 
     func sync() throws(FileError) {
+        dirty.withLock { $0 = DirtyRange() }
         guard retrying({ fdatasync(number.load(ordering: .relaxed)) }) == 0 else {
             throw FileError.current("sync", path)
         }

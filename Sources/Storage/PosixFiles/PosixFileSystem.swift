@@ -19,6 +19,8 @@ public struct PosixFileSystem: FileSystem {
             }
         let descriptor = reclaimable.reclaiming { Glibc.open(path, flags | O_CLOEXEC, 0o644) }
         guard descriptor >= 0 else { throw FileError.current("open", path) }
+        // With `relatime`, each read after an append would otherwise modify the inode.
+        if mode != .read { mf_skip_access_times(descriptor) }
         return PosixFile(
             descriptor: descriptor, path: path, space: reclaimable, cachedRead: cachedRead)
     }

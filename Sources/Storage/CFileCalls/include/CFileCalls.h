@@ -11,6 +11,9 @@
 // Starts writeback of a file's dirty pages, without waiting for it.
 void mf_start_writing(int file);
 
+// Stops reads from updating the file's access time, if the process owns the file.
+void mf_skip_access_times(int file);
+
 // Turns direct I/O on or off for an open file. Returns 1 if that changed the setting, and 0 if it
 // was already in effect or the file system does not support it.
 int mf_set_direct(int file, int is_direct);
