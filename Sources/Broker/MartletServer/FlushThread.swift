@@ -1,4 +1,5 @@
 import BrokerCore
+import CThreadCalls
 import Foundation
 import KafkaWire
 import LogStorage
@@ -14,8 +15,6 @@ final class FlushThread: @unchecked Sendable {
 
     /// The maximum number of flushes that run beside the journal while requests wait for them.
     private static let maxConcurrentFlushes = 8
-    /// The longest pause between two partitions of a checkpoint, in ns.
-    private static let maxCheckpointPause: Int64 = 20_000_000
 
     private let condition = TimedCondition()
     private var schedule: FlushSchedule
@@ -25,14 +24,14 @@ final class FlushThread: @unchecked Sendable {
     private var stopping = false
     /// Whether a checkpoint has succeeded since the flush thread last checked.
     private var hasCheckpointed = false
-    /// The last value of `GroupCommit.isBehind`.
-    private var isBehind = false
+    /// The last value of `GroupCommit.checkpointPause`.
+    private var checkpointPause: Int64 = 0
     /// For each partition with a job on `concurrent`, whether it needs a flush that has not begun.
     private var jobs: [ObjectIdentifier: Bool] = [:]
     private let commits: GroupCommit
     private let directory: String
     private let concurrent = IOThreads(count: maxConcurrentFlushes, name: "sync")
-    private let background = IOThreads(count: 1, name: "checkpoint")
+    private let background = IOThreads(count: 2, name: "checkpoint")
     private let ended = ConditionLock(value: false)
     private let clock = Clock()
     private let durability: Durability
@@ -55,6 +54,8 @@ final class FlushThread: @unchecked Sendable {
         Thread.detachNewThread { [self] in
             // The name reaches the operating system only if it is set on a running thread.
             Thread.current.name = "flush"
+            // If the system denies this, the event loops report the same.
+            _ = mt_schedule_thread(0, LoopShell.sliceNs)
             run()
         }
     }
@@ -106,7 +107,7 @@ final class FlushThread: @unchecked Sendable {
         }
         while !stopping {
             if exchange(&hasCheckpointed, with: false) { commits.completeCheckpoint() }
-            isBehind = commits.isBehind
+            checkpointPause = commits.checkpointPause
             let (now, checkpointDue) = (clock.monotonicNs, commits.nextDue ?? .max)
             let round = schedule.takeDue(now: now)
             if !round.isEmpty || checkpointDue <= now { return round }
@@ -158,18 +159,14 @@ final class FlushThread: @unchecked Sendable {
         do { wake(try cell.flush(durability)) } catch { failed(cell.logDirectory, error) }
     }
 
-    /// Pauses after each sync for as long as it took, which leaves the disk to the journal.
     private func checkpoint(_ cells: [PartitionCell]) {
-        var pause: Int64 = 0
         for cell in cells {
-            let (isStopping, isUrgent) = condition.withLock { (stopping, isBehind) }
+            let (isStopping, pause) = condition.withLock { (stopping, checkpointPause) }
             if isStopping { return }
-            if !isUrgent { usleep(UInt32(pause / 1000)) }
-            let began = clock.monotonicNs
+            if pause > 0 { usleep(UInt32(pause / 1000)) }
             do { wake(try cell.checkpoint(in: directory)) } catch {
                 return failed(directory, error)
             }
-            pause = min(clock.monotonicNs - began, Self.maxCheckpointPause)
         }
         condition.withLock { hasCheckpointed = true }
         condition.signal()

@@ -50,7 +50,7 @@ final class LoopShell: @unchecked Sendable {
     private var cpuTimes = RecentSamples<Int64>(windowSeconds: 15)
     /// The scheduler time slice that an event loop's thread requests, in ns. It is short, so that a
     /// waking loop preempts a thread with a longer slice (ADR 22).
-    private static let sliceNs: UInt64 = 100_000
+    static let sliceNs: UInt64 = 100_000
 
     init(
         core: BrokerLoop, eventLoop: any EventLoop, node: NodeShell, clock: Clock,

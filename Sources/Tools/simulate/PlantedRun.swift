@@ -43,10 +43,12 @@ struct PlantedRun {
             case .joinedHole, .uncheckedRecovery, .droppedMarker:
                 way.shape = .alone
                 way.hasOperators = true
-            case .ignoredSyncError, .discardedSwap, .unexplainedGap: way.shape = .alone
+            case .ignoredSyncError, .discardedSwap, .unexplainedGap, .unnamedJournal,
+                .unjournaledRoll, .replayedClosedSegment:
+                way.shape = .alone
             case .zombieWrites, .oneStepTruncation, .unfencedFetch, .trustedTruncation,
                 .staleIsr, .unstableOffset, .lateEnd, .noTimeout,
-                .revivedAbort, .staleCommit:
+                .revivedAbort, .staleCommit, .replayedTruncation, .droppedJournalEntries:
                 way.shape = .short
                 way.hasOperators = true
             default: break

@@ -52,6 +52,7 @@ import Testing
         try log.append("x")
         try log.close()
         try files.rename("/away", to: JournaledLogs.path)
+        #expect(try values(setAsideBy: files.replayJournal(), files) == ["a", "b", "c"])
         #expect(try files.recoveredValues() == ["first", "x"])
     }
 
@@ -108,6 +109,12 @@ import Testing
         #expect(try files.status("\(JournaledLogs.path).damaged-1") != nil)
         #expect(try values(setAsideBy: result, files) == Array(all[(frame + 1)...]))
         #expect(try files.recoveredValues() == Array(all[..<frame]))
+    }
+
+    @Test func zeroedJournalIsReported() throws {
+        try node.files.overwrite(
+            JournaledLogs.path, at: 0, with: .init(repeating: 0, count: 16_384))
+        #expect(try node.files.replayJournal()?.damage != nil)
     }
 
     @Test func keepsEntriesOfAMissingSegment() throws {

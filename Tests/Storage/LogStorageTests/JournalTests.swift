@@ -14,7 +14,8 @@ import Testing
 
     @Test func oneSyncMakesAllLogsDurable() throws {
         let node = try JournaledLogs(count: 50)
-        node.files.fail(.init(after: 1, operation: "sync"))
+        // The other sync creates the journal.
+        node.files.fail(.init(after: 2, operation: "sync"))
         #expect(try node.write("a") == 50)
         #expect(node.log.flushedOffset == Offset(1), "the recovery point must not advance")
         let left = node.files.afterPowerCut()
@@ -86,10 +87,10 @@ import Testing
                 accepted += try node.write("\(values.count - 1)")
                 #expect(try node.files.afterPowerCut().recoveredValues() == values)
             }
-            #expect(accepted == 31 && node.journal.needsCheckpoint && node.journal.isBehind)
+            #expect(accepted == 31 && node.journal.needsCheckpoint(of: 1))
             #expect(try node.files.status(JournaledLogs.path)?.size == Journal.minBytes)
             try node.journal.checkpoint(node.logs)
-            #expect(!node.journal.needsCheckpoint)
+            #expect(node.journal.usage == 0)
         }
     }
 

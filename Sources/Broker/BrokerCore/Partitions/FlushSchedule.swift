@@ -12,7 +12,7 @@ public struct FlushPace: Sendable {
     /// at most half of the disk's time.
     public var consumerMs: Int64 = 5
     /// `martlet.journal.max.bytes`
-    package var journalBytes = 256 << 20
+    package var journalBytes = 1 << 30
     /// The time in ms after which journaled batches are synced in their segments.
     package var checkpointMs: Int64 = 30_000
     public init() {}

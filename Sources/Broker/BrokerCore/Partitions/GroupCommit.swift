@@ -20,6 +20,7 @@ package final class GroupCommit {
 
     /// For this long after a commit, another is expected.
     private static let busyNs: Int64 = 1_000_000_000
+    private static let maxPauseNs: Int64 = 20_000_000
 
     /// The log directory.
     package let directory: String
@@ -32,6 +33,7 @@ package final class GroupCommit {
     private var dirtySince: Int64 = 0
     private var lastCommit: Int64?
     private var isCheckpointing = false
+    private var fullPause: Int64 = 0
 
     package init(
         directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
@@ -97,11 +99,15 @@ package final class GroupCommit {
     package var nextDue: Int64? {
         guard let journal, let lastCommit, !isCheckpointing, !journal.hasFailed else { return nil }
         if dirty.isEmpty { return lastCommit + 2 * checkpointNs }
-        return journal.needsCheckpoint ? 0 : dirtySince + checkpointNs
+        return journal.needsCheckpoint(of: dirty.count) ? 0 : dirtySince + checkpointNs
     }
 
-    /// Whether the running checkpoint must not pause between partitions.
-    package var isBehind: Bool { journal?.isBehind ?? false }
+    /// How long the running checkpoint should pause between two partitions, which leaves the disk
+    /// to the journal. The pauses last a third of the time in which the journal filled, and get
+    /// shorter as its free space does.
+    package var checkpointPause: Int64 {
+        Int64(Double(fullPause) * max(0, min(1, 3 - 4 * (journal?.usage ?? 0))))
+    }
 
     /// Starts a checkpoint if one is due, or removes a journal that is idle. The caller passes each
     /// returned partition to `PartitionCell.checkpoint`, and calls `completeCheckpoint` only if all
@@ -115,6 +121,7 @@ package final class GroupCommit {
         }
         isCheckpointing = true
         try journal.beginCheckpoint()
+        fullPause = min((now - dirtySince) / Int64(3 * dirty.count), Self.maxPauseNs)
         dirtyIDs = []
         let cells = exchange(&dirty, with: [])
         return PlantedBug.skippedCheckpoint.isPlanted ? [] : cells

@@ -9,7 +9,9 @@ package final class Journal {
     /// The file's name in the log directory.
     package static let fileName = "martlet.journal"
     /// The smallest size in bytes at which a journal can work.
-    package static let minBytes = 2 * JournalFrame.blockBytes * JournalFile.maxChunks
+    package static let minBytes = 32 * JournalFrame.blockBytes
+    private static let maxChunkBytes = 16 << 20
+    private static let checkpointBytesPerLog = 512 << 10
     /// Above this many bytes, writing a log's batches twice costs more than syncing its segment.
     static let maxAppendBytes = 256 << 10
     /// The same limit for a log that would not share the journal's sync.
@@ -28,6 +30,7 @@ package final class Journal {
 
     private let directory: String
     private let fileSystem: any FileSystem
+    private let maxBytes: Int
     private let chunkBytes: Int
     private let frameBytes: Int
     private var random: SplitMix64
@@ -45,8 +48,8 @@ package final class Journal {
     /// - Parameter maxBytes: the largest size of the file, at least `minBytes`.
     package init(in directory: String, maxBytes: Int, fileSystem: any FileSystem, seed: UInt64) {
         precondition(maxBytes >= Self.minBytes, "the journal is too small")
-        (self.directory, self.fileSystem) = (directory, fileSystem)
-        chunkBytes = maxBytes / Self.minBytes * 2 * JournalFrame.blockBytes
+        (self.directory, self.maxBytes, self.fileSystem) = (directory, maxBytes, fileSystem)
+        chunkBytes = min(maxBytes / Self.minBytes * 2 * JournalFrame.blockBytes, Self.maxChunkBytes)
         frameBytes = min(chunkBytes / 2, JournalFrame.maxBytes)
         random = SplitMix64(seed: seed)
     }
@@ -54,11 +57,14 @@ package final class Journal {
     private var path: String { SmallFile.path(directory, Self.fileName) }
     /// Whether the file exists.
     package var isOpen: Bool { file != nil }
-    /// Whether a quarter of the journal is in use.
-    package var needsCheckpoint: Bool { isFull || liveChunks > JournalFile.maxChunks / 4 }
-    /// Whether half of the journal is in use.
-    package var isBehind: Bool { isFull || liveChunks > JournalFile.maxChunks / 2 }
-    private var liveChunks: Int { file?.liveChunks ?? 0 }
+    /// The share of the journal that is in use, from 0 to 1.
+    package var usage: Double { isFull ? 1 : Double(liveBytes) / Double(maxBytes) }
+    private var liveBytes: Int { file?.liveBytes ?? 0 }
+
+    /// Returns whether enough is journaled to justify a sync of each of `logs`.
+    package func needsCheckpoint(of logs: Int) -> Bool {
+        usage > 0.5 || liveBytes > max(4 * chunkBytes, logs * Self.checkpointBytesPerLog)
+    }
 
     // MARK: Appends
 
@@ -108,11 +114,8 @@ package final class Journal {
     }
 
     private func append(_ frame: JournalFrameWriter) throws(FileError) -> Bool {
-        // The last space on a disk is left to the logs.
-        let hasSpace = { [self] in fileSystem.space(of: directory)?.usable ?? .max > 4 * chunkBytes
-        }
         do throws(FileError) {
-            if file == nil, hasSpace() {
+            if file == nil, mayGrow(to: chunkBytes) {
                 let created = try fileSystem.open(path, .create)
                 if try created.size > 0 { try created.truncate(to: 0) }
                 if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
@@ -120,11 +123,16 @@ package final class Journal {
                 let id = Int64(bitPattern: random.next())
                 file = try JournalFile(created, id: id, chunkBytes: chunkBytes)
             }
-            return try file?.append(frame, mayGrow: hasSpace) ?? false
+            return try file?.append(frame, mayGrow: mayGrow) ?? false
         } catch {
             guard error.isDiskFull, !error.operation.hasPrefix("sync") else { throw error }
             return false
         }
+    }
+
+    /// The journal takes at most a fifth of the space that the logs have left.
+    private func mayGrow(to bytes: Int) -> Bool {
+        bytes <= maxBytes && fileSystem.space(of: directory)?.usable ?? .max > 4 * bytes
     }
 
     // MARK: Checkpoints
@@ -143,7 +151,7 @@ package final class Journal {
 
     /// Frees the file and the memory until the next append. A checkpoint must cover all frames.
     package func close() throws(FileError) {
-        precondition(liveChunks == 0, "the journal has records that are not synced elsewhere")
+        precondition(liveBytes == 0, "the journal has records that are not synced elsewhere")
         (file, frame) = (nil, nil)
         try Self.remove(in: directory, fileSystem)
     }

@@ -3,7 +3,6 @@ import KafkaWire
 /// Places frames in an open journal file. The file grows on demand, and its chunks are reused once
 /// a checkpoint has covered them, because overwriting needs no sync of file system metadata.
 struct JournalFile {
-    static let maxChunks = 16
     /// The largest number of zeros that are written ahead of small frames.
     static let maxFillBytes = 512 << 10
 
@@ -25,15 +24,15 @@ struct JournalFile {
     /// - Parameter file: must be empty.
     init(_ file: any StorageFile, id: Int64, chunkBytes: Int) throws(FileError) {
         (self.file, self.id, self.chunkBytes) = (file, id, chunkBytes)
-        try writeFirstBlock()
+        try storeFirstLive()
     }
 
-    /// The number of chunks that cannot be reused yet.
-    var liveChunks: Int { chunks.count { $0 >= firstLive } }
+    /// The size of the chunks that cannot be reused yet.
+    var liveBytes: Int { chunks.count { $0 >= firstLive } * chunkBytes }
 
     /// Writes a frame without syncing it. Returns `false` if there is no room.
     mutating func append(
-        _ frame: JournalFrameWriter, mayGrow: () -> Bool
+        _ frame: JournalFrameWriter, mayGrow: (_ toBytes: Int) -> Bool
     ) throws(FileError) -> Bool {
         let count = JournalFrame.padded(frame.count)
         if count > free.count, try !switchChunk(mayGrow) { return false }
@@ -57,17 +56,14 @@ struct JournalFile {
         storedFirstLive = firstLive
     }
 
-    private mutating func switchChunk(_ mayGrow: () -> Bool) throws(FileError) -> Bool {
+    private mutating func switchChunk(_ mayGrow: (Int) -> Bool) throws(FileError) -> Bool {
         let isHasty = PlantedBug.overwrittenJournal.isPlanted
         if let index = chunks.firstIndex(where: { $0 < firstLive || isHasty }) {
             sometimes(.journalChunkReused)
-            if chunks[index] >= storedFirstLive {
-                try writeFirstBlock()
-                try sync()
-            }
+            if chunks[index] >= storedFirstLive { try storeFirstLive() }
             chunk = index
         } else {
-            guard chunks.count < Self.maxChunks, mayGrow() else { return false }
+            guard mayGrow((chunks.count + 1) * chunkBytes) else { return false }
             chunk = chunks.count
             chunks.append(0)
         }
@@ -76,11 +72,12 @@ struct JournalFile {
     }
 
     /// Writes a frame without entries to the first block, which is reserved for that.
-    private func writeFirstBlock() throws(FileError) {
+    private mutating func storeFirstLive() throws(FileError) {
         let block = JournalFrame.blockBytes
         try JournalFrameWriter(capacity: block)
             .write(
                 fileID: id, sequence: firstLive - 1, firstLive: firstLive, size: block, to: file,
                 at: 0)
+        try sync()
     }
 }

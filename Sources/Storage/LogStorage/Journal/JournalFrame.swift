@@ -142,9 +142,9 @@ struct JournalFrame {
         unsafe reserve(MemoryLayout<Value>.size).storeBytes(of: value.bigEndian, as: Value.self)
     }
 
-    /// Adds an entry, and reads its batches from `file`. Returns `false` if the file lacks some;
-    /// the caller must then reset `count`.
-    func add(_ entry: JournalEntry, from file: any StorageFile) throws(FileError) -> Bool {
+    /// Adds an entry, and copies the last batches of `segment` after writing them. Returns `false`
+    /// if its file lacks some; the caller must then reset `count`.
+    func add(_ entry: JournalEntry, from segment: LogSegment) throws(FileError) -> Bool {
         let name = entry.partition.topic.utf8
         put(Int16(name.count))
         unsafe reserve(name.count).copyBytes(from: name)
@@ -156,7 +156,11 @@ struct JournalFrame {
         put(entry.endOffset.rawValue)
         put(Int64(entry.position))
         put(UInt32(entry.count))
-        return try unsafe file.read(at: entry.position, into: reserve(entry.count)) == entry.count
+        let deferred = segment.unwritten.suffix(entry.count)
+        let (file, stored) = (try segment.file(), entry.count - deferred.count)
+        let read = try unsafe file.read(at: entry.position, into: reserve(stored))
+        unsafe reserve(deferred.count).copyBytes(from: deferred)
+        return read == stored
     }
 
     /// Completes the frame and writes it, followed by zeros up to `size` bytes.

@@ -30,6 +30,8 @@ package struct JournalReplay {
     private var setAside: [String: SetAsideFiles] = [:]
     private var open: [String: any StorageFile] = [:]
     private var written: Set<String> = []
+    /// The directories whose entries may be unsynced.
+    private var changed: Set<String> = []
     private var result = Result()
 
     /// Replays the journal of `directory`, syncs the segments and removes the journal. Returns
@@ -77,6 +79,8 @@ package struct JournalReplay {
             }
             position += JournalFrame.padded(frame?.bytes.count ?? 1)
         }
+        // The first block is synced before any other is written.
+        if frames.isEmpty, size > JournalFrame.blockBytes { return ([], 1) }
         let live = frames.filter { $0.sequence >= firstLive }.sorted(by: <)
         let expected = live.last.map { Int($0.sequence - firstLive) + 1 } ?? 0
         return (live.map(\.position), expected - Set(live.map(\.sequence)).count)
@@ -108,12 +112,15 @@ package struct JournalReplay {
         else { return }
         let segment = try existing(path)
         if segment == nil, entry.endOffset <= manifest.logStartOffset { return }
-        guard try entry.position <= segment?.size ?? 0 else {
+        guard setAside[replica.directory] == nil, try entry.position <= segment?.size ?? 0,
+            try segment?.hasOtherBatch(than: batches, at: entry.position) != true
+        else {
             return try keep(batches, as: name, beside: replica)
         }
         // Equal bytes are written too: after a failed sync, they may exist only in the page cache.
         try write(batches, at: entry.position, of: path)
         result.bytes += entry.count
+        if segment == nil || entry.segment > link.firstSegment { changed.insert(replica.directory) }
     }
 
     private mutating func keep(
@@ -129,6 +136,7 @@ package struct JournalReplay {
         try write(batches, at: size, of: path)
         files.count(batches.count, files: size == 0 ? 1 : 0)
         setAside[replica.directory] = files
+        changed.formUnion([replica.directory, SmallFile.parent(of: path)])
     }
 
     // MARK: Files
@@ -178,9 +186,8 @@ package struct JournalReplay {
         let paths = written.sorted()
         for path in paths { try file(path).startWriting() }
         for path in paths { try file(path).sync() }
-        let parents = Set(paths.map(SmallFile.parent))
-        for parent in parents.union(setAside.keys).sorted() { try fileSystem.syncDirectory(parent) }
-        result.logs = parents.count - setAside.count
+        for parent in changed.sorted() { try fileSystem.syncDirectory(parent) }
+        result.logs = Set(paths.map(SmallFile.parent)).count - setAside.count
         result.setAside = setAside.sorted { $0.key < $1.key }.compactMap(\.value.result)
         let directory = SmallFile.parent(of: journal)
         guard missingFrames > 0 else { return try Journal.remove(in: directory, fileSystem) }
@@ -190,5 +197,32 @@ package struct JournalReplay {
         try fileSystem.rename(journal, to: kept)
         try fileSystem.syncDirectory(directory)
         result.damage = (missingFrames, kept)
+    }
+}
+
+extension StorageFile {
+    /// Returns whether an intact batch takes the place of one of `batches`. The log has then been
+    /// continued while its journal was missing.
+    fileprivate func hasOtherBatch(than batches: [UInt8], at position: Int) throws(FileError)
+        -> Bool
+    {
+        let found = try readBytes(at: position, count: batches.count)
+        if found == batches { return false }
+        // Bytes have no padding.
+        let expected = unsafe batches.span.bytes
+        let actual = unsafe found.span.bytes
+        var iterator = BatchIterator(expected)
+        while let range = (try? iterator.next())?.range, range.lowerBound < found.count {
+            if found[range.lowerBound...].starts(with: batches[range]) { continue }
+            let start = position + range.lowerBound
+            guard let header = try? RecordBatchHeader(actual, at: range.lowerBound),
+                try start + header.sizeInBytes <= size
+            else { return false }
+            let other = try readBytes(at: start, count: header.sizeInBytes)
+            // A torn page can zero the offset or the epoch, which the CRC does not cover.
+            let isTorn = zip(other, batches[range]).allSatisfy { $0 == $1 || $0 == 0 }
+            return !isTorn && LogSegment.isBatch(other)
+        }
+        return false
     }
 }

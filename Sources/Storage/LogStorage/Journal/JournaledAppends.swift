@@ -94,7 +94,7 @@ extension PartitionLog {
             position = 0
             if entry.count == 0 || !isActive && PlantedBug.unjournaledRoll.isPlanted { continue }
             journaled.lastUsed = incarnation
-            guard try frame.add(entry, from: segment.file()) else { return nil }
+            guard try frame.add(entry, from: segment) else { return nil }
             if !isActive { segment.closeFiles() }
         }
         let wantsFlush = (unsynced.manifest || unsynced.epochs) && !journaled.hasRequestedFlush
@@ -131,10 +131,10 @@ extension PartitionLog {
     /// Durably invalidates the log's entries, so that replay cannot undo a truncation. No flush may
     /// be running, unless the log has no batches.
     func leaveJournal() throws(FileError) {
-        guard hasJournalEntries, !PlantedBug.replayedTruncation.isPlanted else { return }
+        if PlantedBug.replayedTruncation.isPlanted { return }
         journaled.renew(now: now)
         // The manifest of an empty log already excludes the entries of its deleted segments.
-        if hasNoBatches { return }
+        guard hasJournalEntries, !hasNoBatches else { return }
         try releaseJournalEntries(syncing: !PlantedBug.droppedJournalEntries.isPlanted)
         try storeManifest()
     }

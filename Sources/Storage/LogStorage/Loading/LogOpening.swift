@@ -83,8 +83,7 @@ extension PartitionLog {
             if let topicID, found == nil { try log.writeMetadata(topicID) }
             (log.storedManifest, log.ignoredFiles) = (loader.manifest, loader.ignoredFiles)
             log.journaled.incarnation = loader.manifest?.journal?.incarnation
-            // A journal that was missing at this start may return after the log has diverged.
-            if !cleanShutdown || log.setAside != nil { log.journaled.renew(now: now) }
+            if log.setAside != nil { log.journaled.renew(now: now) }
             log.updateUnsyncedManifest()
             try log.trimStoredManifest()
             if !log.ignoredFiles.isEmpty { log.unsynced.manifest = log.keepsManifest }

@@ -27,7 +27,7 @@ final class LogSegment {
     private var bytesSinceIndexEntry = 0
     private var log: (any StorageFile)?
     /// The last batches, whose write was deferred (ADR 23).
-    private var unwritten: [UInt8] = []
+    private(set) var unwritten: [UInt8] = []
     /// The maximum size of `unwritten` in bytes. Copying more would cost more than the system calls
     /// it saves.
     static let maxUnwrittenBytes = 16_384

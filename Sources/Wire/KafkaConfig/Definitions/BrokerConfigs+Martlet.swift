@@ -39,7 +39,7 @@ extension BrokerConfigs {
             "With `martlet.durability=flushed`, the number of unsynced bytes in a partition that "
                 + "triggers an immediate sync."),
         implemented(
-            "martlet.journal.max.bytes", .long, "268435456", .between(0, 4_294_967_296), .low,
+            "martlet.journal.max.bytes", .long, "1073741824", .between(0, 4_294_967_296), .low,
             .readOnly,
             "With `martlet.durability=flushed`, the maximum size of each log directory's journal, "
                 + "through which partitions share one sync. Below 131072 there is no journal, and "
