@@ -31,7 +31,7 @@ from cluster import KAFKA_HOME
 from martlet_server import BINARY, ROOT
 from production_clients import JavaClients, LibrdkafkaClients
 from production_loads import LOADS, Load
-from production_servers import Deployment, Disk
+from production_servers import Deployment, Disk, jit_seconds
 from workload import touch_free_memory
 
 SERVERS = ("martlet", "replicated", "baseline", "kafka")
@@ -50,7 +50,6 @@ class Benchmark:
         self.folder, self.options = folder, options
         self.disk = Disk(folder)
         self.java, self.librdkafka = JavaClients(folder), LibrdkafkaClients()
-        self.is_client_warm = False
 
     def close(self) -> None:
         self.java.close()
@@ -104,15 +103,21 @@ class Benchmark:
         limit = self.options.warm_up / (4 if server.topics else 1)
         server.prepare(load)
         self.turn(server, load, 0.5)
-        if not self.is_client_warm and not load.librdkafka:
-            self.turn(server, load, max(0.5, self.options.warm_up / 8))
-            self.is_client_warm = True
         while not server.binary and limit > 0 and self.turn(server, load, 3)[JIT] >= WARM_JIT_PERCENT:
             limit -= 3
+
+    def warm_up_client(self, server: Deployment, load: Load) -> None:
+        """The client's compiler would otherwise take a core from the servers."""
+        for _ in range(int(self.options.warm_up / (4 if load.rate else 24))):
+            before = jit_seconds(self.java.process.pid)
+            self.turn(server, load, 2)
+            if (jit_seconds(self.java.process.pid) - before) / 2 * 100 < WARM_JIT_PERCENT:
+                return
 
     def measure(self, servers: dict[str, Deployment], load: Load) -> Results:
         for server in servers.values():
             self.warm_up(server, load)
+        self.warm_up_client(next(iter(servers.values())), load)
         self.disk.delay_syncs(load.sync_delay_ms)
         seconds = self.options.seconds or load.seconds
         results: Results = {name: {} for name in servers}
@@ -167,7 +172,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, help="of a turn; the default depends on the workload")
     parser.add_argument("--warm-up", type=float, default=48,
                         help="the most seconds for a new Kafka node (default: 48);\n"
-                             "each later workload gets at most a quarter, and the Java client an eighth")
+                             "each later workload gets at most a quarter, and its Java client half")
     parser.add_argument("--json", type=pathlib.Path, help="merges the figures of all rounds into this file")
     parser.add_argument("--directory", type=os.path.abspath, default=ROOT / ".build", help="for the servers' data")
     options = parser.parse_args()

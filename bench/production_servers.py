@@ -25,6 +25,16 @@ RETENTION = {
 }
 
 
+def jit_seconds(pid: int) -> float:
+    """Returns the CPU time of a JVM's compiler threads."""
+    ticks = 0
+    for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread has exited.
+            name, fields = (thread / "stat").read_text().rsplit(")", 1)
+            ticks += sum(map(int, fields.split()[11:13])) if "CompilerThre" in name else 0
+    return float(ticks / TICKS)
+
+
 class Disk:
     """The block device under a directory. Commands that start with `prefix` have their syncs delayed on request."""
 
@@ -132,10 +142,5 @@ class Deployment:
 
     def cpu_seconds(self) -> tuple[float, float]:
         """Returns the CPU time of all nodes, and the part of it that the threads of a JIT compiler used."""
-        pids, ticks = [node.process.pid for node in self.cluster.nodes if node.process], 0
-        for pid in pids:
-            for thread in pathlib.Path(f"/proc/{pid}/task").iterdir():
-                with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # The thread has exited.
-                    name, fields = (thread / "stat").read_text().rsplit(")", 1)
-                    ticks += sum(map(int, fields.split()[11:13])) if "CompilerThre" in name else 0
-        return sum(map(cpu_seconds, pids)), ticks / TICKS
+        pids = [node.process.pid for node in self.cluster.nodes if node.process]
+        return sum(map(cpu_seconds, pids)), sum(map(jit_seconds, pids))
