@@ -73,6 +73,7 @@ extension PartitionLog {
                     read.cold = slice
                     // The disk may return other bytes than those that were appended.
                     active.forgetBatches()
+                    segments[segmentIndex(of: offset)].forgetBatches()
                 }
                 return read
             }

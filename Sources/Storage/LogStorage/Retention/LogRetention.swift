@@ -130,11 +130,12 @@ extension PartitionLog {
 
     /// Returns the timestamp from which a segment's age counts. Its deletion also passes any
     /// missing records that follow it, which other replicas may have, so they expire with the next
-    /// segment.
+    /// segment that has records.
     func retentionTimestamp(ofSegment index: Int) throws(FileError) -> Int64 {
         let own = try segments[index].largestTimestamp()
         guard try lacksRecords(afterSegment: index) else { return own }
-        return max(segments[index].size > 0 ? own : 0, try segments[index + 1].largestTimestamp())
+        let next = try segments[(index + 1)...].first { $0.size > 0 }?.largestTimestamp()
+        return max(segments[index].size > 0 ? own : 0, next ?? .max)
     }
 
     /// Renames the files of an obsolete segment to `.deleted`. Returns their new paths.

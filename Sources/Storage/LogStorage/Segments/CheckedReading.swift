@@ -42,10 +42,10 @@ extension LogSegment {
         var (order, start) = (order, 0)
         if entry >= 0 {
             start = try index.position(entry)
-            guard let first = try header(at: start)?.baseOffset, first >= baseOffset,
-                try first <= index.offset(entry)
+            guard let first = try header(at: start), first.baseOffset >= baseOffset,
+                try first.lastOffset <= index.offset(entry)
             else { throw .damage(in: path(.log), order.invalidBatch(at: start)) }
-            order.next = first
+            order.next = first.baseOffset
         }
         var found: Found?
         try walk(from: start, checking: &order) { batch in

@@ -158,6 +158,8 @@ final class LogSegment {
 
     /// Records a cache miss for the log data at `position`, and returns the error to throw.
     func notCached(_ file: any StorageFile, _ position: Int) -> FileError {
+        // The disk may return other bytes than those that were checked.
+        forgetBatches()
         // A read also needs the header of the batch after its last one.
         let wanted = min(max(access.readAhead ?? 0, 65_536), 4 << 20) + Self.walkBytes
         let count = min(size - position, wanted)
