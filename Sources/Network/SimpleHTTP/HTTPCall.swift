@@ -1,12 +1,10 @@
-import KafkaTLS
 import KafkaText
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
-import Synchronization
 
-/// One HTTP/1.1 request, sent directly with NIO. Redirects are not followed.
+/// One HTTP/1.1 request with both bodies in memory. Redirects are not followed.
 package struct HTTPCall: Sendable {
     private let method: String
     private let endpoint: HTTPEndpoint
@@ -26,10 +24,8 @@ package struct HTTPCall: Sendable {
     /// The HTTP proxy that forwards the request, or tunnels it for an `https` URL.
     package var proxy: HostPort?
 
-    /// Connections that await their next request, by `host:port`.
-    private static let idle = Mutex<[String: [any Channel]]>([:])
-    private static let maxIdlePerServer = 8
-    private static let idleTimeout = TimeAmount.seconds(60)
+    private static let keepAlivePool = ConnectionPool(maxIdlePerServer: 8, idleTimeout: .minutes(1))
+    private static let singleUsePool = ConnectionPool(maxIdlePerServer: 0, idleTimeout: .zero)
 
     package init(
         _ method: String, _ endpoint: HTTPEndpoint, headers: [(String, String)] = [],
@@ -61,13 +57,6 @@ package struct HTTPCall: Sendable {
         } catch { throw HTTPFailure(error) }
     }
 
-    /// Sends the request and blocks the thread, which must not be an event loop's.
-    package func sendAndWait() throws(HTTPFailure) -> HTTPReply {
-        do { return try send(on: MultiThreadedEventLoopGroup.singleton.next()).wait() } catch {
-            throw HTTPFailure(error)
-        }
-    }
-
     /// Sends the request. The future fails only with `HTTPFailure`.
     package func send(on loop: any EventLoop) -> EventLoopFuture<HTTPReply> {
         start(on: loop).futureResult.flatMapErrorThrowing { throw HTTPFailure($0) }
@@ -84,76 +73,14 @@ package struct HTTPCall: Sendable {
             result.fail(HTTPFailure(.timeout, "no response within \(milliseconds) ms"))
         }
         result.futureResult.whenComplete { _ in timer.cancel() }
-        let send: @Sendable () -> EventLoopFuture<HTTPReply> = {
-            connect(on: loop, until: result.futureResult).flatMap {
-                exchange(on: $0, until: result.futureResult)
-            }
-        }
-        if sharesConnection, let channel = Self.idle.withLock({ $0[endpoint.authority]?.popLast() })
-        {
-            exchange(on: channel, until: result.futureResult).flatMapError { error in
-                guard HTTPFailure(error).kind != .connection else { return send() }
-                return loop.makeFailedFuture(error)
-            }.cascade(to: result)
-        } else {
-            send().cascade(to: result)
-        }
+        var request = StreamedRequest(head, body: body, timeout: timeout)
+        request.maxResponseBytes = maxResponseBytes
+        let route = HTTPRoute(to: endpoint, tls: tls, proxy: proxy, connectTimeout: connectTimeout)
+        let pool = sharesConnection ? Self.keepAlivePool : Self.singleUsePool
+        pool.send(request, via: route, on: loop) { channel in
+            result.futureResult.whenFailure { _ in channel.close(promise: nil) }
+        }.cascade(to: result)
         return result
-    }
-
-    private func connect(
-        on loop: any EventLoop, until result: EventLoopFuture<HTTPReply>
-    ) -> EventLoopFuture<any Channel> {
-        let bootstrap = ClientBootstrap(group: loop).connectTimeout(connectTimeout)
-        guard let proxy, endpoint.isEncrypted else {
-            return bootstrap.channelInitializer { addHandlers(to: $0) }
-                .connect(host: proxy?.host ?? endpoint.host, port: proxy?.port ?? endpoint.port)
-        }
-        return bootstrap.connect(host: proxy.host, port: proxy.port).flatMap { channel in
-            result.whenFailure { _ in channel.close(promise: nil) }
-            return ProxyTunnel.open(to: endpoint.authority, on: channel)
-                .flatMap { addHandlers(to: channel) }.map { channel }
-        }
-    }
-
-    private func addHandlers(to channel: any Channel) -> EventLoopFuture<Void> {
-        channel.eventLoop.makeCompletedFuture {
-            let pipeline = channel.pipeline.syncOperations
-            if endpoint.isEncrypted {
-                let context = try tls ?? NIOSSLContext(configuration: .client())
-                try pipeline.addHandler(context.clientHandler(host: endpoint.host))
-            }
-            if sharesConnection {
-                try pipeline.addHandler(IdleStateHandler(allTimeout: Self.idleTimeout))
-                channel.closeFuture.whenComplete { _ in forget(channel) }
-            }
-            try pipeline.addHTTPClientHandlers()
-            try pipeline.addHandler(ResponseReader())
-        }
-    }
-
-    private func exchange(
-        on channel: any Channel, until result: EventLoopFuture<HTTPReply>
-    ) -> EventLoopFuture<HTTPReply> {
-        result.whenFailure { _ in channel.close(promise: nil) }
-        return channel.eventLoop.flatSubmit {
-            let pipeline = channel.pipeline.syncOperations
-            guard channel.isActive, let reader = try? pipeline.handler(type: ResponseReader.self)
-            else { return channel.eventLoop.makeFailedFuture(HTTPFailure.closed) }
-            let response = reader.expect(on: channel.eventLoop, limit: maxResponseBytes)
-            channel.write(HTTPClientRequestPart.head(head), promise: nil)
-            if !body.isEmpty {
-                let part = HTTPClientRequestPart.body(.byteBuffer(ByteBuffer(bytes: body)))
-                channel.write(part, promise: nil)
-            }
-            channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
-            return response.map { head, body in
-                if !(sharesConnection && head.isKeepAlive && keep(channel)) {
-                    channel.close(promise: nil)
-                }
-                return HTTPReply(status: head.status, headers: head.headers, body: body)
-            }
-        }
     }
 
     private var head: HTTPRequestHead {
@@ -163,27 +90,7 @@ package struct HTTPCall: Sendable {
             fields.add(name: "Content-Length", value: "\(body.count)")
         }
         return HTTPRequestHead(
-            version: .http1_1, method: HTTPMethod(rawValue: method),
-            uri: proxy == nil || endpoint.isEncrypted ? endpoint.path : endpoint.description,
+            version: .http1_1, method: HTTPMethod(rawValue: method), uri: endpoint.path,
             headers: fields)
-    }
-
-    /// Adds a connection to the idle pool for reuse. Returns `false` if the pool already has
-    /// `maxIdlePerServer` connections to this server.
-    private func keep(_ channel: any Channel) -> Bool {
-        Self.idle.withLock { idle in
-            guard idle[endpoint.authority, default: []].count < Self.maxIdlePerServer else {
-                return false
-            }
-            idle[endpoint.authority, default: []].append(channel)
-            return true
-        }
-    }
-
-    private func forget(_ channel: any Channel) {
-        Self.idle.withLock { idle in
-            let others = idle[endpoint.authority, default: []].filter { $0 !== channel }
-            idle[endpoint.authority] = others.isEmpty ? nil : others
-        }
     }
 }

@@ -63,6 +63,7 @@ package struct HTTPFailure: Error, Equatable, CustomStringConvertible {
     package init(_ error: any Error) {
         switch error {
         case let error as HTTPFailure: self = error
+        case let error as HTTPConnection.ClosedEarly: self = error.failure
         case is CancellationError: self.init(.cancelled, "the request was cancelled")
         case HTTPParserError.invalidEOFState: self = .closed
         case HTTPParserError.invalidHeaderToken:

@@ -1,3 +1,4 @@
+import KafkaText
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -29,7 +30,9 @@ private final class Server: Sendable {
                 server.requests.add(1, ordering: .relaxed)
                 served += 1
                 switch path {
-                case "/silent": break
+                case "/silent", "localhost:1": break
+                case "localhost:2": send("HTTP/1.0 407 No\r\n\r\n", context)
+                case "http://localhost:3/a?b": send("HTTP/1.1 204 No Content\r\n\r\n", context)
                 case "/close": context.close(promise: nil)
                 case "/once" where served > 1: context.close(promise: nil)
                 case "/garbage": send("SSH-2.0\r\n\r\n", context)
@@ -125,6 +128,26 @@ private final class Server: Sendable {
             for _ in 0..<3 { #expect(try await call.send().text == "hello") }
             let accepted = server.connections.load(ordering: .relaxed)
             #expect(accepted == connections)
+        }
+    }
+
+    /// The server acts as the proxy, and selects its behavior by the port of the URL.
+    @Test func sendsRequestsToTheProxy() async throws {
+        try await server.run { url in
+            let proxy = try #require(HTTPEndpoint(url))
+            func proxied(_ url: String) throws -> HTTPCall {
+                var call = try post(url)
+                call.proxy = HostPort(host: proxy.host, port: proxy.port)
+                return call
+            }
+            var silent = try proxied("https://localhost:1")
+            silent.timeout = .milliseconds(20)
+            #expect(await failure(of: silent) == .timeout)
+            let denied = "the proxy responded to CONNECT with 407 Proxy Authentication Required"
+            await #expect(throws: HTTPFailure(.status, denied)) {
+                try await proxied("https://localhost:2").send()
+            }
+            #expect(try await proxied("http://localhost:3/a?b").send().status == 204)
         }
     }
 

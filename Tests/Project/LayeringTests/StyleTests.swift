@@ -45,9 +45,7 @@ import Testing
         ("KafkaText", ["DateFormatter", "ISO8601", "try Regex(", "0123456789abcdef", "%02x"]),
         ("KafkaTLS", ["makeClientConfiguration", "makeServerConfiguration"]),
         ("PooledHTTP", ["import AsyncHTTPClient"]),
-        ("SimpleHTTP", ["addHTTPClientHandlers"]),
-        // The streaming client of remote stores is the only other HTTP client (ADR 47).
-        ("ObjectStore", ["HTTPRequestEncoder", "HTTPResponseDecoder"]),
+        ("SimpleHTTP", ["addHTTPClientHandlers", "HTTPRequestEncoder", "HTTPResponseDecoder"]),
     ])
     func basicsHaveOneImplementation(owner: String, calls: [String]) {
         for file in SourceTree.sources where file.target != owner && !file.isGenerated {

@@ -6,6 +6,7 @@ import LogStorage
 import NIOCore
 import ObjectStore
 import RemoteLog
+import SimpleHTTP
 
 /// The body of a PUT request. Its files are read twice, for the checksum and to be sent, and at
 /// most one chunk of them is in memory.

@@ -1,15 +1,39 @@
 import DequeModule
+import KafkaTLS
 import KafkaText
+import NIOCore
 import NIOHTTP1
+import NIOPosix
 import NIOSSL
 import ObjectStoreCore
 import SimpleHTTP
 import Synchronization
 
+/// How a client reaches an object store.
+package struct ConnectionOptions: Sendable {
+    /// The time without progress after which a request fails.
+    package var timeout = TimeAmount.seconds(30)
+    /// The TLS configuration of `https` URLs.
+    package var tls = TLSConfiguration.client()
+    /// Returns the HTTP proxy for a URL, or `nil` for a direct connection.
+    package var proxy: @Sendable (HTTPEndpoint) -> HostPort? = { _ in nil }
+
+    package init() {}
+}
+
 /// A client for one bucket that streams bodies in bounded memory over keep-alive connections. It
 /// sends fewer requests in parallel after the store reports overload, and does not retry.
 package final class StreamingClient: Sendable {
+    private static let maxIdleConnections = 64
+    private static let maxConnectTimeout = TimeAmount.seconds(10)
+    /// The threads of all streaming clients. They also write downloads to the page cache, so they
+    /// are not shared with other clients.
+    private static let loops = MultiThreadedEventLoopGroup(
+        numberOfThreads: min(4, System.coreCount))
+
     private let signer: BucketSigner
+    private let route: HTTPRoute
+    private let timeout: TimeAmount
     private let pool: ConnectionPool
     // S3 limits the rates of reads and writes separately, and reads must not wait for uploads.
     private let reads = RequestQueue(maxInFlight: 128)
@@ -29,10 +53,18 @@ package final class StreamingClient: Sendable {
         guard let endpoint = HTTPEndpoint(origin) else {
             throw ObjectStoreError(.invalidURL, url: origin)
         }
-        do { pool = try ConnectionPool(endpoint, connections) } catch {
+        let tls: NIOSSLContext?
+        do { tls = endpoint.isEncrypted ? try NIOSSLContext.make(connections.tls) : nil } catch {
             throw ObjectStoreError(.rejected, "cannot set up TLS for \(origin): \(error)")
         }
-        let sts = TokenServiceTransport(store: pool, proxy: connections.proxy)
+        timeout = connections.timeout
+        route = HTTPRoute(
+            to: endpoint, tls: tls, proxy: connections.proxy(endpoint),
+            connectTimeout: min(timeout, Self.maxConnectTimeout))
+        // By default this precedes Amazon S3, which closes an unused connection after 20 seconds.
+        let idleTimeout = TimeAmount.nanoseconds(timeout.nanoseconds / 2)
+        pool = ConnectionPool(maxIdlePerServer: Self.maxIdleConnections, idleTimeout: idleTimeout)
+        let sts = TokenServiceTransport(store: route, proxy: connections.proxy)
         signer = BucketSigner(options, sts: sts, environment: environment, warn: warn)
     }
 
@@ -55,10 +87,11 @@ package final class StreamingClient: Sendable {
             let count = request.upload?.count ?? request.body.count
             head.headers.add(name: "content-length", value: String(count))
         }
+        let streamed = StreamedRequest(
+            head, body: request.body, upload: request.upload, sink: sink, timeout: timeout)
         let response: HTTPReply
         do {
-            response = try await pool.send(
-                StreamedRequest(head: head, body: request.body, upload: request.upload, sink: sink))
+            response = try await pool.send(streamed, via: route, on: Self.loops).get()
         } catch let failure as HTTPFailure { throw ObjectStoreError(failure, url: signer.origin) }
         outcome = response.status == 503 || response.status == 429 ? .throttled : .served
         await signer.received(response, to: signed)
@@ -106,7 +139,7 @@ private final class RequestQueue: Sendable {
 /// Sends the requests for temporary credentials. A store that also issues them, as MinIO does, is
 /// verified with its own certificate authorities.
 private struct TokenServiceTransport: HTTPTransport {
-    let store: ConnectionPool
+    let store: HTTPRoute
     let proxy: @Sendable (HTTPEndpoint) -> HostPort?
 
     func send(

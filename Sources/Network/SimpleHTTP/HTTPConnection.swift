@@ -1,23 +1,10 @@
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import SimpleHTTP
-
-/// An HTTP request whose body, and whose response's body, need not fit in memory.
-struct StreamedRequest: Sendable {
-    /// The maximum size in bytes of a response body that no sink takes.
-    static let maxCollectedBytes = 64 << 20
-
-    var head: HTTPRequestHead
-    var body: [UInt8] = []
-    var upload: (any RequestBody)?
-    var sink: (any ResponseSink)?
-}
 
 /// Sends one request at a time on a connection, and closes the connection when a request makes no
 /// progress or none follows.
-final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler, @unchecked Sendable
-{
+final class HTTPConnection: ChannelInboundHandler, RemovableChannelHandler, @unchecked Sendable {
     // Sendable: all mutable state is accessed only on the channel's event loop.
     typealias InboundIn = HTTPClientResponsePart
 
@@ -45,19 +32,21 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
     private static let fileCheckInterval = TimeAmount.milliseconds(100)
 
     let channel: any Channel
-    private let timeout: TimeAmount
     private let allowsFiles: Bool
     private var exchange: Exchange?
+    /// The time without progress after which the connection is closed.
+    private var timeout = TimeAmount.zero
     private var deadline = NIODeadline.distantFuture
     private var timer: Scheduled<Void>?
 
-    /// - Parameters:
-    ///   - timeout: the time without progress after which a request fails. An unused connection
-    ///     is closed after half of it.
-    ///   - allowsFiles: whether the channel can use `sendfile`, which TLS cannot.
-    init(_ channel: any Channel, timeout: TimeAmount, allowsFiles: Bool) {
-        (self.channel, self.timeout, self.allowsFiles) = (channel, timeout, allowsFiles)
+    /// - Parameter allowsFiles: whether the channel can use `sendfile`, which TLS cannot.
+    init(_ channel: any Channel, allowsFiles: Bool) {
+        (self.channel, self.allowsFiles) = (channel, allowsFiles)
     }
+
+    /// Closes the connection unless a request is sent within this time. Must be called on the
+    /// channel's event loop, between requests.
+    func closeIfUnused(for time: TimeAmount) { restartTimer(time) }
 
     // MARK: Sending
 
@@ -70,7 +59,7 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
         }
         let promise = channel.eventLoop.makePromise(of: Response.self)
         exchange = Exchange(request: request, promise: promise)
-        restartTimer(timeout)
+        restartTimer(request.timeout)
         channel.write(HTTPClientRequestPart.head(request.head), promise: nil)
         if !request.body.isEmpty {
             let body = IOData.byteBuffer(ByteBuffer(bytes: request.body))
@@ -80,7 +69,7 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
         return promise.futureResult
     }
 
-    /// Whether the upload must continue. A store may respond with an error before it ends.
+    /// Whether the upload must continue. A server may respond with an error before it ends.
     private var isUploading: Bool { exchange?.isSent == false && exchange?.head == nil }
 
     private func sendBody(from position: Int) {
@@ -151,8 +140,8 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
         let position = exchange?.received ?? 0
         exchange?.received = position + bytes.readableBytes
         if let sink = exchange?.sink { return try sink.write(bytes, at: position) }
-        guard position + bytes.readableBytes <= StreamedRequest.maxCollectedBytes else {
-            throw HTTPFailure.tooLarge(limit: StreamedRequest.maxCollectedBytes)
+        if let limit = exchange?.request.maxResponseBytes, position + bytes.readableBytes > limit {
+            throw HTTPFailure.tooLarge(limit: limit)
         }
         exchange?.collected.append(contentsOf: bytes.readableBytesView)
     }
@@ -160,11 +149,9 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
     private func finish() {
         guard let head = exchange?.head, let done = exchange.take() else { return }
         let reply = HTTPReply(status: head.status, headers: head.headers, body: done.collected)
-        // After an error, the store may not have read the rest of the request's body.
+        // After an error, the server may not have read the rest of the request's body.
         let hasBody = done.request.upload != nil || !done.request.body.isEmpty
         let isReusable = head.isKeepAlive && (head.status.code < 300 || !hasBody)
-        // By default this precedes Amazon S3, which closes an unused connection after 20 seconds.
-        restartTimer(.nanoseconds(timeout.nanoseconds / 2))
         done.promise.succeed((reply, isReusable))
     }
 
@@ -196,6 +183,7 @@ final class StreamingConnection: ChannelInboundHandler, RemovableChannelHandler,
 
     private func restartTimer(_ delay: TimeAmount) {
         timer?.cancel()
+        timeout = delay
         deadline = .now() + delay
         scheduleTimer()
     }

@@ -1,5 +1,30 @@
 import NIOCore
-import SimpleHTTP
+import NIOHTTP1
+
+/// An HTTP request whose body, and whose response's body, need not fit in memory.
+package struct StreamedRequest: Sendable {
+    var head: HTTPRequestHead
+    let body: [UInt8]
+    let upload: (any RequestBody)?
+    let sink: (any ResponseSink)?
+    let timeout: TimeAmount
+    /// The maximum size in bytes of a response body that no sink takes.
+    var maxResponseBytes = 64 << 20
+
+    /// - Parameters:
+    ///   - upload: a body that is not in memory, in place of `body`.
+    ///   - timeout: the time without progress after which the request fails.
+    package init(
+        _ head: HTTPRequestHead, body: [UInt8] = [], upload: (any RequestBody)? = nil,
+        sink: (any ResponseSink)? = nil, timeout: TimeAmount
+    ) {
+        self.head = head
+        self.body = body
+        self.upload = upload
+        self.sink = sink
+        self.timeout = timeout
+    }
+}
 
 /// The body of a request, which is read one chunk at a time while it is sent.
 package protocol RequestBody: Sendable {
