@@ -282,10 +282,10 @@ fuzz-smoke: libraries
 ## soak: what takes too long for every change: nodes killed while they compact, and while applications and connectors run; wild requests
 soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
-	    tests-clients/test_compaction_kill.py || exit 1; done
-	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/test_add_ons.py
-	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/test_{frames,rest}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/test_{console,tls_records,cluster_restart}.py
+	    tests-clients/storage/test_compaction_kill.py || exit 1; done
+	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/deployments/test_add_ons.py
+	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/{broker/test_frames,gateway/test_rest}.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,tls/test_tls_records,replication/test_cluster_restart}.py
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
@@ -293,20 +293,20 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	.build/release/simulate --damage --jobs $(JOBS) --seeds 1...10000
 	.build/release/simulate --tiers --damage --jobs $(JOBS) --seeds 1...10000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/test_streams.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{streams_runtime,tls_stores,deployments}.py
+	    tests-clients/clients/test_streams.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{clients/test_streams_runtime,tls/test_tls_stores,deployments/test_deployments}.py
 	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/test_{connector_soak,jms_amqp,connect_distributed,odd_text,frames}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{share_soak,connect_takeover,connect_lifecycle}.py \
-	    tests-clients/test_{postgres_differential,jdbc_original,elasticsearch,aws_credentials}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/test_{remote_stores,tiered_soak,tiered_faults}.py
-	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/test_s3_formats.py
+	    tests-clients/{connectors/test_{connector_soak,jms_amqp},connect/test_connect_distributed,broker/test_{odd_text,frames}}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{shares/test_share_soak,connect/test_{connect_takeover,connect_lifecycle}}.py \
+	    tests-clients/{databases/test_{postgres_differential,jdbc_original},connectors/test_{elasticsearch,aws_credentials}}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py
+	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/test_mysql{,_differential,_kills}.py
+	    tests-clients/databases/test_mysql{,_differential,_kills}.py
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: programs clients
-	ROUNDS=$(or $(ROUNDS),200) $(VENV)/bin/python -m pytest -s -m slow tests-clients/test_chaos.py
+	ROUNDS=$(or $(ROUNDS),200) $(VENV)/bin/python -m pytest -s -m slow tests-clients/replication/test_chaos.py
 
 ## docs: the references and articles of the client and of streams, by DocC, at .build/docs*
 docs: libraries

@@ -17,7 +17,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Protocol
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients/support"))
 
 from confluent_kafka import Consumer, TopicPartition
 from connect_worker import JSON, ConnectWorker

@@ -10,7 +10,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients/support"))
 
 import martlet_server
 import wire

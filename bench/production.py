@@ -24,7 +24,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-clients/support"))
 
 from certificates import Authority
 from cluster import KAFKA_HOME

@@ -19,7 +19,7 @@ from collections.abc import Iterator
 from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "tests-clients"))
+sys.path.insert(0, str(ROOT / "tests-clients/support"))
 
 from martlet_server import BINARY  # noqa: E402
 from scale_cluster import LargeCluster, cpu_seconds, status  # noqa: E402

@@ -20,7 +20,7 @@ import time
 from collections.abc import Callable
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "tests-clients"))
+sys.path.insert(0, str(ROOT / "tests-clients/support"))
 
 from cluster import KAFKA_HOME, Cluster  # noqa: E402
 from martlet_server import cpu_seconds  # noqa: E402

@@ -26,7 +26,7 @@ import time
 from collections.abc import Callable, Iterator
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "tests-clients"))
+sys.path.insert(0, str(ROOT / "tests-clients/support"))
 
 import wire  # noqa: E402
 from bulk_client import Connection, Topic  # noqa: E402

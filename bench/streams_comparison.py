@@ -24,7 +24,7 @@ import traceback
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "tests-clients"))
+sys.path.insert(0, str(ROOT / "tests-clients/support"))
 
 from martlet_server import Server  # noqa: E402
 from topics import create  # noqa: E402

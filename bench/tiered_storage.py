@@ -23,7 +23,7 @@ from collections.abc import Callable
 from typing import Any
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "tests-clients"))
+sys.path.insert(0, str(ROOT / "tests-clients/support"))
 
 import tiered  # noqa: E402
 import wire  # noqa: E402

@@ -6,7 +6,7 @@ import pytest
 
 from machine import ROOT, Machine
 
-sys.path.append(str(ROOT / "tests-clients"))
+sys.path.append(str(ROOT / "tests-clients/support"))
 PACKAGES = ROOT / ".build/package"
 
 

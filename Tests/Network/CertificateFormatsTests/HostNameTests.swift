@@ -1,7 +1,7 @@
 import CertificateFormats
 import Testing
 
-/// Tests the host names that `tests-clients/test_tls_stores.py` cannot connect to.
+/// Tests the host names that `tests-clients/tls/test_tls_stores.py` cannot connect to.
 @Suite struct HostNameTests {
     private func certificate(dnsName: String) throws -> X509Certificate {
         let (empty, bits) = (der(0x30), der(0x03, [0]))

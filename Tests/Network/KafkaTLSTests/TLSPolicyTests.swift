@@ -3,7 +3,7 @@ import NIOSSL
 import Testing
 
 /// The TLS versions that result from `ssl.enabled.protocols`, `ssl.cipher.suites` and
-/// `ssl.protocol`. `tests-clients/test_tls_settings.py` checks the negotiated suites.
+/// `ssl.protocol`. `tests-clients/tls/test_tls_settings.py` checks the negotiated suites.
 @Suite struct TLSPolicyTests {
     private static let tls12 = "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"
     private static let tls13 = "TLS_AES_256_GCM_SHA384"

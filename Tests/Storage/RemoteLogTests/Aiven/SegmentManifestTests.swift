@@ -7,7 +7,8 @@ import Testing
 
 @testable import RemoteLog
 
-/// The files in Golden are manifests that Aiven's plug-in wrote for tests-clients/kafka_tiered.py.
+/// The files in Golden are manifests that Aiven's plug-in wrote for
+/// tests-clients/support/kafka_tiered.py.
 @Suite struct SegmentManifestTests {
     private static func golden(_ name: String) throws -> String {
         try Repository.text("Tests/Storage/RemoteLogTests/Aiven/Golden/\(name).json")

@@ -1,0 +1,229 @@
+"""The journal of a log directory restores the acknowledged records that a power loss removes from the segments.
+
+`PYTHONPATH=../support python test_journal.py FILE` archives such a directory with the binary that MARTLET names.
+Add an archive when the journal's format changes, and never replace a released one.
+"""
+
+import os
+import pathlib
+import re
+import struct
+import subprocess
+import sys
+import tempfile
+
+import confluent_kafka
+import pytest
+from confluent_kafka import TopicPartition
+
+import prometheus
+import readers
+import wire
+from cluster import KAFKA_HOME, Apache, Martlet
+from martlet_server import Server, free_port, wait_for
+from share_queues import create_topic
+
+ARCHIVES = sorted((pathlib.Path(__file__).parents[1] / "golden").glob("journal-*.tar.xz"))
+SETTINGS = {
+    "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "log.retention.ms": -1,
+    "offsets.retention.minutes": 2**31 - 1}
+CLIENT = {"log_level": 0, "retry.backoff.ms": 10}
+PARTITIONS = 12
+# A log's first append is synced in its segment, and the second creates the journal.
+WARM_UP, ROUNDS = 2, 6
+
+
+def journal(node):
+    return node.folder / "data/martlet.journal"
+
+
+def value(partition, offset):
+    return b"record %d of partition %d" % (offset, partition)
+
+
+def produce(node, offsets):
+    """Sends one request for each offset, with a record for every partition, so that they share a sync."""
+    with wire.connect(node.port) as connection:
+        for offset in offsets:
+            body = struct.pack(">hhiih6si", -1, -1, 30_000, 1, 6, b"events", PARTITIONS)
+            for partition in range(PARTITIONS):
+                batch = wire.record_batch([value(partition, offset)])
+                body += struct.pack(">ii", partition, len(batch)) + batch
+            connection.sendall(wire.request(0, 7, 1, body))
+            results = struct.iter_unpack(">ihq16x", wire.read_frame(connection)[20:-4])
+            assert sorted(results) == [(partition, 0, offset) for partition in range(PARTITIONS)]
+
+
+def read(node, topic, partitions=1, isolation="read_committed"):
+    settings = CLIENT | {"check.crcs": True, "fetch.wait.max.ms": 10, "isolation.level": isolation}
+    seen = readers.with_confluent(node.bootstrap, topic, partitions, **settings)
+    return [(one.partition, one.offset, one.value) for one in seen]
+
+
+def events(count):
+    return [(partition, offset, value(partition, offset)) for partition in range(PARTITIONS) for offset in range(count)]
+
+
+def check_events(node, count=ROUNDS):
+    assert read(node, "events", PARTITIONS) == events(count)
+
+
+def fill(node, config=None):
+    """Fills a new topic. Returns the sizes of the non-empty segments before the appends that use the journal."""
+    create_topic(node, "events", PARTITIONS, config=config)
+    produce(node, range(WARM_UP))
+    segments = (node.folder / "data").glob("*/*.log")
+    sizes = {path: path.stat().st_size for path in segments if path.parent.name != "__cluster_metadata-0"}
+    produce(node, range(WARM_UP, ROUNDS))
+    return {path: size for path, size in sizes.items() if size > 0}
+
+
+def lose_power(node, sizes):
+    node.kill()
+    for path, size in sizes.items():
+        assert path.stat().st_size > size, path
+        os.truncate(path, size)
+
+
+def member(node):
+    return confluent_kafka.Consumer(CLIENT | {"bootstrap.servers": node.bootstrap, "group.id": "billing"})
+
+
+def write_and_lose_power(node):
+    """Leaves records, a group's offsets and two transactions only in the journal."""
+    node.start()
+    create_topic(node, "payments")
+    consumer = member(node)
+    producer = confluent_kafka.Producer(CLIENT | {"bootstrap.servers": node.bootstrap, "transactional.id": "payer"})
+    producer.list_topics("payments", 30)
+    producer.init_transactions(30)
+
+    def pay(payment, position, end):
+        producer.begin_transaction()
+        producer.produce("payments", payment, partition=0)
+        assert producer.flush(30) == 0
+        offsets = [TopicPartition("payments", 0, position)]
+        producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), 30)
+        end(30)
+
+    pay(b"first", 1, producer.commit_transaction)
+    sizes = fill(node)
+    pay(b"aborted", 2, producer.abort_transaction)
+    pay(b"committed", 3, producer.commit_transaction)
+    consumer.commit(offsets=[TopicPartition("events", 0, 5)], asynchronous=False)
+    wait_for(lambda: len(read(node, "payments")) == 2, "commit marker")
+    consumer.close()
+    assert len(sizes) == PARTITIONS + 3
+    lose_power(node, sizes)
+
+
+def start_and_check_everything(node):
+    node.start()
+    check_events(node)
+    assert read(node, "payments") == [(0, 0, b"first"), (0, 4, b"committed")]
+    assert (0, 2, b"aborted") in read(node, "payments", isolation="read_uncommitted")
+    consumer = member(node)
+    positions = consumer.committed([TopicPartition("events", 0), TopicPartition("payments", 0)], 30)
+    consumer.close()
+    assert [one.offset for one in positions] == [5, 3]
+    produce(node, [ROUNDS])
+    node.stop()
+    assert f"of {PARTITIONS + 3} partitions from the journal" in node.output.read_text()
+    assert not [*node.folder.glob("data/*/set-aside-*"), *node.folder.glob("data/martlet.journal*")]
+
+
+def test_records_offsets_and_transactions_survive_a_power_loss(new_server):
+    node = new_server(**SETTINGS)
+    write_and_lose_power(node)
+    start_and_check_everything(node)
+
+
+def test_stored_journals_are_replayed(new_server):
+    assert ARCHIVES
+    for archive in ARCHIVES:
+        node = new_server(archive.name, **SETTINGS)
+        subprocess.run(["tar", "xJf", archive, "-C", node.folder], check=True)
+        start_and_check_everything(node)
+
+
+def test_a_clean_stop_leaves_no_journal(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    fill(node)
+    assert journal(node).exists()
+    node.stop()
+    assert not journal(node).exists()
+    node.start()
+    check_events(node)
+
+
+def test_a_size_of_zero_replays_the_last_journal_and_creates_none(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    lose_power(node, fill(node))
+    node.overrides["martlet.journal.max.bytes"] = "0"
+    node.start()
+    check_events(node)
+    produce(node, range(ROUNDS, 2 * ROUNDS))
+    assert not journal(node).exists()
+
+
+def test_flush_messages_of_one_survives_a_power_loss(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    lose_power(node, fill(node, {"flush.messages": "1"}))
+    node.start()
+    check_events(node)
+
+
+def test_a_damaged_journal_is_logged_counted_and_kept(new_server):
+    port = free_port()
+    node = new_server(martlet_admin_listener=f"127.0.0.1:{port}", **SETTINGS)
+    node.start()
+    lose_power(node, fill(node))
+    lost = value(0, ROUNDS - 2)
+    damaged = journal(node).read_bytes().replace(lost, lost.upper())
+    journal(node).write_bytes(damaged)
+    node.start()
+    check_events(node, ROUNDS - 2)
+    assert re.search(r"^martlet_log_damage_errors_total 1$", prometheus.get(port, "/metrics")[2], re.MULTILINE)
+    node.stop()
+    kept = node.folder / "data/martlet.journal.damaged-1"
+    assert re.search(f" error .*damaged.*{re.escape(str(kept))}", node.output.read_text())
+    assert kept.read_bytes() == damaged
+    for partition in range(PARTITIONS):
+        (later,) = node.folder.glob(f"data/events-{partition}/set-aside-*/*.log")
+        assert value(partition, ROUNDS - 1) in later.read_bytes()
+
+
+@pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
+@pytest.mark.parametrize("end", [Server.stop, Server.kill])
+def test_apache_kafka_continues_the_logs_and_martlet_returns(new_cluster, end):
+    cluster = new_cluster(1, default_replication_factor=1, min_insync_replicas=1)
+    cluster.start()
+    node = cluster.node(1)
+    fill(node)
+    end(node)
+    for software, count in [(Apache(), ROUNDS), (Martlet(), ROUNDS + 1)]:
+        assert journal(node).exists() == (end is Server.kill)
+        node.software = software
+        node.start(240)
+        check_events(node, count)
+        produce(node, [count])
+        node.stop(120)
+    assert not [*node.folder.glob("data/*/set-aside-*"), *node.folder.glob("data/martlet.journal*")]
+
+
+def write_archive(folder, archive):
+    node = Server(folder, **SETTINGS)
+    try:
+        write_and_lose_power(node)
+    finally:
+        node.kill()
+    owner = ["--owner=0", "--group=0", "--numeric-owner"]
+    subprocess.run(["tar", "cJf", archive, "--sort=name", *owner, "-C", folder, "data"], check=True)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as scratch:
+        write_archive(scratch, pathlib.Path(sys.argv[1]).resolve())

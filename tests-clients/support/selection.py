@@ -1,0 +1,114 @@
+"""A pytest plugin that assigns suites, schedules the tests and lists what was not run."""
+
+import os
+import pathlib
+from collections.abc import Iterator
+
+import pytest
+from xdist.scheduler import LoadScopeScheduling
+
+import fresh_machine
+import suites
+
+MARKERS = {
+    "core": "needs no server but Martlet and no browser; assigned automatically",
+    "slow": "takes minutes; `make soak` and `make chaos`",
+    "timing": "asserts an upper bound on real time; `make bench`",
+} | {suite: "needs a program that scripts/install-servers unpacks" for suite in suites.FIXTURES}
+# The files with the longest tests. They start first, so that no worker is left running alone.
+LONGEST = [
+    "jms_amqp", "jms", "console", "consumer_groups", "rest", "doctor", "connect_standalone",
+    "postgres", "golden", "frames", "signals", "mirror", "manual", "tutorial", "hostile_broker",
+    "connect_distributed", "connect_exactly_once", "exactly_once", "groups", "cluster",
+    "operator_tools", "swift_client", "compaction_kill", "dashboards", "failover", "add_ons",
+]  # fmt: skip
+# Files whose module fixtures are too expensive to set up in more than one worker.
+UNDIVIDED = {"test_hostile_broker.py", "test_jms.py", "test_jms_amqp.py", "test_deployments.py"}
+PARTS_PER_FILE = 3
+
+
+class PartsOfFiles(LoadScopeScheduling):  # type: ignore[misc]
+    """Hands out each file in a few parts, in the order of collection."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        file = nodeid.partition("::")[0]
+        if os.path.basename(file) in UNDIVIDED:
+            return file
+        return f"{file} {self.collection.index(nodeid) % PARTS_PER_FILE}"
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> PartsOfFiles:
+    config.option.loadscopereorder = False
+    return PartsOfFiles(config, log)
+
+
+def suites_of(item: pytest.Item) -> set[str]:
+    return {marker.name for marker in item.iter_markers()} & {"core", *suites.FIXTURES}
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    for name, description in MARKERS.items():
+        config.addinivalue_line("markers", f"{name}: {description}")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if "timing" not in config.option.markexpr:
+        timed = [item for item in items if item.get_closest_marker("timing")]
+        config.hook.pytest_deselected(items=timed)
+        items[:] = [item for item in items if item not in timed]
+    for item in items:
+        for suite, fixture in suites.FIXTURES.items():
+            if fixture in getattr(item, "fixturenames", ()):
+                item.add_marker(suite)
+        if not suites_of(item):
+            item.add_marker("core")
+        item.user_properties += [("suite", suite) for suite in suites_of(item)]
+    ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
+    items.sort(key=lambda item: (ranks.get(item.path.stem, len(ranks)), item.path.name))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    suites.available = suites_of(item)
+    is_in_make_test = "core" in suites.available and not item.get_closest_marker("slow")
+    os.environ["PATH"] = fresh_machine.path() if is_in_make_test else fresh_machine.FULL_PATH
+
+
+def omissions(reports: list[pytest.TestReport], selected: str) -> Iterator[tuple[str, str]]:
+    """Yields what a run left out, each with the command that runs it."""
+    ran = [report for report in reports if not report.skipped]
+    covered = {suite for report in ran for _, suite in report.user_properties}
+    if "core" not in covered:
+        yield "core", "make test"
+    for suite in suites.FIXTURES:
+        if suite not in covered:
+            yield suite, f"make test-{suite} (make verify runs all suites)"
+    for file, name, variable in [
+        ("test_golden.py", "files written by Apache Kafka", "MARTLET_GOLDEN"),
+        ("test_mixed_cluster.py", "mixed cluster with Apache Kafka", "KAFKA_HOME"),
+    ]:
+        if not any(file in report.nodeid for report in ran):
+            yield name, f"{variable}=FOLDER make test"
+    if not any("slow" in report.keywords for report in ran):
+        yield "long-running tests", "make soak, make chaos"
+    if "timing" not in selected:
+        yield "bounds on real time", "make bench"
+    yield "compatibility with releases", "make check-released (part of make verify)"
+
+
+def pytest_terminal_summary(
+    terminalreporter: pytest.TerminalReporter, config: pytest.Config
+) -> None:
+    here = pathlib.Path(__file__).parents[1]
+    if config.option.collectonly or not any(
+        os.path.isdir(path) and here.samefile(path) for path in config.args
+    ):
+        return
+    stats = terminalreporter.stats
+    reports = [one for kind in ("passed", "failed", "error") for one in stats.get(kind, [])]
+    reports = [one for one in reports if isinstance(one, pytest.TestReport)]
+    terminalreporter.section("suites that this pytest run skipped")
+    for name, command in omissions(reports, config.option.markexpr):
+        terminalreporter.line(f"{name:32} {command}")
