@@ -25,7 +25,7 @@ public final class FlushTicket: Sendable {
 
     init(
         endOffset: Offset, appendedBytes: Int, of log: LogIdentity, files: [any StorageFile],
-        unsynced: PartitionLog.Unsynced, epochs: (path: String, text: String)?,
+        unsynced: UnsyncedFiles, snapshots: [Offset], epochs: (path: String, text: String)?,
         start: RemoteStartFile.Change?, manifest: (directory: String, contents: LogManifest)?,
         directories: [String], fileSystem: any FileSystem, failure: FileError? = nil
     ) {
@@ -35,7 +35,7 @@ public final class FlushTicket: Sendable {
         self.appendedBytes = appendedBytes
         generation = unsynced.generation
         segments = unsynced.segments.map(\.baseOffset)
-        snapshots = unsynced.snapshots
+        self.snapshots = snapshots
         nameCount = unsynced.nameCount
         self.files = files
         self.epochs = epochs
@@ -97,9 +97,10 @@ extension PartitionLog {
     public func beginFlush() -> FlushTicket? {
         if isRetired { return nil }
         let isClean =
-            logEndOffset == .zero && (storedManifest == nil || !unsynced.manifest)
-            || flushedOffset >= logEndOffset && unsynced.segments.isEmpty && !unsynced.epochs
-                && !unsynced.names && !unsynced.directory && !unsynced.start && !unsynced.manifest
+            logEndOffset == .zero && (manifest.stored == nil || !manifest.isUnsynced)
+            || flushedOffset >= logEndOffset && unsynced.segments.isEmpty && !epochs.isUnsynced
+                && !unsynced.names && !unsynced.directory && !tier.isStartUnsynced
+                && !manifest.isUnsynced
         if isClean && failure == nil { return nil }
         if let failure { return ticket([], failure) }
         do throws(FileError) {
@@ -111,12 +112,13 @@ extension PartitionLog {
     }
 
     private func ticket(_ files: [any StorageFile], _ failure: FileError?) -> FlushTicket {
-        let start = unsynced.start ? beginStartChange() : nil
+        let start =
+            tier.isStartUnsynced ? tier.beginStartChange(to: startToStore, in: directory) : nil
         return FlushTicket(
             endOffset: logEndOffset, appendedBytes: appendedBytes, of: identity, files: files,
-            unsynced: unsynced, epochs: unsynced.epochs ? (epochPath, epochs.text) : nil,
-            start: start,
-            manifest: unsynced.manifest ? (directory, manifest) : nil,
+            unsynced: unsynced, snapshots: snapshots.unsynced,
+            epochs: epochs.isUnsynced ? (epochPath, epochs.cache.text) : nil, start: start,
+            manifest: manifest.isUnsynced ? (directory, currentManifest) : nil,
             directories: directoriesToSync, fileSystem: fileSystem, failure: failure)
     }
 
@@ -134,9 +136,9 @@ extension PartitionLog {
             segment.closeFiles()
             try syncIfAtLimit(&files)
         }
-        for offset in unsynced.snapshots {
+        for offset in snapshots.unsynced {
             try syncIfAtLimit(&files)
-            files.append(try fileSystem.open(snapshotPath(offset), .create))
+            files.append(try fileSystem.open(SnapshotFiles.path(offset, in: directory), .create))
         }
         if active.size > 0 || unsynced.names { files.append(try active.file()) }
         return files
@@ -150,11 +152,11 @@ extension PartitionLog {
         files.removeAll()
     }
 
-    var epochPath: String { directory + "/" + LeaderEpochCache.fileName }
+    private var epochPath: String { directory + "/" + LeaderEpochCache.fileName }
 
     private var directoriesToSync: [String] {
         var directories: [String] = []
-        if unsynced.names || unsynced.epochs || unsynced.start || unsynced.manifest
+        if unsynced.names || epochs.isUnsynced || tier.isStartUnsynced || manifest.isUnsynced
             || unsynced.directory
         {
             directories.append(directory)
@@ -175,37 +177,26 @@ extension PartitionLog {
             throw error
         }
         let ticket = result.ticket
-        journaled.hasRequestedFlush = false
-        if let manifest = ticket.manifest {
-            storedManifest = manifest.contents
+        journaled.flushEnded()
+        if let written = ticket.manifest {
+            manifest.written(written.contents)
             updateUnsyncedManifest()
         }
         if let start = ticket.start {
-            completeStartChange(start, isCurrent: ticket.generation == unsynced.generation)
+            tier.completeStartChange(start, isCurrent: ticket.generation == unsynced.generation)
+            updateUnsyncedStart()
         }
         // Ignore a flush that started before a truncation: records below its end offset may have
         // been replaced.
         guard ticket.generation == unsynced.generation else {
             return
         }
-        advanceFlushedOffset(to: min(ticket.endOffset, logEndOffset))
+        let end = min(ticket.endOffset, logEndOffset)
+        if !moving.holdFlush(upTo: end) { offsets.raiseFlushed(to: end) }
         journaled.flushed(bytes: ticket.appendedBytes)
-        if let epochs = ticket.epochs, epochs.text == self.epochs.text { unsynced.epochs = false }
-        unsynced.segments.removeAll { ticket.segments.contains($0.baseOffset) }
-        unsynced.snapshots.removeAll { ticket.snapshots.contains($0) }
-        unsynced.syncedNameCount = max(unsynced.syncedNameCount, ticket.nameCount)
-        if !ticket.directories.isEmpty {
-            unsynced.directory = false
-            unsynced.metadata = false
-        }
-    }
-
-    private func advanceFlushedOffset(to end: Offset) {
-        guard let held = moving?.heldFlush else {
-            flushedOffset = max(flushedOffset, end)
-            return
-        }
-        moving?.heldFlush = max(held, end)
+        if let written = ticket.epochs { epochs.flushed(written.text) }
+        snapshots.flushed(ticket.snapshots)
+        unsynced.flushed(ticket)
     }
 
     /// Flushes synchronously on the caller's thread.

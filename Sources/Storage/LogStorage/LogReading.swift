@@ -145,14 +145,14 @@ extension PartitionLog {
     }
 
     /// Returns the epoch of the record at `offset`, or `.none` if unknown.
-    public func epoch(of offset: Offset) -> LeaderEpoch { epochs.epoch(of: offset) }
+    public func epoch(of offset: Offset) -> LeaderEpoch { epochs.cache.epoch(of: offset) }
 
     /// Returns the largest epoch not above `epoch` and its end offset, or (-1, -1) if unknown.
     /// `current` is treated as starting at the log end offset, unless it started earlier.
     public func endOffset(
         forEpoch epoch: LeaderEpoch, leading current: LeaderEpoch = .none
     ) -> (LeaderEpoch, Offset) {
-        var epochs = epochs
+        var epochs = epochs.cache
         epochs.assign(current, at: logEndOffset)
         return epochs.endOffset(for: epoch, logEnd: logEndOffset)
     }

@@ -14,15 +14,13 @@ extension PartitionLog {
     /// supply.
     public func truncate(to offset: Offset) throws(LogError) {
         guard offset < logEndOffset else {
-            guard epochs.truncate(fromEnd: offset) else { return }
-            sometimes(.truncationForgetsEpoch)
-            unsynced.epochs = true
+            if epochs.truncate(fromEnd: offset) { sometimes(.truncationForgetsEpoch) }
             return
         }
         guard offset >= segments[0].baseOffset else {
             guard offset > logStartOffset else { return try truncateFullyAndStart(at: offset) }
             let state = LogRestart(
-                offset: offset, logStartOffset: logStartOffset, epochs: epochs.entries,
+                offset: offset, logStartOffset: logStartOffset, epochs: epochs.cache.entries,
                 producerSnapshot: nil)
             return try restart(state, now: now)
         }
@@ -47,7 +45,7 @@ extension PartitionLog {
                     try aside?.take(segment, behind: end)
                     try remove(segment)
                 }
-                segments.removeSubrange((index + 1)...)
+                segments.removeAll(after: index)
                 if let aside { try aside.sync() } else { try fileSystem.syncDirectory(directory) }
             }
             try active.truncate(to: end, at: first, now: now)
@@ -71,11 +69,11 @@ extension PartitionLog {
     /// flush in progress covers them. Returns whether `flushedOffset` was lowered.
     public func prepareTruncation(to offset: Offset) throws(LogError) -> Bool {
         let end = try reading { () throws(FileError) in try self.end(cutAt: offset) }
-        unsynced.generation += 1
-        moving?.truncated(to: end)
+        unsynced.startGeneration()
+        moving.truncated(to: end)
         journaled.truncated(to: end)
         guard flushedOffset > end, !PlantedBug.trustedTruncation.isPlanted else { return false }
-        flushedOffset = end
+        offsets.lowerFlushed(to: end)
         return true
     }
 
@@ -95,15 +93,13 @@ extension PartitionLog {
 
     private func ended(at end: Offset) throws(FileError) {
         try lowerGapLimit(to: end)
-        logEndOffset = end
-        logStartOffset = min(logStartOffset, end)
+        offsets.reset(start: logStartOffset, end: end)
         changedBelowEnd(end)
-        if epochs.truncate(fromEnd: end) { unsynced.epochs = true }
+        epochs.truncate(fromEnd: end)
         if end < producers.endOffset {
             sometimes(.truncationRewindsProducers)
             let replay = ProducerReplay(log: self, now: now)
-            producers = try replay.table(
-                upTo: end, segments, from: segments[0].baseOffset, &snapshots)
+            producers = try snapshots.restoreProducers(upTo: end, of: segments, with: replay)
         }
     }
 
@@ -115,22 +111,14 @@ extension PartitionLog {
 
     /// Invalidates the flush, move, upload and cleaner state for offsets at or above `end`.
     func changedBelowEnd(_ end: Offset) {
-        forgetUploads()
+        tier.forgetUploads()
         updateUnsyncedStart()
-        lowestTruncation = min(lowestTruncation ?? end, end)
-        flushedOffset = min(flushedOffset, end)
+        compaction.truncated(to: end)
         journaled.truncated(to: end)
-        moving?.truncated(to: end)
-        unsynced.generation += 1
-        unsynced.names = true
-        unsynced.snapshots.removeAll { $0 > end }
-        let kept = segments
-        unsynced.segments.removeAll { segment in
-            segment === active || !kept.contains { $0 === segment }
-        }
-        gaps.denseFrom = min(gaps.denseFrom, end)
-        gaps.lost = gaps.lost.filter { $0.end <= active.baseOffset }
-        announcedSwap = nil
+        moving.truncated(to: end)
+        snapshots.truncated(to: end)
+        unsynced.truncated(keeping: segments)
+        manifest.truncated(to: end, activeSegment: active.baseOffset)
         updateUnsyncedManifest()
     }
 
@@ -149,21 +137,16 @@ extension PartitionLog {
             // An event loop may lower the start of an empty log, which cannot leave a gap.
             let mayDeferManifest = hasNoBatches && offset <= active.baseOffset
             for segment in segments.reversed() { try remove(segment) }
-            gaps = GapRules(denseFrom: .zero)
+            manifest.forbidGaps()
             if !mayDeferManifest { try storeManifest(LogManifest(logStartOffset: offset)) }
-            for snapshot in snapshots { try removeSnapshot(snapshot) }
-            snapshots = []
-            segments = [
-                try LogSegment.create(
-                    directory: directory, baseOffset: offset,
-                    indexIntervalBytes: config.indexIntervalBytes, fileSystem: fileSystem,
-                    now: now)
-            ]
+            try snapshots.removeAll(in: directory, fileSystem) { _ in true }
+            let segment = try LogSegment.create(
+                directory: directory, baseOffset: offset,
+                indexIntervalBytes: config.indexIntervalBytes, fileSystem: fileSystem, now: now)
+            segments = SegmentList([segment])
             producers.removeAll(endOffset: offset)
-            epochs.removeAll()
-            unsynced.epochs = true
-            logStartOffset = offset
-            logEndOffset = offset
+            epochs.replace(with: LeaderEpochCache())
+            offsets.reset(start: offset, end: offset)
             changedBelowEnd(offset)
         }
     }
@@ -182,14 +165,12 @@ extension PartitionLog {
 
     /// Advances the log start offset to `offset`, which must not be above the log end offset.
     func raiseStart(to offset: Offset) {
-        guard offset > logStartOffset else { return }
+        guard offsets.raiseStart(to: offset) else { return }
         sometimes(.recordsDeleted)
-        logStartOffset = offset
-        gaps.lost.removeAll { $0.end <= offset }
-        unsynced.manifest = keepsManifest
+        manifest.startRaised(to: offset)
         updateUnsyncedStart()
         producers.forgetEnded(below: offset)
-        if epochs.truncate(fromStart: offset) { unsynced.epochs = true }
+        epochs.truncate(fromStart: offset)
     }
 
     private func remove(_ segment: LogSegment) throws(FileError) {
@@ -198,10 +179,5 @@ extension PartitionLog {
             let path = segment.path(kind)
             if try fileSystem.status(path) != nil { try fileSystem.remove(path) }
         }
-    }
-
-    func removeSnapshot(_ offset: Offset) throws(FileError) {
-        let path = snapshotPath(offset)
-        if try fileSystem.status(path) != nil { try fileSystem.remove(path) }
     }
 }

@@ -10,11 +10,14 @@ public import KafkaWire
 /// `durableOffset` ≤ `logEndOffset`. A power failure loses nothing below `durableOffset`. After a
 /// failed sync, or a failed write that could not be rolled back, the log rejects all reads and
 /// writes until it is reopened and recovered.
+///
+/// Each part of the state has an owner type, and only that type's methods change it. The extensions
+/// of this class put those changes and the file operations in order.
 public final class PartitionLog {
     public let topicPartition: TopicPartition
     /// The id of the topic; `nil` only for a log that has no `partition.metadata`.
-    public internal(set) var topicID: KafkaUUID?
-    public internal(set) var directory: String
+    public let topicID: KafkaUUID?
+    public private(set) var directory: String
     /// The log's configuration. Changes take effect with the next call.
     public var config: LogConfig {
         didSet {
@@ -26,113 +29,68 @@ public final class PartitionLog {
         }
     }
     private(set) var appendConfig: AppendConfig
-    /// The earliest offset that clients can read, from either tier (`localStartOffset`).
-    public internal(set) var logStartOffset: Offset { didSet { updateLocalStart() } }
-    /// The earliest offset that can be read from local disk. It is stored because every fetch needs
-    /// it.
-    package private(set) var localStartOffset = Offset.zero
-    /// The offset of the next record to be appended.
-    public internal(set) var logEndOffset: Offset
-    /// All lower offsets are synced in their segments. Crash recovery starts here.
-    public internal(set) var flushedOffset: Offset
-    /// Bytes appended since the log was opened.
-    public internal(set) var appendedBytes = 0
     /// The error that failed the log, after which it rejects all operations.
-    public internal(set) var failure: FileError?
-    /// Set while the log is being moved to another log directory (`LogMove`).
-    var moving: MovingState?
-    /// The lowest offset that the log was truncated to since `takeLowestTruncation` last ran.
-    var lowestTruncation: Offset?
+    public private(set) var failure: FileError?
     /// Whether the log's topic was deleted (`retire`).
-    public internal(set) var isRetired = false
+    public private(set) var isRetired = false
     /// The data that recovery set aside when the log was opened.
     public let setAside: SetAside?
-    /// The log may have gaps between segments below this offset; `nil` if unknown (`GapLimit`).
-    var gapLimit: Offset?
-    var gaps: GapRules
-    /// The contents of the manifest on disk; `nil` until the first flush writes it.
-    var storedManifest: LogManifest?
-    /// The cleaned segment that is about to be swapped in.
-    var announcedSwap: LogManifest.Segment?
     /// Describes the wrong checkpoints and manifests that were ignored when the log was opened.
-    package internal(set) var ignoredFiles: [String] = []
+    package let ignoredFiles: [String]
     /// Distinguishes this log's flushes from those of another log of the same partition.
     let identity = LogIdentity()
-
     let fileSystem: any FileSystem
+    let access = ReadAccess()
     /// The latest time passed to the log, in milliseconds since the epoch.
-    var now: Int64
-    /// The segments, sorted by base offset. The last one is active. Never empty.
-    var segments: [LogSegment] {
+    private(set) var now: Int64
+
+    @usableFromInline var offsets: LogOffsets
+    var segments: SegmentList {
         didSet {
             shareAccess()
-            updateLocalStart()
+            offsets.segmentsChanged(first: segments[0].baseOffset)
         }
     }
-    let access = ReadAccess()
     var producers: ProducerTable
-    /// The offsets of the producer snapshots on disk, ascending.
-    var snapshots: [Offset]
-    var epochs: LeaderEpochCache
-    var unsynced: Unsynced
-    var tier = TierState()
-    var journaled = JournaledAppends()
-
-    /// The state that the next flush must make durable, in addition to the active segment.
-    struct Unsynced {
-        /// The segments rolled since the last flush, oldest first.
-        var segments: [LogSegment] = []
-        var snapshots: [Offset] = []
-        /// Whether the leader epoch cache has changed since `leader-epoch-checkpoint` was written.
-        var epochs = false
-        /// Whether `RemoteStartFile` must be written or removed.
-        var start = false
-        /// Whether `LogManifest` must be written.
-        var manifest = false
-        /// The number of changes to the partition directory's entries, and how many of them are
-        /// durable.
-        var nameCount = 0
-        var syncedNameCount = 0
-        var names: Bool {
-            get { nameCount > syncedNameCount }
-            set { if newValue { nameCount += 1 } }
-        }
-        /// Whether the creation of the partition directory, and the write of its
-        /// `partition.metadata`, are unsynced.
-        var directory = false
-        var metadata = false
-        /// Counts truncations, so that a flush started before a truncation is ignored after it.
-        var generation = 0
-    }
+    var snapshots: SnapshotFiles
+    var epochs: LogEpochs
+    var manifest: ManifestState
+    var unsynced: UnsyncedFiles
+    var journaled: JournaledAppends
+    var compaction: CompactionState
+    var tier: TierState
+    var moving = MovingState()
 
     init(
-        topicPartition: TopicPartition, topicID: KafkaUUID?, directory: String,
-        config: LogConfig, fileSystem: any FileSystem, loaded: LoadedLog, now: Int64
+        topicPartition: TopicPartition, topicID: KafkaUUID?, loader: SegmentLoader,
+        loaded: LoadedLog
     ) {
         self.topicPartition = topicPartition
         self.topicID = topicID
-        self.directory = directory
-        self.config = config
-        appendConfig = AppendConfig(config)
-        self.fileSystem = fileSystem
-        self.now = now
-        logStartOffset = loaded.logStartOffset
-        logEndOffset = loaded.logEndOffset
-        flushedOffset = loaded.flushedOffset
+        directory = loader.directory
+        config = loader.config
+        appendConfig = AppendConfig(loader.config)
+        fileSystem = loader.fileSystem
+        now = loader.now
+        ignoredFiles = loader.ignoredFiles
+        setAside = loaded.setAside
+        offsets = loaded.offsets
         segments = loaded.segments
         producers = loaded.producers
         snapshots = loaded.snapshots
         epochs = loaded.epochs
         unsynced = loaded.unsynced
-        setAside = loaded.setAside
-        gaps = loaded.gaps
+        manifest = ManifestState(
+            stored: loader.manifest, gaps: loader.gaps, isKept: topicID != .metadataTopic)
+        journaled = JournaledAppends(incarnation: loader.manifest?.journal?.incarnation)
+        compaction = CompactionState(gapLimit: loader.gapLimit)
+        // After a crash, the file may not be durable until the directory is synced again.
+        tier = TierState(start: loader.remoteStart, isDurable: loader.cleanShutdown)
         if flushedOffset >= logEndOffset { journaled.flushed(bytes: 0) }
+        if setAside != nil { journaled.renew(now: now) }
         shareAccess()
-        updateLocalStart()
-    }
-
-    private func updateLocalStart() {
-        localStartOffset = max(logStartOffset, segments[0].baseOffset)
+        updateUnsyncedStart()
+        updateUnsyncedManifest()
     }
 
     private func shareAccess() {
@@ -143,7 +101,7 @@ public final class PartitionLog {
 
     /// The latest leader epoch in the log; `.none` if the log is empty or has only legacy-format
     /// batches.
-    public var latestEpoch: LeaderEpoch { epochs.latest }
+    public var latestEpoch: LeaderEpoch { epochs.cache.latest }
     /// The total size of all `.log` files.
     public var sizeInBytes: Int { segments.reduce(0) { $0 + $1.size } }
     public var segmentCount: Int { segments.count }
@@ -155,8 +113,7 @@ public final class PartitionLog {
     /// A leader calls this before it writes, because it may be queried about an epoch that has no
     /// records in its log.
     public func begin(epoch: LeaderEpoch) {
-        guard epoch > latestEpoch, epochs.assign(epoch, at: logEndOffset) else { return }
-        unsynced.epochs = true
+        if epoch > latestEpoch { epochs.assign(epoch, at: logEndOffset) }
     }
 
     /// Returns the offset at which `read_committed` consumers stop: the first offset of the
@@ -177,8 +134,23 @@ public final class PartitionLog {
 
     /// Removes the producers that have been idle for `producer.id.expiration.ms`.
     public func expireProducers(now: Int64) {
-        self.now = max(self.now, now)
+        advanceTime(to: now)
         producers.expire(now: now, after: config.producerIDExpirationMs)
+    }
+
+    /// Advances the log's time, unless it is already later than `time`.
+    func advanceTime(to time: Int64) { now = max(now, time) }
+
+    /// Adopts the time of a leader's append, even if the clock has been set back.
+    func resetTime(to time: Int64) { now = time }
+
+    /// Renames the partition directory without syncing.
+    func rename(to newDirectory: String) throws(LogError) {
+        try failingLog { () throws(FileError) in
+            try fileSystem.rename(directory, to: newDirectory)
+            directory = newDirectory
+            for segment in segments { segment.moved(to: newDirectory) }
+        }
     }
 
     /// Marks the log as failed after a disk error, so that it rejects all operations.

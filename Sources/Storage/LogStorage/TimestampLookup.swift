@@ -17,7 +17,7 @@ public struct TimestampedOffset: Equatable, Sendable {
 
 extension PartitionLog {
     /// The base offset of the first segment, which is at or below `localStartOffset`.
-    public var firstSegmentOffset: Offset { segments.first?.baseOffset ?? logStartOffset }
+    public var firstSegmentOffset: Offset { segments[0].baseOffset }
 
     /// Returns the first record below `end` whose timestamp is at least `timestamp` (KIP-79).
     /// Transaction markers are included, as in Apache Kafka.

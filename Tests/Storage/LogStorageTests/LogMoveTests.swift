@@ -33,7 +33,7 @@ import Testing
         let copy = try CrashChecks.Contents(move.copy)
         let differences = copy.differences(from: original)
         #expect(differences == [], "\(differences)")
-        #expect(move.copy.epochs == life.log.epochs)
+        #expect(move.copy.epochHistory == life.log.epochHistory)
         move.copy.endMoving()
         try move.copy.flush()
         #expect(move.copy.flushedOffset == move.copy.logEndOffset)
@@ -118,7 +118,7 @@ import Testing
     ) throws {
         while move.stage != .replaced { try Self.step(move, log, files) }
         #expect(try move.copy.texts() == log.texts())
-        #expect(move.copy.epochs == log.epochs)
+        #expect(move.copy.epochHistory == log.epochHistory)
     }
 
     @Test func prefetchesColdDataOutsideLock() throws {

@@ -39,7 +39,7 @@ import Testing
 
     @Test func rebuildsSnapshotsThatRecoveryDeleted() throws {
         let recovered = try TestLog.open(files.afterKill(), TestLog.tiered)
-        #expect(recovered.snapshots.isEmpty)
+        #expect(recovered.snapshots.offsets.isEmpty)
         for base in Int64(0)..<4 {
             let export = try #require(try recovered.exportSegment(at: Offset(base)))
             let written = try files.readFile(TestLog.path(base + 1, .producerSnapshot), limit: 1000)

@@ -104,7 +104,7 @@ extension PartitionLog {
         _ batches: inout MutableRawSpan, _ leaderEpoch: LeaderEpoch, _ now: Int64,
         _ rules: AppendRules
     ) throws(AppendError) -> AppendInfo {
-        self.now = now
+        resetTime(to: now)
         let baseOffset = logEndOffset
         let config = rules.config
         var staged = StagedAppend(nextOffset: baseOffset)
@@ -131,7 +131,7 @@ extension PartitionLog {
             logAppendTime: config.timestampType == .logAppendTime ? now : -1)
         info.rolled = try write(
             batches.bytes, from: baseOffset, staged, now, mayDefer: rules.mayDeferWrite)
-        if epochs.assign(leaderEpoch, at: baseOffset) { unsynced.epochs = true }
+        epochs.assign(leaderEpoch, at: baseOffset)
         return info
     }
 
@@ -229,8 +229,8 @@ extension PartitionLog {
         var segmentBase = logEndOffset
         var position = 0
         var newEpochs: [LeaderEpochCache.Entry] = []
-        var epoch = epochs.latest
-        var denseFrom = gaps.denseFrom
+        var epoch = epochs.cache.latest
+        var denseFrom = manifest.gaps.denseFrom
         while let header = try BatchCheck.replicated(batches, at: position) {
             if let lastEpoch,
                 header.partitionLeaderEpoch > lastEpoch
@@ -238,7 +238,7 @@ extension PartitionLog {
             {
                 break
             }
-            let previous = first == nil ? epochs.epoch(of: logEndOffset + -1) : epoch
+            let previous = first == nil ? epochs.cache.epoch(of: logEndOffset + -1) : epoch
             try check(header, follows: staged.nextOffset, in: lastEpoch == nil ? .none : previous)
             if first == nil {
                 first = header.baseOffset
@@ -264,10 +264,8 @@ extension PartitionLog {
         }
         let whole = batches.extracting(0..<position)
         let rolled = try write(whole, from: first, staged, max(now, staged.maxTimestamp))
-        allowGaps(below: denseFrom)
-        for entry in newEpochs where epochs.assign(entry.epoch, at: entry.startOffset) {
-            unsynced.epochs = true
-        }
+        manifest.allowGaps(below: denseFrom)
+        for entry in newEpochs { epochs.assign(entry.epoch, at: entry.startOffset) }
         return (
             AppendInfo(baseOffset: first, lastOffset: staged.nextOffset + -1, rolled: rolled),
             position
@@ -309,8 +307,7 @@ extension PartitionLog {
             if staged.producers.hasAbort { try active.prepareForAbort() }
             try active.append(bytes, mayDefer: mayDefer, isIntact: &isIntact)
             isIntact = false
-            logEndOffset = nextOffset
-            appendedBytes += bytes.byteCount
+            offsets.appended(bytes: bytes.byteCount, upTo: nextOffset)
             for aborted in staged.producers.commit(to: &producers)
             where !PlantedBug.unlistedAbort.isPlanted { try active.note(aborted) }
             producers.endOffset = nextOffset

@@ -45,7 +45,7 @@ extension PartitionLog {
             try writeSnapshot(at: logEndOffset)
         }
         sometimes(.segmentRolled)
-        unsynced.names = true
+        unsynced.namesChanged()
         let segment: LogSegment
         do throws(FileError) {
             segment = try LogSegment.create(
@@ -56,9 +56,9 @@ extension PartitionLog {
             throw error
         }
         active.closeFiles()
-        unsynced.segments.append(active)
-        unsynced.manifest = keepsManifest
-        segments.append(segment)
+        unsynced.add(active)
+        manifest.markUnsynced()
+        segments.roll(to: segment)
     }
 
     /// Removes the `.log` file of a segment whose creation failed, or else fails the log. Appends
@@ -72,21 +72,12 @@ extension PartitionLog {
 
     /// Writes a snapshot of the producer state at `offset`, without syncing it.
     func writeSnapshot(at offset: Offset) throws(FileError) {
-        guard offset > snapshots.last ?? logStartOffset else { return }
+        guard offset > snapshots.offsets.last ?? logStartOffset else { return }
         try writeSnapshot(ProducerSnapshot.encode(producers.sorted), at: offset)
     }
 
     func writeSnapshot(_ bytes: [UInt8], at offset: Offset) throws(FileError) {
-        let file = try fileSystem.open(snapshotPath(offset), .create)
-        try file.truncate(to: 0)
-        // Bytes have no padding.
-        try unsafe file.write(bytes.span.bytes, at: 0)
-        snapshots.insert(offset, at: snapshots.lastIndex { $0 < offset }.map { $0 + 1 } ?? 0)
-        unsynced.snapshots.append(offset)
-        unsynced.names = true
-    }
-
-    func snapshotPath(_ offset: Offset) -> String {
-        directory + "/" + SegmentFileName(baseOffset: offset, kind: .producerSnapshot).text
+        try snapshots.write(bytes, at: offset, in: directory, fileSystem)
+        unsynced.namesChanged()
     }
 }

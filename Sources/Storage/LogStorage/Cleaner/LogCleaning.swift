@@ -37,10 +37,7 @@ extension PartitionLog {
 
     /// Returns the lowest offset that the log was truncated to since the previous call, if any.
     /// The caller must lower the cleaner checkpoint to it, because later records are not compacted.
-    package func takeLowestTruncation() -> Offset? {
-        defer { lowestTruncation = nil }
-        return lowestTruncation
-    }
+    package func takeLowestTruncation() -> Offset? { compaction.takeLowestTruncation() }
 
     /// Returns the input for cleaning `range`.
     public func cleanerInput(
@@ -57,7 +54,7 @@ extension PartitionLog {
         }
         return CleanerInput(
             directory: directory, fileSystem: fileSystem, config: config,
-            generation: unsynced.generation, gapLimit: gapLimit, gaps: gaps,
+            generation: unsynced.generation, gapLimit: gapLimit, gaps: manifest.gaps,
             logStartOffset: logStartOffset, segmentsEnd: segments[closed.count].baseOffset,
             flushedOffset: flushedOffset,
             segments: closed.map {
@@ -76,15 +73,15 @@ extension PartitionLog {
     package func announceSwap(_ work: CleanerWork) throws(CleanerError) -> Range<Int> {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
-        guard let first, failure == nil, moving == nil, allowsCleaning,
+        guard let first, failure == nil, !moving.isActive, allowsCleaning,
             work.input.directory == directory,
             work.input.generation == unsynced.generation,
             matches(ready.replaced, at: first)
         else { throw .superseded }
         let range = first..<first + ready.replaced.count
         let end = segments[range.upperBound].baseOffset
-        announcedSwap = .init(base: segments[first].baseOffset, end: end, size: ready.writer.count)
-        allowGaps(below: end)
+        manifest.announceSwap(
+            .init(base: segments[first].baseOffset, end: end, size: ready.writer.count))
         updateUnsyncedManifest()
         return range
     }
@@ -98,11 +95,11 @@ extension PartitionLog {
     public func swap(_ work: CleanerWork, now: Int64) throws(CleanerError) -> [String] {
         let ready = work.readySegment
         let range = try announceSwap(work)
-        gapLimit = work.gapLimit
+        compaction.adoptGapLimit(of: work)
         work.willSwap()
         do throws(LogError) {
             let files = try failingLog { () throws(FileError) in
-                if storedManifest?.swap != announcedSwap { try storeManifest() }
+                if !manifest.isSwapStored { try storeManifest() }
                 return try replace(range, with: ready.writer, now)
             }
             work.didSwap()
@@ -133,20 +130,16 @@ extension PartitionLog {
         let segment = writer.replacement(
             modified: replaced[replaced.count - 1].modified, now: now)
         try segment.rename(to: .live)
-        tier.cleaningCount += 1
-        segment.revision = tier.cleaningCount
-        segments.replaceSubrange(range, with: [segment])
-        unsynced.segments.removeAll { old in replaced.contains { $0 === old } }
-        unsynced.names = true
-        announcedSwap = nil
+        segment.revision = tier.nextRevision()
+        segments.replace(range, with: segment)
+        unsynced.remove(replaced)
+        manifest.completeSwap()
         updateUnsyncedManifest()
         // Keep only the snapshots at segment base offsets, and the latest one.
-        let last = snapshots.last
-        let strays = snapshots.filter { snapshot in
+        let last = snapshots.offsets.last
+        try snapshots.removeAll(in: directory, fileSystem) { snapshot in
             snapshot != last && replaced.dropFirst().contains { $0.baseOffset == snapshot }
         }
-        for stray in strays { try removeSnapshot(stray) }
-        snapshots.removeAll { strays.contains($0) }
         return files
     }
 }

@@ -12,6 +12,13 @@ package struct LeaderEpochCache: Equatable, Sendable {
 
     init() {}
 
+    /// Keeps the part of `history` that covers the offsets from `start` up to `end`.
+    init(_ history: [Entry], from start: Offset, upTo end: Offset) {
+        for entry in history { assign(entry.epoch, at: entry.startOffset) }
+        truncate(fromStart: start)
+        truncate(fromEnd: end)
+    }
+
     var latest: LeaderEpoch { entries.last?.epoch ?? .none }
 
     /// Records that `epoch` starts at `offset`, unless it started earlier. Conflicting entries are

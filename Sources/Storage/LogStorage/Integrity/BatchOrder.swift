@@ -76,7 +76,7 @@ extension PartitionLog {
     /// Returns the check for the batches of the segment at `index`, from its start.
     func order(ofSegment index: Int) -> BatchOrder {
         BatchOrder(
-            gaps: gaps, next: segments[index].baseOffset,
+            gaps: manifest.gaps, next: segments[index].baseOffset,
             end: index + 1 < segments.count ? segments[index + 1].baseOffset : logEndOffset)
     }
 

@@ -4,20 +4,28 @@ package import KafkaWire
 /// `PartitionLog.appendedBytes`.
 struct JournaledAppends {
     /// See `LogManifest.JournalLink`; `nil` until the journal assigns one.
-    var incarnation: Int64?
+    private(set) var incarnation: Int64?
     /// The incarnation of the last entry.
-    var lastUsed: Int64?
+    private var lastUsed: Int64?
     /// All lower offsets are durable, in the journal or in their segments.
-    var endOffset = Offset.zero
+    private(set) var endOffset = Offset.zero
     /// The bytes that are durable; `nil` if only a flush can establish that.
-    var durableBytes: Int?
+    private(set) var durableBytes: Int?
     /// The bytes that are synced in their segments.
-    var flushedBytes = 0
+    private var flushedBytes = 0
     /// Whether a ticket has requested a flush since the last one completed.
-    var hasRequestedFlush = false
+    private var hasRequestedFlush = false
+
+    init(incarnation: Int64?) { self.incarnation = incarnation }
 
     /// The number of bytes that are durable only in the journal.
     var unsyncedBytes: Int { (durableBytes ?? flushedBytes) - flushedBytes }
+
+    /// Assigns the first incarnation.
+    mutating func join(using random: inout SplitMix64) {
+        precondition(incarnation == nil, "the log already has an incarnation")
+        incarnation = Int64(random.next() >> 1)
+    }
 
     /// Replaces the incarnation with an unrelated one.
     mutating func renew(now: Int64) {
@@ -25,6 +33,32 @@ struct JournaledAppends {
         var random = SplitMix64(seed: UInt64(bitPattern: old ^ now))
         incarnation = Int64(random.next() >> 1)
     }
+
+    /// Returns whether a manifest with `link` makes replay apply the log's last entry.
+    func hasEntries(selectedBy link: LogManifest.JournalLink?) -> Bool {
+        lastUsed != nil && lastUsed == link?.incarnation
+    }
+
+    /// Records that a frame has an entry of the current incarnation.
+    mutating func addEntry() { lastUsed = incarnation }
+
+    /// Records that the log no longer depends on its entries.
+    mutating func releaseEntries() { lastUsed = nil }
+
+    /// Records that the frame of a current ticket is durable.
+    mutating func committed(upTo end: Offset, bytes: Int) {
+        (endOffset, durableBytes) = (end, max(bytes, durableBytes ?? 0))
+    }
+
+    /// Returns whether a ticket may request a flush, which only one may until `flushEnded`.
+    mutating func requestFlush() -> Bool {
+        guard !hasRequestedFlush else { return false }
+        hasRequestedFlush = true
+        return true
+    }
+
+    /// Records the end of a flush, even of one that a truncation has made obsolete.
+    mutating func flushEnded() { hasRequestedFlush = false }
 
     mutating func flushed(bytes: Int) {
         (flushedBytes, durableBytes) = (bytes, max(bytes, durableBytes ?? 0))
@@ -58,16 +92,16 @@ extension PartitionLog {
 
     /// Assigns an incarnation if the log has none. The next flush stores it.
     func joinJournal(using random: inout SplitMix64) {
-        guard journaled.incarnation == nil, keepsManifest else { return }
-        journaled.incarnation = Int64(random.next() >> 1)
-        unsynced.manifest = true
+        guard journaled.incarnation == nil, manifest.isKept else { return }
+        journaled.join(using: &random)
+        manifest.markUnsynced()
     }
 
     /// The batches that are not durable; `nil` if recovery needs more than them.
     var unjournaledRange: TailRange? {
-        guard let durable = journaled.durableBytes, let link = storedManifest?.journal,
-            link.incarnation == journaled.incarnation, failure == nil, moving == nil,
-            !unsynced.directory, !unsynced.metadata, !unsynced.start, !hasUnrecordedGaps
+        guard let durable = journaled.durableBytes, let link = manifest.stored?.journal,
+            link.incarnation == journaled.incarnation, failure == nil, !moving.isActive,
+            !unsynced.directory, !unsynced.metadata, !tier.isStartUnsynced, !hasUnrecordedGaps
         else { return nil }
         let bytes = appendedBytes - durable
         var position = -bytes
@@ -93,12 +127,11 @@ extension PartitionLog {
                 position: position, count: segment.size - position)
             position = 0
             if entry.count == 0 || !isActive && PlantedBug.unjournaledRoll.isPlanted { continue }
-            journaled.lastUsed = incarnation
+            journaled.addEntry()
             guard try frame.add(entry, from: segment) else { return nil }
             if !isActive { segment.closeFiles() }
         }
-        let wantsFlush = (unsynced.manifest || unsynced.epochs) && !journaled.hasRequestedFlush
-        if wantsFlush { journaled.hasRequestedFlush = true }
+        let wantsFlush = (manifest.isUnsynced || epochs.isUnsynced) && journaled.requestFlush()
         return JournalTicket(
             endOffset: logEndOffset, wantsFlush: wantsFlush, log: identity,
             generation: unsynced.generation, appendedBytes: appendedBytes)
@@ -107,13 +140,12 @@ extension PartitionLog {
     /// Records that the ticket's frame is durable, unless the log was truncated or replaced since.
     package func complete(_ ticket: JournalTicket) {
         guard ticket.log === identity, ticket.generation == unsynced.generation else { return }
-        journaled.endOffset = ticket.endOffset
-        journaled.durableBytes = max(ticket.appendedBytes, journaled.durableBytes ?? 0)
+        journaled.committed(upTo: ticket.endOffset, bytes: ticket.appendedBytes)
     }
 
     /// Whether replay may write to the log.
     private var hasJournalEntries: Bool {
-        journaled.lastUsed != nil && journaled.lastUsed == storedManifest?.journal?.incarnation
+        journaled.hasEntries(selectedBy: manifest.stored?.journal)
     }
 
     /// Makes the next flush invalidate the log's entries, which a truncation would otherwise do
@@ -124,7 +156,7 @@ extension PartitionLog {
         guard hasJournalEntries, !isPlanted else { return false }
         sometimes(.journalEntriesInvalidated)
         journaled.renew(now: now)
-        unsynced.manifest = true
+        manifest.markUnsynced()
         return true
     }
 
@@ -150,6 +182,6 @@ extension PartitionLog {
             }
             try fileSystem.syncDirectory(directory)
         }
-        journaled.lastUsed = nil
+        journaled.releaseEntries()
     }
 }

@@ -40,6 +40,9 @@ enum GapLimit {
 }
 
 extension PartitionLog {
+    /// The log may have gaps between segments below this offset; `nil` if unknown.
+    var gapLimit: Offset? { compaction.gapLimit }
+
     /// For a compacted log that has no gap limit yet, records that recovery may accept gaps between
     /// segments only below the flushed offset. Call this after opening and flushing the log.
     public func recordGapLimit() throws(LogError) {
@@ -48,8 +51,7 @@ extension PartitionLog {
     }
 
     func setGapLimit(_ offset: Offset) throws(FileError) {
-        try GapLimit.write(offset, in: directory, fileSystem)
-        gapLimit = offset
-        unsynced.names = true
+        try compaction.writeGapLimit(offset, in: directory, fileSystem)
+        unsynced.namesChanged()
     }
 }

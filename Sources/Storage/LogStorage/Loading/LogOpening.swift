@@ -2,16 +2,13 @@ public import KafkaWire
 
 /// The log state loaded from a partition directory.
 struct LoadedLog {
-    var logStartOffset: Offset
-    var logEndOffset: Offset
-    var flushedOffset: Offset
-    var segments: [LogSegment]
+    var offsets: LogOffsets
+    var segments: SegmentList
     var producers: ProducerTable
-    var snapshots: [Offset]
-    var epochs: LeaderEpochCache
-    var unsynced: PartitionLog.Unsynced
+    var snapshots: SnapshotFiles
+    var epochs: LogEpochs
+    var unsynced: UnsyncedFiles
     var setAside: SetAside?
-    var gaps: GapRules
 }
 
 extension PartitionLog {
@@ -61,32 +58,20 @@ extension PartitionLog {
         let names = try isNew ? [] : loader.prepare()
         do throws(FileError) {
             var loaded = try loader.load(names)
-            if isNew || !cleanShutdown || loaded.logEndOffset == .zero {
+            if isNew || !cleanShutdown || loaded.offsets.end == .zero {
                 // An empty log is created without syncing, and after a crash it is unknown which
                 // directory entries are durable. The first flush syncs them.
-                loaded.unsynced.directory = true
-                loaded.unsynced.names = true
-                loaded.unsynced.metadata = found != nil
+                loaded.unsynced.addDirectory(hasMetadata: found != nil)
             }
             let log = PartitionLog(
-                topicPartition: topicPartition, topicID: found, directory: directory,
-                config: config, fileSystem: fileSystem, loaded: loaded, now: now)
-            log.gapLimit = gapLimit
-            log.tier.mayHaveStartFile = loader.remoteStart != nil
-            // After a crash, the file may not be durable until the directory is synced again.
-            if cleanShutdown { log.tier.storedStart = loader.remoteStart }
-            log.updateUnsyncedStart()
+                topicPartition: topicPartition, topicID: found ?? topicID, loader: loader,
+                loaded: loaded)
             if config.compact, gapLimit == nil, log.hasNoBatches {
-                _ = try fileSystem.open(GapLimit.path(in: directory), .create)
-                log.gapLimit = .zero
+                try log.compaction.createGapLimit(in: directory, fileSystem)
             }
             if let topicID, found == nil { try log.writeMetadata(topicID) }
-            (log.storedManifest, log.ignoredFiles) = (loader.manifest, loader.ignoredFiles)
-            log.journaled.incarnation = loader.manifest?.journal?.incarnation
-            if log.setAside != nil { log.journaled.renew(now: now) }
-            log.updateUnsyncedManifest()
             try log.trimStoredManifest()
-            if !log.ignoredFiles.isEmpty { log.unsynced.manifest = log.keepsManifest }
+            if !log.ignoredFiles.isEmpty { log.manifest.markUnsynced() }
             return log
         } catch {
             throw .io(error)
@@ -102,9 +87,7 @@ extension PartitionLog {
         let bytes = PartitionMetadataFile.encode(id)
         // Bytes have no padding.
         try unsafe file.write(bytes.span.bytes, at: 0)
-        topicID = id
-        unsynced.metadata = true
-        unsynced.names = true
+        unsynced.addMetadata()
     }
 
     /// Closes the log. With `clean`, first writes a producer snapshot and flushes everything, so

@@ -32,13 +32,6 @@ extension SegmentLoader {
     /// after a clean shutdown, because no deletion can then have been interrupted.
     mutating func findLosses(_ segments: [LogSegment], _ names: [String]) {
         guard let first = segments.first?.baseOffset else { return }
-        // A log that never had a record has no manifest, and cannot have deleted any. With a wrong
-        // checkpoint, it would copy its leader only from that offset.
-        if manifest == nil, remoteStart == nil, first == .zero, segments.map(\.size) == [0],
-            cleanShutdown || recoveryPoint == .zero && epochs.entries.isEmpty
-        {
-            logStartOffset = .zero
-        }
         if let manifest {
             gaps.lost = manifest.lostSegments(among: segments)
         } else if cleanShutdown {
@@ -83,7 +76,7 @@ extension PartitionLog {
             order.next = max(order.next, logStartOffset)
             let isLost =
                 segments[index].size == 0
-                ? !order.isComplete : gaps.lost.contains { $0.end == order.end }
+                ? !order.isComplete : order.gaps.lost.contains { $0.end == order.end }
             guard isLost else { return nil }
             let error = order.missingRecords(after: segments[index].path(.log))
             return "\(error.path): \(error.message)"

@@ -79,18 +79,15 @@ struct ProducerReplay {
         }
     }
 
-    private func path(_ snapshot: Offset) -> String {
-        directory + "/" + SegmentFileName(baseOffset: snapshot, kind: .producerSnapshot).text
-    }
-
     private func remove(_ snapshot: Offset) throws(FileError) {
-        if try fileSystem.status(path(snapshot)) != nil { try fileSystem.remove(path(snapshot)) }
+        try SnapshotFiles.remove(snapshot, in: directory, fileSystem)
     }
 
     /// Reads a snapshot. Returns `nil` if it is corrupt.
     private func read(_ snapshot: Offset) throws(FileError) -> [ProducerState]? {
         let limit = ProducerSnapshot.sizeLimit
-        guard let bytes = try fileSystem.readFile(path(snapshot), limit: limit) else { return nil }
+        let path = SnapshotFiles.path(snapshot, in: directory)
+        guard let bytes = try fileSystem.readFile(path, limit: limit) else { return nil }
         do throws(WireError) { return try ProducerSnapshot.decode(bytes) } catch { return nil }
     }
 

@@ -51,6 +51,16 @@ struct SegmentLoader {
         return names
     }
 
+    /// Returns whether the log never had a record, so that it has no manifest and cannot have
+    /// deleted any. It starts at 0: with a wrong checkpoint, it would copy its leader only from
+    /// that offset. Recovery needs this before `logStart`, or it would discard the empty segment.
+    private func isUnused(_ segments: [LogSegment]) -> Bool {
+        guard manifest == nil, remoteStart == nil, segments.count == 1,
+            segments[0].baseOffset == .zero, segments[0].size == 0
+        else { return false }
+        return cleanShutdown || recoveryPoint == .zero && epochs.entries.isEmpty
+    }
+
     /// Returns the log start offset, given the first segment's base offset.
     ///
     /// Apache Kafka does not write `RemoteStartFile`, and its checkpoint may be out of date. It
@@ -71,9 +81,10 @@ struct SegmentLoader {
     mutating func load(_ names: [String]) throws(FileError) -> LoadedLog {
         let files = try settledFiles(names)
         var segments = try openSegments(files)
+        if isUnused(segments) { logStartOffset = .zero }
         findLosses(segments, names)
         var snapshots = files.filter { $0.kind == .producerSnapshot }.map(\.baseOffset).sorted()
-        var unsynced = PartitionLog.Unsynced()
+        var unsynced = UnsyncedFiles()
         var epochs = epochs
         var producers: ProducerTable?
         var aside = SetAsideFiles(directory: directory, fileSystem: fileSystem)
@@ -98,9 +109,8 @@ struct SegmentLoader {
             epochs = recovery.epochs
             producers = recovery.producers
             aside = recovery.aside
-            unsynced.segments = Array(segments[min(first, segments.count)...].dropLast())
-            unsynced.epochs = true
-            unsynced.names = true
+            for segment in segments.dropFirst(first).dropLast() { unsynced.add(segment) }
+            unsynced.namesChanged()
             end = try segments.last?.nextOffset()
         }
         if let found = end, found < logStartOffset {
@@ -111,24 +121,26 @@ struct SegmentLoader {
         }
         let logEnd = end ?? logStartOffset
         let logStart = self.logStart(firstSegment: segments.first?.baseOffset ?? logStartOffset)
-        if try cover(logStart, &segments) { unsynced.names = true }
+        if try cover(logStart, &segments) { unsynced.namesChanged() }
         let localStart = max(logStart, segments[0].baseOffset)
         // Truncate the leader epochs from the start first, so that an empty log ends up with no
         // epoch, as it would at the next start.
-        var changed = epochs.truncate(fromStart: logStart)
-        changed = epochs.truncate(fromEnd: logEnd) || changed
-        unsynced.epochs = unsynced.epochs || changed
+        var history = LogEpochs(epochs, isUnsynced: first != nil)
+        history.truncate(fromStart: logStart)
+        history.truncate(fromEnd: logEnd)
         try removeStraySnapshots(&snapshots, segments, logEnd)
         let table =
             if let producers { producers } else { try loadProducers(&snapshots, segments, logEnd) }
         gaps.denseFrom = min(gaps.denseFrom, logEnd)
         gaps.lost.removeAll { $0.end > segments[segments.count - 1].baseOffset }
         try prepareForUse(segments, files)
+        let flushed = cleanShutdown ? logEnd : max(min(recoveryPoint, logEnd), localStart)
+        let offsets = LogOffsets(
+            start: logStart, firstSegment: segments[0].baseOffset, flushed: flushed, end: logEnd)
         return LoadedLog(
-            logStartOffset: logStart, logEndOffset: logEnd,
-            flushedOffset: cleanShutdown ? logEnd : max(min(recoveryPoint, logEnd), localStart),
-            segments: segments, producers: table, snapshots: snapshots, epochs: epochs,
-            unsynced: unsynced, setAside: aside.result, gaps: gaps)
+            offsets: offsets, segments: SegmentList(segments), producers: table,
+            snapshots: SnapshotFiles(snapshots), epochs: history, unsynced: unsynced,
+            setAside: aside.result)
     }
 
     /// Removes the segments of a log that ends below its start offset. They are set aside unless
@@ -234,8 +246,7 @@ struct SegmentLoader {
 
     /// Removes the producer snapshot of that offset.
     func remove(_ snapshot: Offset) throws(FileError) {
-        let file = SegmentFileName(baseOffset: snapshot, kind: .producerSnapshot)
-        if try fileSystem.status(path(file)) != nil { try remove(file) }
+        try SnapshotFiles.remove(snapshot, in: directory, fileSystem)
     }
 
     func removeFiles(of segment: LogSegment) throws(FileError) {

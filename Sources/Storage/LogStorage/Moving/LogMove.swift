@@ -74,8 +74,7 @@ public final class LogMove {
     /// Starts or resumes a move of `source`. Records in the copy that the original lacks will be
     /// truncated. Neither log may be written to during this call.
     public init(of source: PartitionLog, to copy: PartitionLog) {
-        precondition(source.moving == nil, "the log is already being moved")
-        source.moving = MovingState()
+        source.moving.start()
         self.copy = copy
         logStartOffset = source.logStartOffset
         let end = Self.commonEnd(source, copy)
@@ -145,18 +144,18 @@ public final class LogMove {
         if let slice = read.slice, read.nextOffset < source.logEndOffset { return .copy(slice) }
         handover = source.handover
         guard stage == .placed else { return .settle(read.slice) }
-        source.holdFlushes()
+        source.moving.holdFlushes(from: source.flushedOffset)
         return .close(read.slice)
     }
 
     /// Returns whether the original was truncated since `next`. If so, the data read from it in the
     /// meantime is unreliable; the following `next` handles this.
-    public func wasCut(_ source: PartitionLog) -> Bool { source.moving?.truncatedTo != nil }
+    public func wasCut(_ source: PartitionLog) -> Bool { source.moving.wasTruncated }
 
     private func applyTruncation(_ source: PartitionLog) {
-        if let end = source.moving?.truncatedTo, end < cut ?? copy.logEndOffset { cut = end }
-        if source.moving?.truncatedTo != nil { first = nil }
-        source.moving?.truncatedTo = nil
+        guard let end = source.moving.takeTruncation() else { return }
+        if end < cut ?? copy.logEndOffset { cut = end }
+        first = nil
     }
 
     private func restartState(of source: PartitionLog) throws(LogMoveError) -> LogRestart? {
@@ -212,9 +211,10 @@ public final class LogMove {
         precondition(
             stage == .placed || stage == .closed,
             "only a copy that was renamed into place can be renamed back")
-        let truncatedTo = source.moving?.truncatedTo
+        let truncatedTo = source.moving.takeTruncation()
         source.endMoving()
-        source.moving = MovingState(truncatedTo: truncatedTo)
+        source.moving.start()
+        if let truncatedTo { source.moving.truncated(to: truncatedTo) }
         try writing { () throws(LogError) in try copy.rename(to: directory) }
         stage = .copying
     }
@@ -226,7 +226,7 @@ public final class LogMove {
         _ source: PartitionLog, movingItTo aside: String, now: Int64
     ) throws(LogMoveError) -> Replacement {
         precondition(stage == .closed, "the copy is not complete")
-        guard source.moving?.truncatedTo == nil, source.logStartOffset == logStartOffset,
+        guard !source.moving.wasTruncated, source.logStartOffset == logStartOffset,
             copy.logEndOffset >= source.firstSegmentOffset
         else {
             return .superseded
@@ -242,10 +242,10 @@ public final class LogMove {
         do throws(LogError) { try source.rename(to: aside) } catch { throw .original(error) }
         copy.config = source.config
         copy.inheritUploads(from: source)
-        copy.moving = MovingState()
-        copy.holdFlushes()
+        copy.moving.start()
+        copy.moving.holdFlushes(from: copy.flushedOffset)
         source.closeIdleFiles()
-        source.moving = nil
+        source.moving.end()
         stage = .replaced
         return .done
     }

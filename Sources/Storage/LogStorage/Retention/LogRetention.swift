@@ -37,7 +37,7 @@ extension PartitionLog {
     ///
     /// The uploader expires the records of a tiered log, unless `remote.log.copy.disable` is set.
     package func expire(now: Int64, upTo end: Offset) throws(LogError) -> [RetentionPlan.Reason] {
-        self.now = max(self.now, now)
+        advanceTime(to: now)
         if let tiering = config.tiering, tiering.mode != .backup {
             guard tiering.mode == .tiered, tiering.isCopyDisabled else { return [] }
         }
@@ -65,7 +65,7 @@ extension PartitionLog {
             return try applyLocalRetention(now: now, highWatermark: highWatermark)
         }
         for segment in segments.dropLast() { segment.closeFiles() }
-        let start = min(logStartOffset, storedManifest?.logStartOffset ?? logStartOffset)
+        let start = min(logStartOffset, manifest.stored?.logStartOffset ?? logStartOffset)
         return try deleteSegments(because: Array(reasons.prefix(segmentIndex(of: start))))
     }
 
@@ -82,12 +82,10 @@ extension PartitionLog {
                 result.bytes += segment.size
                 result.files += try renameForDeletion(segment)
             }
-            segments.removeFirst(given.count)
-            unsynced.segments.removeAll { segment in given.contains { $0 === segment } }
-            unsynced.names = true
+            segments.removeOldest(given.count)
+            unsynced.remove(given)
             let start = segments[0].baseOffset
-            for snapshot in snapshots where snapshot < start { try removeSnapshot(snapshot) }
-            snapshots.removeAll { $0 < start }
+            try snapshots.removeAll(in: directory, fileSystem) { $0 < start }
             return result
         }
     }

@@ -25,7 +25,7 @@ extension PartitionLog {
         guard config.tiering?.mode == .tiered else { return nil }
         let count = try localPlan(now: now, upTo: min(highWatermark, deletableEnd)).count
         let ends = segments.dropFirst().prefix(count).map(\.baseOffset)
-        let missing = ends.first { $0 > logStartOffset && !snapshots.contains($0) }
+        let missing = ends.first { $0 > logStartOffset && !snapshots.offsets.contains($0) }
         return missing.map(snapshotSource)
     }
 
@@ -73,8 +73,7 @@ extension PartitionLog {
 
     /// Returns whether recovery can rebuild the producer state without the records below `offset`.
     private func canStartLocally(at offset: Offset) -> Bool {
-        offset <= logStartOffset
-            || snapshots.contains(offset) && !unsynced.snapshots.contains(offset)
+        offset <= logStartOffset || snapshots.isDurable(offset)
     }
 
     /// Returns the segments below `end` that are past local retention. As in Kafka, it also

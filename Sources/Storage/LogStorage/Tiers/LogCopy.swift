@@ -6,18 +6,13 @@ extension PartitionLog {
     ///
     /// - Precondition: `end` is not below the log end offset.
     package func endCopy(at end: Offset, epochs history: [EpochStart]) throws(LogError) {
-        precondition(end >= logEndOffset, "a copy cannot end below its last batch")
         try failingLog { () throws(FileError) in
             if gapLimit != nil { try setGapLimit(end) }
-            if end > logEndOffset { allowGaps(below: end) }
-            logEndOffset = end
+            if end > logEndOffset { manifest.allowGaps(below: end) }
+            offsets.skip(to: end)
             producers.endOffset = end
             if end > active.baseOffset { try rollSegment(at: end, now: now) }
-            epochs = LeaderEpochCache()
-            for entry in history { epochs.assign(entry.epoch, at: entry.startOffset) }
-            epochs.truncate(fromStart: logStartOffset)
-            epochs.truncate(fromEnd: end)
-            unsynced.epochs = true
+            epochs.replace(with: LeaderEpochCache(history, from: logStartOffset, upTo: end))
         }
     }
 }

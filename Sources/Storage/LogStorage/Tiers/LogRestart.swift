@@ -34,30 +34,24 @@ extension PartitionLog {
             throw .corrupt("cannot restart \(topicPartition) at offset \(commit.start)")
         }
         let snapshot = try Self.validated(state.producerSnapshot)
-        var history = LeaderEpochCache()
-        for entry in state.epochs { history.assign(entry.epoch, at: entry.startOffset) }
-        history.truncate(fromStart: commit.start)
-        history.truncate(fromEnd: commit.offset)
-        self.now = max(self.now, now)
+        let history = LeaderEpochCache(state.epochs, from: commit.start, upTo: commit.offset)
+        advanceTime(to: now)
         try failingLog { () throws(FileError) in
             try leaveJournal()
             try lowerGapLimit(to: commit.offset)
             closeIdleFiles()
             try commit.write(history, snapshot, in: directory, fileSystem)
-            segments = [try commit.complete(in: directory, config, fileSystem, now: self.now)]
-            (logStartOffset, logEndOffset) = (commit.start, commit.offset)
-            (storedManifest, gaps) = (nil, GapRules(denseFrom: .zero))
-            epochs = history
-            snapshots = [commit.offset]
-            let replay = ProducerReplay(log: self, now: self.now)
-            producers = try replay.table(
-                upTo: commit.offset, segments, from: commit.offset, &snapshots)
-            tier.storedStart = hasRemoteHead ? commit.start : nil
-            tier.mayHaveStartFile = hasRemoteHead
-            unsynced.epochs = true
-            unsynced.snapshots = []
+            let segment = try commit.complete(in: directory, config, fileSystem, now: self.now)
+            segments = SegmentList([segment])
+            offsets.reset(start: commit.start, end: commit.offset)
+            manifest.removed()
+            epochs.replace(with: history)
+            snapshots = SnapshotFiles([commit.offset])
+            producers = try snapshots.restoreProducers(
+                upTo: commit.offset, of: segments, with: ProducerReplay(log: self, now: self.now))
+            tier.startStored(hasRemoteHead ? commit.start : nil)
             changedBelowEnd(commit.offset)
-            moving?.truncated(to: .zero)
+            moving.truncated(to: .zero)
         }
     }
 

@@ -84,7 +84,8 @@ extension PartitionLog {
                 segment: closed, largestTimestamp: timestamp, log: try slice(.log, segment.size),
                 offsetIndex: try slice(.offsetIndex, indexes.offset.count * OffsetIndex.entrySize),
                 timeIndex: try slice(.timeIndex, indexes.time.count * TimeIndex.entrySize),
-                transactionIndex: aborts, epochs: epochs.entries.filter { $0.startOffset < end },
+                transactionIndex: aborts,
+                epochs: epochs.cache.entries.filter { $0.startOffset < end },
                 producers: snapshotSource(at: end),
                 order: order(ofSegment: index), cleaningCount: tier.cleaningCount)
         }
@@ -112,7 +113,7 @@ extension PartitionLog {
     package func rollActiveSegment(olderThanMs ageMs: Int64, now: Int64) throws(LogError) -> Bool {
         guard let start = activeSegmentStartMs(now: now), now.saturatingDifference(start) >= ageMs
         else { return false }
-        self.now = max(self.now, now)
+        advanceTime(to: now)
         if let failure { throw .failed(failure) }
         do throws(FileError) {
             try rollSegment(at: logEndOffset, now: now)

@@ -53,7 +53,8 @@ extension PartitionLog {
         let first = segments[0].baseOffset
         return SnapshotSource(
             offset: offset, truncationCount: tier.truncationCount, directory: directory,
-            fileSystem: fileSystem, snapshots: snapshots.filter { $0 >= first && $0 <= offset },
+            fileSystem: fileSystem,
+            snapshots: snapshots.offsets.filter { $0 >= first && $0 <= offset },
             segments: segments[..<segmentIndex(of: offset)].map {
                 CleanerSegment(baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
             })
@@ -62,7 +63,7 @@ extension PartitionLog {
     /// Stores a rebuilt snapshot, unless the log has changed. The next flush syncs it.
     package func storeSnapshot(_ bytes: [UInt8], from source: SnapshotSource) throws(LogError) {
         let offset = source.offset
-        guard source.truncationCount == tier.truncationCount, !snapshots.contains(offset),
+        guard source.truncationCount == tier.truncationCount, !snapshots.offsets.contains(offset),
             segments[segmentIndex(of: offset)].baseOffset == offset
         else { return }
         try failingLog { () throws(FileError) in try writeSnapshot(bytes, at: offset) }

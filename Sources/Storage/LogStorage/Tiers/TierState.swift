@@ -2,12 +2,69 @@ import KafkaWire
 
 /// The state that a log keeps for tiered storage (KIP-405).
 struct TierState {
-    var uploadedEnd: Offset?
-    var truncationCount = 0
-    var cleaningCount = 0
-    /// The offset that `RemoteStartFile` is known to hold durably.
-    var storedStart: Offset?
-    var mayHaveStartFile = false
+    /// See the properties of `PartitionLog` with the same names.
+    private(set) var uploadedEnd: Offset?
+    private(set) var truncationCount = 0
+    private(set) var cleaningCount = 0
+    /// The offset that `RemoteStartFile` is known to hold durably. Local retention relies on it.
+    private(set) var storedStart: Offset?
+    private var mayHaveStartFile: Bool
+    /// Whether the next flush must write or remove `RemoteStartFile`.
+    private(set) var isStartUnsynced = false
+
+    /// Starts with the contents of `RemoteStartFile`; `nil` if there is none.
+    init(start: Offset?, isDurable: Bool) {
+        (storedStart, mayHaveStartFile) = (isDurable ? start : nil, start != nil)
+    }
+
+    // MARK: Uploads
+
+    /// Records the offset below which the remote store holds the log's records; `nil` if unknown.
+    mutating func uploaded(upTo end: Offset?) { uploadedEnd = end }
+
+    /// Invalidates the knowledge about the remote store, and the uploads in progress.
+    mutating func forgetUploads() {
+        uploadedEnd = nil
+        truncationCount += 1
+    }
+
+    /// Returns the revision of a newly cleaned segment, which invalidates its earlier exports.
+    mutating func nextRevision() -> Int {
+        cleaningCount += 1
+        return cleaningCount
+    }
+
+    fileprivate mutating func inheritUploads(from source: TierState) {
+        uploadedEnd = source.uploadedEnd
+        (truncationCount, cleaningCount) = (source.truncationCount, source.cleaningCount)
+    }
+
+    // MARK: The start file
+
+    fileprivate mutating func compareStart(with start: Offset?) {
+        isStartUnsynced = start == nil ? mayHaveStartFile : storedStart != start
+    }
+
+    /// Returns the change to the file for a flush that is starting.
+    mutating func beginStartChange(
+        to start: Offset?, in directory: String
+    ) -> RemoteStartFile.Change {
+        mayHaveStartFile = true
+        if start == nil { storedStart = nil }
+        return RemoteStartFile.Change(directory: directory, start: start)
+    }
+
+    /// Applies the result of that flush. If the log was truncated meanwhile, the file's contents
+    /// are treated as unknown.
+    mutating func completeStartChange(_ change: RemoteStartFile.Change, isCurrent: Bool) {
+        if isCurrent { return startStored(change.start) }
+        (storedStart, mayHaveStartFile) = (nil, true)
+    }
+
+    /// Records that the file durably holds `start` or, for `nil`, is removed.
+    mutating func startStored(_ start: Offset?) {
+        (storedStart, mayHaveStartFile) = (start, start != nil)
+    }
 }
 
 /// The two start offsets of a tiered log. The records from `logStartOffset` to `localStartOffset`,
@@ -22,7 +79,7 @@ extension PartitionLog {
     /// It is not stored, and is reset whenever `truncationCount` changes.
     package var uploadedEnd: Offset? {
         get { tier.uploadedEnd }
-        set { tier.uploadedEnd = newValue }
+        set { tier.uploaded(upTo: newValue) }
     }
 
     /// Changes whenever knowledge about the remote store becomes invalid: the log is truncated or
@@ -33,7 +90,7 @@ extension PartitionLog {
     package var cleaningCount: Int { tier.cleaningCount }
 
     /// The leader epochs of both tiers, ascending. The last one may have no records yet.
-    package var epochHistory: [EpochStart] { epochs.entries }
+    package var epochHistory: [EpochStart] { epochs.cache.entries }
 
     /// Whether the log start offset is stored instead of derived from the first segment. A flush
     /// then also makes the log start offset durable.
@@ -48,9 +105,9 @@ extension PartitionLog {
     /// Uploads and local retention wait for that.
     package var needsFlushForTiering: Bool {
         guard logEndOffset > .zero else { return false }
-        if unsynced.start { return true }
+        if tier.isStartUnsynced { return true }
         return config.tiering != nil
-            && (syncedClosedEnd < active.baseOffset || !unsynced.snapshots.isEmpty)
+            && (syncedClosedEnd < active.baseOffset || !snapshots.unsynced.isEmpty)
     }
 
     /// The end of the closed segments that are durable, with their indexes and leader epochs.
@@ -61,44 +118,20 @@ extension PartitionLog {
     /// Advances the log start offset to the first local segment, because the topic no longer uses
     /// tiered storage (KIP-950).
     package func dropRemoteHead() {
-        forgetUploads()
+        tier.forgetUploads()
         raiseStart(to: segments[0].baseOffset)
         updateUnsyncedStart()
     }
 
-    func forgetUploads() {
-        tier.uploadedEnd = nil
-        tier.truncationCount += 1
-    }
+    /// The offset that `RemoteStartFile` must hold; `nil` if the log must have no such file.
+    var startToStore: Offset? { keepsRemoteHead ? logStartOffset : nil }
 
     /// Records whether the next flush must write or remove `RemoteStartFile`.
-    func updateUnsyncedStart() {
-        unsynced.start =
-            keepsRemoteHead ? tier.storedStart != logStartOffset : tier.mayHaveStartFile
-    }
-
-    /// Returns the change to `RemoteStartFile` for a flush that is starting.
-    func beginStartChange() -> RemoteStartFile.Change {
-        let change = RemoteStartFile.Change(
-            directory: directory, start: keepsRemoteHead ? logStartOffset : nil)
-        tier.mayHaveStartFile = true
-        if change.start == nil { tier.storedStart = nil }
-        return change
-    }
-
-    /// Applies the result of that flush. If the log was truncated meanwhile, the file's contents
-    /// are treated as unknown.
-    func completeStartChange(_ change: RemoteStartFile.Change, isCurrent: Bool) {
-        tier.storedStart = isCurrent ? change.start : nil
-        tier.mayHaveStartFile = change.start != nil || !isCurrent
-        updateUnsyncedStart()
-    }
+    func updateUnsyncedStart() { tier.compareStart(with: startToStore) }
 
     /// Adopts the knowledge of the log that this copy replaces.
     func inheritUploads(from source: PartitionLog) {
-        tier.uploadedEnd = source.tier.uploadedEnd
-        tier.truncationCount = source.tier.truncationCount
-        tier.cleaningCount = source.tier.cleaningCount
+        tier.inheritUploads(from: source.tier)
         for segment in segments { segment.revision = tier.cleaningCount }
     }
 }
