@@ -33,7 +33,7 @@ extension QuorumReplica {
             state: stateName, leader: state.leaderID, vote: state.votedID,
             epoch: state.leaderEpoch, highWatermark: highWatermark.rawValue,
             logEndOffset: endOffset.rawValue, voterCount: voters.count,
-            upToDateMs: max(lastCommittedTimestamp, caughtUpMs), commits: commitWaits)
+            upToDateMs: max(commits.lastTimestamp, contact.caughtUpMs), commits: commits.latency)
     }
 
     /// Returns whether this member is the active leader, or has had a response from a leader within
@@ -44,7 +44,7 @@ extension QuorumReplica {
         // During long polls the responses are those to heartbeats, up to a fetch timeout apart.
         let margin = role.follower?.mayLongPoll == true ? settings.fetchTimeoutMs / 2 : 0
         let timeout = settings.fetchTimeoutMs + margin
-        return isActiveLeader || lastLeaderContact.map { now - $0 <= timeout } ?? false
+        return isActiveLeader || contact.last.map { now - $0 <= timeout } ?? false
     }
 
     /// The instant until which this member may assume that it leads, because a majority has fetched

@@ -14,6 +14,9 @@ public import LogStorage
 /// record is on a voter's disk before it counts, locally or in a fetch offset; a member votes at
 /// most once per epoch; committed records are never truncated; the high watermark advances only
 /// once a majority of the voters has a record of the leader's own epoch.
+///
+/// State that the roles and request handlers change has an owner type, and only that type's methods
+/// change it.
 public final class QuorumReplica {
     public let nodeID: BrokerID
     /// The id of the directory that holds the log.
@@ -22,35 +25,23 @@ public final class QuorumReplica {
     let settings: QuorumSettings
     let log: MetadataLog
     var random: any RandomNumberGenerator
-    /// The contents of `quorum-state`. Only `persist` changes it.
-    private(set) var state: QuorumState
-    var role: QuorumRole
-    /// The endpoint of the epoch's leader, once known.
-    var leaderEndpoint: QuorumEndpoint?
-    var controls: ControlHistory
-    /// The decoded batches above the high watermark.
-    public private(set) var uncommitted: [MetadataBatch] = []
-    /// One past the last record known to be committed. It never decreases.
-    public private(set) var highWatermark: Offset = .zero
+    var election: ElectionState
+    var commits: CommitState
     var requests = OutgoingRequests()
     var history = HistoryState()
+    var abstention = AbstentionState()
+    var contact: LeaderContact
+
+    /// Only `enter` changes it.
+    private(set) var role: QuorumRole
     /// The time of the current call.
-    var now: QuorumTime
+    private(set) var now: QuorumTime
     /// The number of role changes so far, used to detect whether a step changed the role.
     private(set) var transitions = 0
-    private(set) var effects: [QuorumEffect] = []
+    private var effects: [QuorumEffect] = []
     private var reportedLeadership: (leader: BrokerID?, epoch: LeaderEpoch)
     /// The fatal error that stopped this member, if any.
     public private(set) var failure: String?
-    /// The size in bytes of the records committed since the newest snapshot.
-    public internal(set) var bytesSinceSnapshot = 0
-    private(set) var lastCommittedTimestamp: Int64 = 0
-    private(set) var commitWaits = CommitLatency()
-    /// When a leader last responded to this member; `nil` before the first time.
-    var lastLeaderContact: QuorumInstant?
-    /// When this member was last known to have all committed records, in milliseconds since 1970.
-    var caughtUpMs: Int64 = 0
-    let openedAt: QuorumInstant
     /// The number of brokers in the cluster, with which a broker's retry backoff grows.
     public var brokerCount = 0
     /// Whether the leader's appends wait for `commitGroup` to be flushed.
@@ -74,13 +65,13 @@ public final class QuorumReplica {
         self.settings = settings
         self.random = random
         self.now = now
-        openedAt = now.monotonic
-        controls = ControlHistory(staticVoters: settings.staticVoters)
+        contact = LeaderContact(openedAt: now.monotonic)
+        commits = CommitState(staticVoters: settings.staticVoters)
         log = try MetadataLog(
             logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wall)
-        state = try QuorumState(in: log.directory, fileSystem)
+        election = try ElectionState(in: log.directory, fileSystem)
         role = .unattached(UnattachedRole(electionDeadline: .max))
-        reportedLeadership = (nil, LeaderEpoch(state.leaderEpoch))
+        reportedLeadership = (nil, LeaderEpoch(election.stored.leaderEpoch))
         try load(logDirectory)
     }
 
@@ -92,6 +83,15 @@ public final class QuorumReplica {
     public var setAside: SetAside? { log.log.setAside }
     /// One past the last record.
     public var endOffset: Offset { log.endOffset }
+    /// One past the last record known to be committed. It never decreases.
+    public var highWatermark: Offset { commits.highWatermark }
+    /// The decoded batches above the high watermark.
+    public var uncommitted: [MetadataBatch] { commits.uncommitted }
+    /// The size in bytes of the records committed since the newest snapshot.
+    public var bytesSinceSnapshot: Int { commits.bytesSinceSnapshot }
+    var controls: ControlHistory { commits.controls }
+    var state: QuorumState { election.stored }
+    var leaderEndpoint: QuorumEndpoint? { election.leaderEndpoint }
     /// The newest snapshot.
     public var latestSnapshot: SnapshotID? { log.snapshots.last }
     public var epoch: LeaderEpoch { LeaderEpoch(state.leaderEpoch) }
@@ -163,15 +163,16 @@ public final class QuorumReplica {
     ) throws(QuorumError) -> Offset {
         precondition(!records.isEmpty, "a metadata batch must not be empty")
         guard failure == nil, role.leader != nil else { throw .notLeader }
-        self.now = now
-        let bytes = try MetadataBatch.data(
-            records, at: endOffset, epoch: epoch, now: now.wall, version: version)
-        let batch = MetadataBatch(
-            baseOffset: endOffset, lastOffset: endOffset + Int64(records.count - 1), epoch: epoch,
-            timestamp: now.wall, byteCount: bytes.count, records: records)
-        try appendAsLeader(bytes, [batch])
-        perform(now) {}
-        return batch.lastOffset
+        let last = endOffset + Int64(records.count - 1)
+        try performAppend(now) { () throws(QuorumError) in
+            let bytes = try MetadataBatch.data(
+                records, at: endOffset, epoch: epoch, now: now.wall, version: version)
+            let batch = MetadataBatch(
+                baseOffset: endOffset, lastOffset: last, epoch: epoch, timestamp: now.wall,
+                byteCount: bytes.count, records: records)
+            try appendAsLeader(bytes, [batch])
+        }
+        return last
     }
 
     /// Starts a group of events whose appends share one flush. Call `commitGroup` before taking any
@@ -208,6 +209,15 @@ public final class QuorumReplica {
         } catch {
             fail("\(error)")
         }
+    }
+
+    /// Runs a leader's append like `perform`, but passes its error to the caller.
+    func performAppend(
+        _ now: QuorumTime, _ append: () throws(QuorumError) -> Void
+    ) throws(QuorumError) {
+        self.now = now
+        try append()
+        perform(now) {}
     }
 
     /// Performs the current role's due work, repeating after each role change.
@@ -251,21 +261,8 @@ public final class QuorumReplica {
         history.setChecked(false)
     }
 
-    /// Persists the election state, then makes it current.
-    func persist(_ next: QuorumState) throws(QuorumError) {
-        var next = next
-        next.dataVersion = controls.isReconfigurable ? 1 : 0
-        if next.dataVersion == 0 { next.votedDirectoryID = .zero }
-        next.currentVoters = next.dataVersion == 0 ? voters.ids.map(\.rawValue) : []
-        guard next != state else { return }
-        if !PlantedBug.unpersistedVote.isPlanted {
-            try next.write(in: log.directory, log.fileSystem)
-        }
-        state = next
-    }
-
     /// Emits a `leadership` effect if the leader or the epoch has changed since the last one.
-    func reportLeadership() {
+    private func reportLeadership() {
         let (leader, epoch) = leaderAndEpoch
         if leader == nodeID, !isActiveLeader { return emitLeadership(nil, epoch) }
         emitLeadership(leader, epoch)
@@ -282,104 +279,5 @@ public final class QuorumReplica {
         let span = settings.electionTimeoutMs
         let extra = span > 0 ? Int64.random(in: 0..<span, using: &random) : 0
         return now.monotonic + span + extra
-    }
-}
-
-// MARK: - Log
-
-extension QuorumReplica {
-    private func load(_ logDirectory: String) throws(QuorumError) {
-        if let id = log.snapshots.last {
-            try log.startBehindNewestSnapshot()
-            let contents = try log.contents(of: id)
-            install(contents, id)
-        } else if let (version, voters) = try QuorumFormat.readFirstControls(
-            in: logDirectory, log.fileSystem)
-        {
-            controls.replace(
-                with: SnapshotContents(kraftVersion: version, voters: voters),
-                at: ControlHistory.formatted)
-        }
-        guard highWatermark >= log.startOffset else {
-            throw .corrupt(
-                directory,
-                "the log starts at offset \(log.startOffset), and no snapshot covers the records "
-                    + "before it")
-        }
-        try log.forEachBatch(from: highWatermark, upTo: log.endOffset) { take($0) }
-        // A controller writes metadata records only once the first batch of its epoch is committed.
-        let lastActive = uncommitted.last { !$0.records.isEmpty }?.epoch
-        let start = uncommitted.first { $0.epoch == lastActive }
-        if let start, case .leaderChange? = start.controls.first {
-            history.provenEnd = start.lastOffset + 1
-        }
-        if endOffset < log.committed.offset, isVoter, voters.count == 1, discoveryEndpoints.isEmpty
-        {
-            throw .lostRecords(directory, end: endOffset, committed: log.committed.offset)
-        }
-        if log.lastEpoch > epoch {
-            // The log has a newer epoch than `quorum-state`. Move to that epoch, in which this
-            // member's vote is unknown.
-            try persist(
-                QuorumState(leaderEpoch: log.lastEpoch.rawValue, dataVersion: state.dataVersion))
-        }
-    }
-
-    /// Replaces the in-memory state with a snapshot.
-    func install(_ contents: SnapshotContents, _ id: SnapshotID) {
-        controls.replace(with: contents, at: id.endOffset + -1)
-        uncommitted = []
-        highWatermark = max(highWatermark, id.endOffset)
-        bytesSinceSnapshot = 0
-        lastCommittedTimestamp = contents.lastTimestamp
-        emit(.installed(id, contents))
-    }
-
-    private func take(_ batch: MetadataBatch) {
-        controls.apply(batch)
-        uncommitted.append(batch)
-    }
-
-    /// Appends batches, given both as bytes and decoded, and flushes them unless a group is open.
-    ///
-    /// A broker that is not a voter does not flush: no commit depends on its copy, and after a
-    /// power failure it fetches the lost records before it opens its partitions.
-    func append(_ bytes: [UInt8], _ batches: [MetadataBatch]) throws(QuorumError) {
-        try log.append(bytes)
-        for batch in batches { take(batch) }
-        if !isGrouping, settings.mayVote || voters.contains(key) { try log.flush() }
-    }
-
-    /// Truncates the records that diverge from the leader's log.
-    func truncate(to offset: Offset) throws(QuorumError) {
-        guard offset >= committedEnd else {
-            throw conflict(
-                "its log diverges at offset \(offset), below the high watermark \(committedEnd)")
-        }
-        emit(.report(.truncatesLog(at: offset)))
-        try log.truncate(to: offset)
-        uncommitted.removeAll { $0.lastOffset >= log.endOffset }
-        controls.truncate(to: log.endOffset)
-    }
-
-    /// Advances the high watermark and emits the newly committed batches.
-    func commit(upTo offset: Offset) throws(QuorumError) {
-        history.hasJoined = true
-        guard offset > highWatermark else { return }
-        try log.noteCommitted(upTo: offset)
-        highWatermark = offset
-        let count = uncommitted.prefix { $0.lastOffset < offset }.count
-        guard count > 0 else { return }
-        let batches = Array(uncommitted[..<count])
-        uncommitted.removeFirst(count)
-        for batch in batches {
-            bytesSinceSnapshot += batch.byteCount
-            lastCommittedTimestamp = max(lastCommittedTimestamp, batch.timestamp)
-            if role.leader != nil, batch.epoch == epoch {
-                commitWaits.count += 1
-                commitWaits.waitedMs += max(0, now.wall - batch.timestamp)
-            }
-        }
-        emit(.committed(batches))
     }
 }

@@ -11,6 +11,31 @@ struct LongerLog {
     static let lifetimeMs: Int64 = 30_000
 }
 
+/// The evidence that keeps a member out of elections, since it last caught up with a leader.
+struct AbstentionState {
+    private var longest: LongerLog?
+    private var skippedElections = 0
+
+    /// Returns the longest log that a peer has reported, unless that evidence has expired.
+    func longerLog(now: QuorumInstant) -> LongerLog? {
+        longest.flatMap { $0.expiry > now ? $0 : nil }
+    }
+
+    /// Records that the next leader's log must reach `end`. Weaker evidence never replaces stronger
+    /// evidence that still counts.
+    mutating func require(_ end: Offset, reportedBy node: BrokerID, now: QuorumInstant) {
+        guard end > .zero, end >= longerLog(now: now)?.end ?? .zero else { return }
+        longest = LongerLog(node: node, end: end, expiry: now + LongerLog.lifetimeMs)
+    }
+
+    /// Counts a skipped election. Returns whether to report it: the first one is routine for a
+    /// voter that lags during a failover.
+    mutating func skipElection() -> Bool {
+        defer { skippedElections += 1 }
+        return skippedElections % 30 == 1
+    }
+}
+
 /// Keeps voters that have lost records from electing a leader without them (ADR 53).
 ///
 /// Raft assumes that disks never forget, and then a candidate that lacks committed records cannot
@@ -20,15 +45,8 @@ extension QuorumReplica {
     func notePeerLog(of node: Int32, end: Int64, highWatermark: Int64 = -1) {
         // Records that are not known to be committed rule out only an empty leader.
         let required = Offset(max(min(end, 1), highWatermark == .max ? 0 : highWatermark))
-        guard node >= 0, role.leader == nil, required > .zero,
-            required >= longerLog?.end ?? .zero
-        else { return }
-        history.longerLog = LongerLog(
-            node: BrokerID(node), end: required, expiry: now.monotonic + LongerLog.lifetimeMs)
-    }
-
-    private var longerLog: LongerLog? {
-        history.longerLog.flatMap { $0.expiry > now.monotonic ? $0 : nil }
+        guard node >= 0, role.leader == nil else { return }
+        abstention.require(required, reportedBy: BrokerID(node), now: now.monotonic)
     }
 
     /// Returns why this member must not help to elect a log that ends at `end`, or `nil` if it may.
@@ -41,7 +59,9 @@ extension QuorumReplica {
             return "its metadata log ends at offset \(end), but was committed up to offset "
                 + "\(log.committed.offset)"
         }
-        guard let longerLog, end < longerLog.end else { return nil }
+        guard let longerLog = abstention.longerLog(now: now.monotonic), end < longerLog.end else {
+            return nil
+        }
         return "its metadata log ends at offset \(end), and node \(longerLog.node.rawValue) has "
             + "a longer one"
     }
@@ -52,10 +72,8 @@ extension QuorumReplica {
         guard let reason = objection(toLogEndingAt: endOffset),
             !PlantedBug.staleCandidate.isPlanted
         else { return false }
-        // The first time is routine for a voter that lags during a failover.
-        if history.abstentions % 30 == 1 { emit(.report(.abstains(reason))) }
-        history.abstentions += 1
-        leaderEndpoint = nil
+        if abstention.skipElection() { emit(.report(.abstains(reason))) }
+        election.forgetLeaderEndpoint()
         let deadline = max(electionDeadline(), now.monotonic + 1)
         enter(.unattached(UnattachedRole(electionDeadline: deadline)))
         return true
@@ -63,8 +81,7 @@ extension QuorumReplica {
 
     /// Lets this member take part in elections again, because it has all committed records.
     func endAbstention() throws(QuorumError) {
-        history.longerLog = nil
-        history.abstentions = 0
+        abstention = AbstentionState()
         try log.setReplacement(false)
     }
 }

@@ -2,31 +2,6 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 
-/// A member's knowledge of how the logs of other nodes relate to its own.
-struct HistoryState {
-    /// Whether the current leader has passed the check, or cannot be checked.
-    private(set) var isChecked = false
-    /// The check to send, cached until the role or the log changes.
-    var check: HistoryCheck?
-    /// Whether some leader's log has continued this member's since it started.
-    var hasJoined = false
-    /// Whether this member stopped because its leader has a different history.
-    var hasConflict = false
-    /// The offset below which the log's contents proved it to be committed when it was opened.
-    var provenEnd = Offset.zero
-    var longerLog: LongerLog?
-    /// The number of elections that this member has skipped since it last caught up.
-    var abstentions = 0
-    /// The responses of a leader whose epoch is older than this member's committed records: how
-    /// many were counted, and when the next one counts.
-    var outdatedLeader: (epoch: Int32, count: Int, next: QuorumInstant)?
-
-    mutating func setChecked(_ isChecked: Bool) {
-        self.isChecked = isChecked
-        check = nil
-    }
-}
-
 /// A fetch of records that this member already has, to compare them with the leader's.
 struct HistoryCheck: Equatable {
     /// The fetch offset, which is in the last committed batch, and that batch's epoch.
@@ -46,9 +21,6 @@ extension QuorumReplica {
     /// How much later than a snapshot's timestamp its last batch may be. Kafka may take the two
     /// from different clock readings.
     private static let timestampToleranceMs: Int64 = 1000
-    /// The number of fetch timeouts after which a leader of an old epoch cannot be a deposed one,
-    /// which resigns after one and a half.
-    private static let outdatedLeaderLimit = 8
 
     /// Whether this member's committed records are known to be part of the quorum's history.
     public var sharesHistory: Bool { history.hasJoined || committedEnd == .zero }
@@ -63,16 +35,20 @@ extension QuorumReplica {
     /// Returns the check that must precede the next ordinary fetch, if any.
     func dueHistoryCheck() throws(QuorumError) -> HistoryCheck? {
         guard !history.isChecked, committedEnd > .zero else { return nil }
-        if let check = history.check { return check }
+        if history.check == nil { history.start(try newHistoryCheck()) }
+        return history.check
+    }
+
+    private func newHistoryCheck() throws(QuorumError) -> HistoryCheck {
         let last = committedEnd + -1
-        history.check = HistoryCheck(offset: last, epoch: log.epoch(before: committedEnd))
-        guard last >= log.startOffset, last < endOffset else { return history.check }
+        guard last >= log.startOffset, last < endOffset else {
+            return HistoryCheck(offset: last, epoch: log.epoch(before: committedEnd))
+        }
         let bytes = try log.read(from: last, maxBytes: Self.comparedBytes)
         let batches = try MetadataBatch.headers(in: bytes, path: directory)
-        history.check = HistoryCheck(
+        return HistoryCheck(
             offset: max(batches[0].baseOffset, log.startOffset),
             epoch: batches[0].partitionLeaderEpoch, batches: batches, byteCount: bytes.count)
-        return history.check
     }
 
     func fetchRequest(for check: HistoryCheck) -> FetchRequest {
@@ -123,8 +99,8 @@ extension QuorumReplica {
     /// Returns the offset of a difference that no election can have caused.
     private func firstDifference(_ check: HistoryCheck, _ theirs: [RecordBatchHeader]) -> Offset? {
         if check.batches.isEmpty {
-            let latest = lastCommittedTimestamp.saturatingSum(Self.timestampToleranceMs)
-            let isLater = lastCommittedTimestamp > 0 && theirs[0].maxTimestamp > latest
+            let latest = commits.lastTimestamp.saturatingSum(Self.timestampToleranceMs)
+            let isLater = commits.lastTimestamp > 0 && theirs[0].maxTimestamp > latest
             return isLater || theirs[0].partitionLeaderEpoch != check.epoch ? check.offset : nil
         }
         guard let (own, other) = zip(check.batches, theirs).first(where: { $0.0.crc != $0.1.crc })
@@ -151,15 +127,10 @@ extension QuorumReplica {
     /// member has committed records of a later epoch.
     func noteClaim(of leader: BrokerID, toLead epoch: Int32) throws(QuorumError) {
         guard state.leaderEpoch > epoch, committedEnd > .zero,
-            case let committed = log.epoch(before: committedEnd), epoch < committed.rawValue
+            case let committed = log.epoch(before: committedEnd), epoch < committed.rawValue,
+            history.countOutdatedLeader(
+                of: epoch, now: now.monotonic, fetchTimeoutMs: settings.fetchTimeoutMs)
         else { return }
-        var count = 1
-        if let known = history.outdatedLeader, known.epoch == epoch {
-            guard now.monotonic >= known.next else { return }
-            count += known.count
-        }
-        history.outdatedLeader = (epoch, count, now.monotonic + settings.fetchTimeoutMs)
-        guard count > Self.outdatedLeaderLimit else { return }
         throw conflict(
             "it leads epoch \(epoch), but records of epoch \(committed) are committed", with: leader
         )
@@ -173,7 +144,7 @@ extension QuorumReplica {
         } catch {
             return error
         }
-        history.hasConflict = true
+        history.conflicted()
         return .differentHistory(directory, leader: leader?.rawValue ?? leaderID, reason: reason)
     }
 }

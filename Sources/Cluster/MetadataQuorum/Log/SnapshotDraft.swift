@@ -23,7 +23,7 @@ public struct SnapshotDraft: Sendable {
         directory = quorum.log.directory
         fileSystem = quorum.log.fileSystem
         contents = SnapshotContents(
-            lastTimestamp: quorum.lastCommittedTimestamp,
+            lastTimestamp: quorum.commits.lastTimestamp,
             kraftVersion: quorum.controls.kraftVersion(before: end).map {
                 KRaftVersionRecord(kRaftVersion: $0)
             },
@@ -65,9 +65,9 @@ extension QuorumReplica {
             }
         }
         log.note(draft.id)
-        bytesSinceSnapshot = max(0, bytesSinceSnapshot - draft.byteCount)
+        commits.snapshotWritten(covering: draft.byteCount)
         try log.clean(now: now.wall)
-        controls.trim(before: log.startOffset)
+        commits.trim(before: log.startOffset)
     }
 
     /// Writes a snapshot synchronously.

@@ -69,10 +69,7 @@ extension QuorumReplica {
         }
         guard state.leader == nil, isUpToDate else { return false }
         sometimes(.voteGranted)
-        var next = state
-        next.votedID = candidate.id.rawValue
-        next.votedDirectoryID = candidate.directoryID
-        try persist(next)
+        try election.vote(for: candidate, in: epoch, controls)
         // Reset the election timeout to give the candidate time to win.
         if case .prospective = role {
             try becomeProspective()

@@ -32,12 +32,12 @@ extension QuorumReplica {
         guard !controls.isReconfigurable else { return }
         precondition(
             upgradeBlocker == nil, "cannot upgrade kraft.version while a voter is not ready")
-        self.now = now
-        try appendControls([
-            .kraftVersion(KRaftVersionRecord(kRaftVersion: 1)),
-            .voters(votersToWrite(role).record),
-        ])
-        perform(now) {}
+        try performAppend(now) { () throws(QuorumError) in
+            try appendControls([
+                .kraftVersion(KRaftVersionRecord(kRaftVersion: 1)),
+                .voters(votersToWrite(role).record),
+            ])
+        }
     }
 
     /// Returns the voters as they have reported themselves, including this member.

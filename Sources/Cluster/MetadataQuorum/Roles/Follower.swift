@@ -38,13 +38,7 @@ extension QuorumReplica {
         of leader: BrokerID, at endpoint: QuorumEndpoint, in epoch: LeaderEpoch
     ) throws(QuorumError) {
         precondition(leader != nodeID, "a node must not follow itself")
-        var next = QuorumState(leaderID: leader.rawValue, leaderEpoch: epoch.rawValue)
-        if epoch == self.epoch {
-            next.votedID = state.votedID
-            next.votedDirectoryID = state.votedDirectoryID
-        }
-        try persist(next)
-        leaderEndpoint = endpoint
+        try election.follow(leader, at: endpoint, in: epoch, controls)
         let timeout = settings.fetchTimeoutMs
         enter(
             .follower(
@@ -184,8 +178,8 @@ extension QuorumReplica {
     func recordSuccessfulFetch(_ role: FollowerRole) {
         role.hasFetched = true
         role.isFetching = true
-        history.outdatedLeader = nil
-        lastLeaderContact = now.monotonic
+        history.forgetOutdatedLeader()
+        contact.responded(at: now)
         role.fetchDeadline = now.monotonic + settings.fetchTimeoutMs
     }
 
@@ -229,7 +223,7 @@ extension QuorumReplica {
         try commit(upTo: min(Offset(reply.highWatermark), endOffset))
         role.isCaughtUp = reply.highWatermark >= 0 && highWatermark >= Offset(reply.highWatermark)
         if role.isCaughtUp {
-            caughtUpMs = now.wall
+            contact.caughtUp(at: now)
             try endAbstention()
         }
         return true

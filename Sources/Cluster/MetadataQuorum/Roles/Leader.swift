@@ -172,8 +172,7 @@ final class LeaderRole {
 extension QuorumReplica {
     func becomeLeader(grantedBy voters: Set<BrokerID>) throws(QuorumError) {
         sometimes(.candidateElected)
-        try persist(QuorumState(leaderID: nodeID.rawValue, leaderEpoch: epoch.rawValue))
-        leaderEndpoint = settings.listeners.first?.endpoint
+        try election.lead(as: nodeID, at: settings.listeners.first?.endpoint, controls)
         let role = LeaderRole(
             own: key, voters: self.voters, epochStart: endOffset,
             quorumDeadline: now.monotonic + checkQuorumMs, now: now.monotonic)

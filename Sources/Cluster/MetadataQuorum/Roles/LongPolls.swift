@@ -28,8 +28,8 @@ extension QuorumReplica {
         role.nextLeaderCheck = .max
         role.mayLongPoll = role.isFetching && (intervalMs ?? .max) <= settings.fetchTimeoutMs
         guard role.mayLongPoll else { return }
-        lastLeaderContact = now.monotonic
-        if role.isCaughtUp { caughtUpMs = now.wall }
+        contact.responded(at: now)
+        if role.isCaughtUp { contact.caughtUp(at: now) }
     }
 
     /// Records that a heartbeat has failed. A long poll is replaced with a short one, because its
@@ -46,7 +46,7 @@ extension QuorumReplica {
     /// Returns the time of the next leader check. The voters keep a silent leader for a fetch
     /// timeout, so an earlier check would be in vain.
     func leaderCheckDue(_ role: FollowerRole) -> QuorumInstant {
-        max(role.nextLeaderCheck, (lastLeaderContact ?? openedAt) + settings.fetchTimeoutMs)
+        max(role.nextLeaderCheck, contact.silentSince + settings.fetchTimeoutMs)
     }
 
     /// Queries a random voter other than the leader.
@@ -80,7 +80,7 @@ extension QuorumReplica {
     func retryBackoff() -> Int64 {
         let base = settings.retryBackoffMs
         guard !settings.mayVote, !settings.isRetryBackoffExplicit else { return base }
-        let since = lastLeaderContact.map { $0 + 3 * settings.fetchTimeoutMs } ?? openedAt
+        let since = contact.last.map { $0 + 3 * settings.fetchTimeoutMs } ?? contact.openedAt
         let longest = min(
             Self.maxRetryBackoffMs, max(Int64(brokerCount / 4), (now.monotonic - since) / 8))
         guard longest > base else { return base }

@@ -17,11 +17,7 @@ extension QuorumReplica {
 
     func becomeCandidate() throws(QuorumError) {
         precondition(mayStartElection, "only a voter may become a candidate")
-        try persist(
-            QuorumState(
-                leaderEpoch: try nextEpoch().rawValue, votedID: nodeID.rawValue,
-                votedDirectoryID: directoryID))
-        leaderEndpoint = nil
+        try election.vote(for: key, in: try nextEpoch(), controls)
         let nominee = nominee(formerLeader: nil)
         enter(.candidate(nominee))
         emit(.report(.requestsVotes(epoch)))

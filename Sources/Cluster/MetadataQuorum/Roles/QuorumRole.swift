@@ -8,7 +8,7 @@ import KafkaWire
 ///     resigned ◀── no majority fetches ── leader ◀───────────────────────────── of votes
 ///     follower ── fetch timeout ──▶ prospective;  any ── leader of the epoch known ──▶ follower
 ///
-/// The epoch, leader and vote are in `QuorumReplica.state`, which mirrors the file on disk.
+/// The epoch, leader and vote are in `ElectionState`, which mirrors the file on disk.
 enum QuorumRole {
     case unattached(UnattachedRole)
     case follower(FollowerRole)

@@ -38,7 +38,7 @@ extension QuorumReplica {
     }
 
     func enterResigned(successors: [MemberKey], isHandover: Bool) {
-        leaderEndpoint = settings.listeners.first?.endpoint
+        election.resign(at: settings.listeners.first?.endpoint)
         enter(
             .resigned(
                 ResignedRole(

@@ -30,15 +30,7 @@ extension QuorumReplica {
     /// Becomes unattached in an epoch that has no known reachable leader.
     func becomeUnattached(in epoch: LeaderEpoch) throws(QuorumError) {
         let deadline = remainingElectionDeadline()
-        var next = QuorumState(leaderEpoch: epoch.rawValue)
-        if epoch == self.epoch {
-            // Keep the leader and the vote, so that the member cannot vote twice.
-            next.leaderID = state.leaderID
-            next.votedID = state.votedID
-            next.votedDirectoryID = state.votedDirectoryID
-        }
-        try persist(next)
-        leaderEndpoint = nil
+        try election.detach(in: epoch, controls)
         enter(.unattached(UnattachedRole(electionDeadline: deadline)))
     }
 
