@@ -1,4 +1,5 @@
 import BrokerCore
+import Coordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
@@ -174,7 +175,7 @@ final class LoopShell: @unchecked Sendable {
         /// The controller's requests to other nodes, whose connections this loop serves.
         var requests: [PeerRequest] = []
         var wakes: [WaitTicket] = []
-        var completions: [(ticket: WaitTicket, message: any KafkaMessage)] = []
+        var completions: [(ticket: WaitTicket, result: WaitResult)] = []
     }
 
     /// Applies the latest view and then the controller's effects, with one wakeup of the loop. May
@@ -185,8 +186,8 @@ final class LoopShell: @unchecked Sendable {
             let now = beginEvent()
             if !delivery.wakes.isEmpty { core.woken(delivery.wakes, now: now) }
             drain()
-            for (ticket, message) in delivery.completions {
-                core.completed(ticket, message: message, now: clock.now)
+            for (ticket, result) in delivery.completions {
+                core.completed(ticket, with: result, now: clock.now)
                 drain()
             }
         }
@@ -364,7 +365,7 @@ final class LoopShell: @unchecked Sendable {
         case .brokerDisconnected(let id, let epoch):
             node.onController { $0.brokerDisconnected(id, epoch: epoch) }
         case .isr(let proposals): node.onController { $0.propose(proposals) }
-        case .complete(let ticket, let message): node.complete(ticket, message)
+        case .complete(let ticket, let result): node.complete(ticket, result)
         case .reloadCoordinator(let cell): node.onController { $0.reloadCoordinator(cell) }
         case .directoryFailed(let path, let error): node.directoryFailed(path, error)
         case .report(let event): log.report(event)

@@ -1,6 +1,7 @@
 import BrokerCore
 import BrokerMetrics
 import ClusterController
+import Coordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
@@ -256,11 +257,11 @@ final class NodeShell: @unchecked Sendable {
     func submit(_ job: BackgroundJob) {
         (job.isValidation ? validators : pool).submit { [self] state in
             guard case .active = state else { return }
-            let result = job.run()
-            if let push = result.clientMetrics { fold.take(push) }
-            wake(result.wakes, except: nil)
-            for (directory, error) in result.failures { directoryFailed(directory, error) }
-            complete(job.ticket, result.message)
+            let (result, effects) = job.run()
+            if let push = effects.clientMetrics { fold.take(push) }
+            wake(effects.wakes, except: nil)
+            for (directory, error) in effects.failures { directoryFailed(directory, error) }
+            complete(job.ticket, result)
             requestMoves()
         }
     }
@@ -292,10 +293,10 @@ final class NodeShell: @unchecked Sendable {
         controllerThread?.submit { $0.fail(directory: path, error: error) }
     }
 
-    /// Completes a delayed request with `message`, on the request's loop.
-    func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
+    /// Completes a delayed request or a callback with `result`, on its loop.
+    func complete(_ ticket: WaitTicket, _ result: WaitResult) {
         loops[Int(ticket.loop)].submit { core, now in
-            core.completed(ticket, message: message, now: now)
+            core.completed(ticket, with: result, now: now)
         }
     }
 

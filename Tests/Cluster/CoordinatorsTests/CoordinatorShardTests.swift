@@ -23,12 +23,12 @@ import Testing
     }
 
     private func sums(_ output: CoordinatorShard<CounterMachine>.Output) -> [Int32] {
-        output.replies.compactMap { ($0.message as? HeartbeatResponse)?.throttleTimeMs }
+        output.replies.compactMap { $0.result.heartbeat?.throttleTimeMs }
     }
 
     private func errors(_ output: CoordinatorShard<CounterMachine>.Output) -> [KafkaError] {
         output.replies.compactMap {
-            ($0.message as? HeartbeatResponse).flatMap { KafkaError(rawValue: $0.errorCode) }
+            $0.result.heartbeat.flatMap { KafkaError(rawValue: $0.errorCode) }
         }
     }
 
@@ -126,5 +126,11 @@ import Testing
         #expect(CoordinatorPartition.of("", partitions: 50) == 0)
         // This string's Java hash code is `Int32.min`.
         #expect(CoordinatorPartition.of("polygenelubricants", partitions: 50) == 0)
+    }
+}
+
+extension WaitResult {
+    fileprivate var heartbeat: HeartbeatResponse? {
+        if case .response(let message) = self { message as? HeartbeatResponse } else { nil }
     }
 }

@@ -233,7 +233,7 @@ final class GroupTranscript {
     // MARK: Results
 
     private func take(_ output: CoordinatorShard<GroupMachine>.Output) {
-        for (caller, message) in output.replies {
+        for case (let caller, .response(let message)) in output.replies {
             add("#\(caller.request) \(GroupTranscriptText.answer(message))")
         }
     }

@@ -184,7 +184,7 @@ final class TransactionTranscript {
     // MARK: Results
 
     private func take(_ output: CoordinatorShard<TransactionMachine>.Output) {
-        for (caller, message) in output.replies {
+        for case (let caller, .response(let message)) in output.replies {
             lines.append("#\(caller.request) \(Self.text(message))")
         }
         for command in output.commands {

@@ -1,4 +1,5 @@
 import ClusterController
+import Coordinators
 import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
@@ -100,11 +101,11 @@ enum ControllerWork: Sendable {
     /// controller.
     case decide(any ControllerRequest, DecisionContext, isForwarded: Bool)
     /// Allocates an unused producer id from this broker's block.
-    case producerID(@Sendable (Result<ProducerID, KafkaError>) -> any KafkaMessage)
+    case producerID(@Sendable (Result<ProducerID, KafkaError>) -> WaitResult)
     /// Auto-creates the topics that a request needs, on whichever node is the active controller.
     /// The response is built from the result and from this node's metadata at that time.
     case createTopics(
-        CreateTopicsRequest, @Sendable (CreateTopicsResponse, Controller) -> any KafkaMessage)
+        CreateTopicsRequest, @Sendable (CreateTopicsResponse, Controller) -> WaitResult)
     /// A request from another node to this member of the metadata quorum.
     case quorum(QuorumMessage, version: Int16)
 }

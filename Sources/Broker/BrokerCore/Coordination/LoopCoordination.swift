@@ -50,27 +50,24 @@ extension BrokerLoop: CoordinatorServices {
         guard !addition.transactionalID.isEmpty else {
             return then(addition.partitions.mapped { _ in .invalidRequest }, now)
         }
-        consult(
-            view.transactionShard(of: addition.transactionalID), now: now,
-            failed: { JoinResponse.message(.failure($0)) },
-            { machine, caller, moment in
-                if verifyOnly {
-                    machine.verifyPartitions(addition, Respondent(caller, JoinResponse.message))
-                } else {
-                    machine.addPartitions(
-                        addition, Respondent(caller) { JoinResponse.message($0.map { [:] }) },
-                        moment
-                    )
-                }
-            },
-            then: { message, now in
-                guard let response = message as? AddPartitionsToTxnResponse else {
-                    preconditionFailure(
-                        "the transaction coordinator returned an unexpected response type for "
-                            + "AddPartitionsToTxn")
-                }
-                then(response.errors(for: addition.partitions), now)
-            })
+        func finish(_ result: Result<[TopicPartition: KafkaError], KafkaError>, _ now: ClockReading)
+        {
+            switch result {
+            case .success(let errors):
+                then(addition.partitions.mapped { errors[$0, default: .none] }, now)
+            case .failure(let error): then(addition.partitions.mapped { _ in error }, now)
+            }
+        }
+        let shard = view.transactionShard(of: addition.transactionalID)
+        if verifyOnly {
+            consult(
+                shard, now: now, { machine, reply, _ in machine.verifyPartitions(addition, reply) },
+                then: finish)
+        } else {
+            consult(shard, now: now, { $0.addPartitions(addition, $1, $2) }) { result, now in
+                finish(result.map { [:] }, now)
+            }
+        }
     }
 
     func joinViaAnyBroker(
@@ -101,30 +98,38 @@ extension BrokerLoop: CoordinatorServices {
 
     // MARK: Operations of the loop itself
 
-    /// Runs a coordinator operation on behalf of this loop and passes the state machine's response
-    /// to `then`.
-    func consult<Machine>(
+    /// Runs a coordinator operation on behalf of this loop. `then` receives the value with which
+    /// the state machine replies, or the error with which the coordinator failed.
+    func consult<Machine, Value: Sendable>(
         _ cell: ShardCell<Machine>?, now: ClockReading,
-        failed: (KafkaError) -> any KafkaMessage,
-        _ operation: (Machine, Caller, Moment) -> Void,
-        then: @escaping (any KafkaMessage, ClockReading) -> Void
+        _ operation: (Machine, Respondent<Value>, Moment) -> Void,
+        then: @escaping (Result<Value, KafkaError>, ClockReading) -> Void
     ) {
-        guard let cell else { return then(failed(.notCoordinator), now) }
-        let ticket = delayed.add(continuation: then)
+        guard let cell else { return then(.failure(.notCoordinator), now) }
+        let callback = delayed.callback(then)
         let error = cell.run(on: self, now: now) { machine, moment in
-            operation(machine, ticket, moment)
+            operation(machine, Respondent(callback), moment)
         }
-        if let error { completed(ticket, message: failed(error), now: now) }
+        if let error {
+            completed(callback.ticket, with: callback.result(.failure(error)), now: now)
+        }
     }
 
-    /// Submits work to the node's controller thread on behalf of this loop and passes the response
-    /// to `then`.
-    func consultController(
-        _ work: ControllerWork,
-        then: @escaping (any KafkaMessage, ClockReading) -> Void
+    /// Creates topics on behalf of this loop, and passes the controller's response to `then`.
+    func createTopics(
+        _ request: CreateTopicsRequest, then: @escaping (CreateTopicsResponse, ClockReading) -> Void
     ) {
-        let ticket = delayed.add(continuation: then)
-        emit(.controller(ControllerJob(ticket: ticket, work: work)))
+        let callback = delayed.callback(then)
+        let work = ControllerWork.createTopics(request) { created, _ in callback.result(created) }
+        emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
+    }
+
+    /// Allocates a producer id from this broker's block, and passes it to `then`.
+    func allocateProducerID(then: @escaping (Result<ProducerID, KafkaError>, ClockReading) -> Void)
+    {
+        let callback = delayed.callback(then)
+        let work = ControllerWork.producerID { callback.result($0) }
+        emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
     }
 
     /// Requests the follow-up work for appends to a coordinator's log: wakes delayed requests,
@@ -138,12 +143,12 @@ extension BrokerLoop: CoordinatorServices {
         }
     }
 
-    /// Delivers a response to a request on this loop or another.
-    func deliver(_ message: any KafkaMessage, to ticket: WaitTicket, now: ClockReading) {
+    /// Delivers a result to a request or callback on this loop or another.
+    func deliver(_ result: WaitResult, to ticket: WaitTicket, now: ClockReading) {
         if ticket.loop == index {
-            completed(ticket, message: message, now: now)
+            completed(ticket, with: result, now: now)
         } else {
-            emit(.complete(ticket, message))
+            emit(.complete(ticket, result))
         }
     }
 
@@ -173,17 +178,4 @@ extension BrokerLoop: CoordinatorServices {
     /// Runs a coordinator task on this event loop, such as activating a coordinator whose log has
     /// been loaded, or deleting the committed offsets of a deleted topic.
     public func run(_ task: CoordinatorTask, now: ClockReading) { task.run(self, now) }
-}
-
-/// Encodes the coordinator's result as the response that a remote broker would send.
-private enum JoinResponse {
-    @Sendable static func message(
-        _ result: Result<[TopicPartition: KafkaError], KafkaError>
-    ) -> any KafkaMessage {
-        switch result {
-        case .success(let errors):
-            AddPartitionsToTxnResponse(resultsByTransaction: [.init(topicResults: .init(errors))])
-        case .failure(let error): AddPartitionsToTxnResponse(errorCode: error.rawValue)
-        }
-    }
 }

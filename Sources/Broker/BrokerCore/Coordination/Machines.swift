@@ -10,11 +10,7 @@ extension GroupMachine: HostedMachine {
     ) {
         switch command {
         case .createTopics(let topics, let group):
-            let work = ControllerWork.createTopics(CreateTopicsRequest(topics: topics)) {
-                created, _ in created
-            }
-            loop.consultController(work) { message, now in
-                let response = message as? CreateTopicsResponse ?? CreateTopicsResponse()
+            loop.createTopics(CreateTopicsRequest(topics: topics)) { response, now in
                 _ = cell.run(on: loop, now: now) { machine, _ in
                     machine.topicsCreated(response, group: group)
                 }

@@ -113,26 +113,9 @@ extension TransactionMachine: HostedMachine {
                 _ = cell.run(on: loop, now: now) { $0.markersWritten(order, results, $1) }
             }
         case .allocateProducerID:
-            let work = ControllerWork.producerID { result in
-                switch result {
-                case .success(let id): InitProducerIDResponse(producerID: id.rawValue)
-                case .failure(let error): InitProducerIDResponse(errorCode: error.rawValue)
-                }
-            }
-            loop.consultController(work) { message, now in
-                let result = producerID(in: message)
+            loop.allocateProducerID { result, now in
                 _ = cell.run(on: loop, now: now) { $0.producerIDAllocated(result, $1) }
             }
         }
-    }
-
-    private static func producerID(
-        in message: any KafkaMessage
-    ) -> Result<ProducerID, KafkaError> {
-        guard let message = message as? InitProducerIDResponse else {
-            return .failure(.unknownServerError)
-        }
-        let error = KafkaError(code: message.errorCode)
-        return error == .none ? .success(ProducerID(message.producerID)) : .failure(error)
     }
 }

@@ -95,27 +95,17 @@ final class MarkerWrite: Resumable {
         to partition: TopicPartition, throughShardOn loop: BrokerLoop, _ now: ClockReading
     ) {
         outstanding += 1
-        let marker = self.marker
-        @Sendable func message(_ error: KafkaError) -> any KafkaMessage {
-            WriteTxnMarkersResponse(markers: [
-                .init(topics: [.init(partitions: [.init(errorCode: error.rawValue)])])
-            ])
+        let shard = loop.view.coordinators.groups[partition.partition]
+        loop.afterCommit(shard, now: now) { machine, _ in
+            machine.write(marker)
+        } then: { [self, unowned loop] result, now in
+            switch result {
+            case .success: results[partition] = KafkaError.none
+            case .failure(let error): results[partition] = Self.translated(error)
+            }
+            outstanding -= 1
+            settle(on: loop, now)
         }
-        loop.consult(
-            loop.view.coordinators.groups[partition.partition], now: now, failed: message,
-            { machine, caller, _ in
-                machine.write(marker)
-                machine.outbox.reply(
-                    CoordinatorReply(message(.none), to: caller, onLoss: message))
-            },
-            then: { [self, unowned loop] message, now in
-                let code = (message as? WriteTxnMarkersResponse)?.markers.first?.topics.first?
-                    .partitions.first?.errorCode
-                results[partition] = Self.translated(
-                    code.flatMap { KafkaError(rawValue: $0) } ?? .unknownServerError)
-                outstanding -= 1
-                settle(on: loop, now)
-            })
     }
 
     /// Maps group coordinator errors to a partition error, which is all that the transaction

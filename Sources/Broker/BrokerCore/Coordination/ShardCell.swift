@@ -129,8 +129,8 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     private func deliver(_ outcome: Outcome, on loop: BrokerLoop, _ now: ClockReading) {
         loop.follow(outcome.log)
-        for (caller, message) in outcome.output.replies {
-            loop.deliver(message, to: caller, now: now)
+        for (caller, result) in outcome.output.replies {
+            loop.deliver(result, to: caller, now: now)
         }
         if let required = outcome.required { loop.resume(self, whenCommitted: required) }
         if let deadline = outcome.arm { loop.resume(self, atMs: deadline) }
@@ -151,7 +151,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
 
     /// Marks the coordinator as loading its log for leader epoch `epoch`. Returns the error
     /// responses for the requests that were still waiting.
-    func beginLoading(_ epoch: LeaderEpoch) -> [(caller: Caller, message: any KafkaMessage)] {
+    func beginLoading(_ epoch: LeaderEpoch) -> [(caller: Caller, result: WaitResult)] {
         lock.enter()
         defer { lock.leave() }
         awaited = nil
@@ -160,7 +160,7 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     }
 
     /// Unloads the shard. Returns the responses for the callers that were still waiting.
-    func deactivate() -> [(caller: Caller, message: any KafkaMessage)] {
+    func deactivate() -> [(caller: Caller, result: WaitResult)] {
         lock.enter()
         defer { lock.leave() }
         awaited = nil

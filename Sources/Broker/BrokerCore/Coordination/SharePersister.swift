@@ -210,8 +210,7 @@ extension BrokerLoop {
         sharePersister.awaitingTopic.append(call)
         guard sharePersister.awaitingTopic.count == 1 else { return }
         let request = CreateTopicsRequest(topics: [view.controller.creation(of: .shareGroups)])
-        consultController(.createTopics(request) { created, _ in created }) {
-            [unowned self] _, now in
+        createTopics(request) { [unowned self] _, now in
             let calls = sharePersister.awaitingTopic
             sharePersister.awaitingTopic = []
             for call in calls {

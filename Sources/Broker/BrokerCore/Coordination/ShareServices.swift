@@ -7,7 +7,7 @@ import KafkaWire
 protocol ShareServices: CoordinatorServices {
     /// Runs an operation on a local coordinator. `then` receives its result once the coordinator's
     /// log is committed up to that point, or the error with which the coordinator failed.
-    func afterCommit<Machine, Value>(
+    func afterCommit<Machine, Value: Sendable>(
         _ cell: ShardCell<Machine>?, now: ClockReading, _ operation: (Machine, Moment) -> Value,
         then: @escaping (Result<Value, KafkaError>, ClockReading) -> Void
     )
@@ -56,28 +56,16 @@ func collect<Item, Value>(
 }
 
 extension BrokerLoop: ShareServices {
-    func afterCommit<Machine, Value>(
+    func afterCommit<Machine, Value: Sendable>(
         _ cell: ShardCell<Machine>?, now: ClockReading, _ operation: (Machine, Moment) -> Value,
         then: @escaping (Result<Value, KafkaError>, ClockReading) -> Void
     ) {
-        // The value stays on this loop; the coordinator's response only carries an error code.
-        @Sendable func message(_ error: KafkaError) -> any KafkaMessage {
-            HeartbeatResponse(errorCode: error.rawValue)
-        }
-        var value: Value?
         consult(
-            cell, now: now, failed: message,
-            { machine, caller, moment in
-                value = operation(machine, moment)
-                machine.outbox.reply(CoordinatorReply(message(.none), to: caller, onLoss: message))
-            },
-            then: { response, now in
-                let code = (response as? HeartbeatResponse)?.errorCode ?? -1
-                guard code == 0, let value else {
-                    return then(.failure(KafkaError(code: code)), now)
-                }
-                then(.success(value), now)
-            })
+            cell, now: now,
+            { machine, respondent, moment in
+                let value = operation(machine, moment)
+                machine.outbox.reply(respondent.reply(.success(value)))
+            }, then: then)
     }
 
     func endOffsets(

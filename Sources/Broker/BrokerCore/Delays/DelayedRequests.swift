@@ -1,3 +1,4 @@
+import Coordinators
 import KafkaProtocol
 import KafkaWire
 import Replication
@@ -10,14 +11,11 @@ import Replication
 ///
 /// No method calls a waiter. The loop takes the waiter out first, so that it can register again.
 struct DelayedRequests {
-    /// A callback for the result of work that the loop started itself.
-    typealias Continuation = (any KafkaMessage, ClockReading) -> Void
-
     private let loop: Int32
     private var nextNumber: UInt64 = 1
     private var pending: [WaitTicket: PendingRequest] = [:]
     private var resumptions: [UInt64: any Resumable] = [:]
-    private var continuations: [UInt64: Continuation] = [:]
+    private var callbacks: [UInt64: (CallbackValue, ClockReading) -> Void] = [:]
     private var deadlines = DeadlineQueue()
     /// The requests sampled for latency metrics that were delayed since the last clock reading. The
     /// next reading becomes the start of their wait.
@@ -111,16 +109,19 @@ struct DelayedRequests {
 
     // MARK: Callbacks
 
-    /// Registers a callback. Returns the ticket under which its result must be delivered.
-    mutating func add(continuation: @escaping Continuation) -> WaitTicket {
-        let ticket = newTicket()
-        continuations[ticket.request] = continuation
-        return ticket
+    /// Registers `body` for one value. Returns the address to which the value must be delivered.
+    mutating func callback<Value>(
+        _ body: @escaping (Value, ClockReading) -> Void
+    ) -> Callback<Value> {
+        let callback = Callback<Value>(newTicket())
+        callbacks[callback.ticket.request] = { body(callback.value(in: $0), $1) }
+        return callback
     }
 
     /// Removes and returns the callback that waits under `ticket`.
-    mutating func removeContinuation(_ ticket: WaitTicket) -> Continuation? {
-        continuations.removeValue(forKey: ticket.request)
+    @discardableResult
+    mutating func removeCallback(_ ticket: WaitTicket) -> ((CallbackValue, ClockReading) -> Void)? {
+        callbacks.removeValue(forKey: ticket.request)
     }
 
     // MARK: Deadlines

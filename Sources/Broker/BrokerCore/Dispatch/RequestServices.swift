@@ -61,12 +61,12 @@ protocol RequestServices: AnyObject {
     )
 
     /// Runs `work` on the I/O threads and responds with its result.
-    func inBackground(_ context: RequestContext, _ work: @escaping @Sendable () -> BackgroundResult)
-
-    /// Runs `work` on the I/O threads and passes its message to `then`, on this loop.
     func inBackground(
-        _ work: @escaping @Sendable () -> BackgroundResult,
-        then: @escaping DelayedRequests.Continuation
+        _ context: RequestContext, _ work: @escaping BackgroundJob.Work<any KafkaMessage>)
+
+    /// Runs `work` on the I/O threads and passes its result to `then`, on this loop.
+    func inBackground<Value: Sendable>(
+        _ work: @escaping BackgroundJob.Work<Value>, then: @escaping (Value, ClockReading) -> Void
     )
 
     /// Runs `work` on the tiering thread and passes its result to `then`, on this loop, or else
@@ -117,15 +117,14 @@ extension BrokerLoop: RequestServices {
     }
 
     func inBackground(
-        _ context: RequestContext, _ work: @escaping @Sendable () -> BackgroundResult
+        _ context: RequestContext, _ work: @escaping BackgroundJob.Work<any KafkaMessage>
     ) {
-        emit(.background(BackgroundJob(ticket: suspend(context), run: work)))
+        emit(.background(BackgroundJob(respondingTo: suspend(context), work)))
     }
 
-    func inBackground(
-        _ work: @escaping @Sendable () -> BackgroundResult,
-        then: @escaping DelayedRequests.Continuation
+    func inBackground<Value: Sendable>(
+        _ work: @escaping BackgroundJob.Work<Value>, then: @escaping (Value, ClockReading) -> Void
     ) {
-        emit(.background(BackgroundJob(ticket: delayed.add(continuation: then), run: work)))
+        emit(.background(BackgroundJob(for: delayed.callback(then), work)))
     }
 }

@@ -44,16 +44,16 @@ private struct FindCoordinatorHandler {
         let work = ControllerWork.createTopics(creation) { created, controller in
             let error = created.topics.first.map { KafkaError(code: $0.errorCode) }
             guard error == .topicAlreadyExists || error == KafkaError.none else {
-                return errorResponse(
-                    request, context, .coordinatorNotAvailable,
-                    "cannot create the internal topic \(topic.name): "
-                        + (created.topics.first?.errorMessage ?? error?.name
-                            ?? "no result from the controller"))
+                let cause =
+                    created.topics.first?.errorMessage ?? error?.name
+                    ?? "no result from the controller"
+                let reason = "cannot create the internal topic \(topic.name): \(cause)"
+                return .response(errorResponse(request, context, .coordinatorNotAvailable, reason))
             }
-            return search.response(
-                ClusterView(
-                    image: controller.image, listener: context.listener,
-                    clusterID: controller.settings.clusterID))
+            let cluster = ClusterView(
+                image: controller.image, listener: context.listener,
+                clusterID: controller.settings.clusterID)
+            return .response(search.response(cluster))
         }
         loop.onController(context, work)
     }

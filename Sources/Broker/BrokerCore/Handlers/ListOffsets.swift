@@ -48,9 +48,8 @@ private struct ListOffsetsHandler {
             return loop.respond(
                 ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
         }
-        loop.inBackground(context) {
-            BackgroundResult(
-                message: ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }))
+        loop.inBackground(context) { _ in
+            ListOffsetsResponse(topics: lookups.map { $0.makeResponse() })
         }
     }
 

@@ -50,7 +50,8 @@ private struct MetadataHandler {
             }
             Self.report(failures: created, in: &outline.fields)
             outline.fields.authorize(request, view, context)
-            return EncodedMetadataResponse(outline, of: cluster, version: context.apiVersion)
+            return .response(
+                EncodedMetadataResponse(outline, of: cluster, version: context.apiVersion))
         }
         loop.onController(context, work)
     }
@@ -69,12 +70,12 @@ private struct MetadataHandler {
         // With an audit log, authorize on the event loop, which audits each grant only once for a
         // connection.
         if isLarge, view.audit == nil {
-            return loop.inBackground(context) {
+            return loop.inBackground(context) { _ in
                 let outline = cluster.outline(of: request, version: version) {
                     !rejected.contains($0)
                         && view.allows(.describe, .topic, $0, context, auditsDenial: auditsDenial)
                 }
-                return BackgroundResult(message: view.response(outline, to: request, context))
+                return view.response(outline, to: request, context)
             }
         }
         let outline = cluster.outline(of: request, version: version) {
@@ -84,8 +85,8 @@ private struct MetadataHandler {
         guard isLarge else {
             return loop.respond(view.response(outline, to: request, context), to: context)
         }
-        loop.inBackground(context) {
-            BackgroundResult(message: view.response(outline, to: request, context))
+        loop.inBackground(context) { _ in
+            view.response(outline, to: request, context)
         }
     }
 

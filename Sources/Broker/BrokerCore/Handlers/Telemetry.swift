@@ -51,17 +51,16 @@ private struct TelemetryHandler {
         let labels = [
             ("client_id", context.clientID ?? ""), ("client_source_address", context.clientAddress),
         ]
-        loop.inBackground(context) {
-            var result = BackgroundResult(message: PushTelemetryResponse())
+        loop.inBackground(context) { effects in
             do {
-                result.clientMetrics = ClientPush(
+                effects.clientMetrics = ClientPush(
                     client: id.description,
                     metrics: try request.read(limit: limit, labels: labels),
                     keptMs: 3 * Int64(subscription.intervalMs))
             } catch {
-                result.message = PushTelemetryResponse(errorCode: KafkaError.invalidRecord.rawValue)
+                return PushTelemetryResponse(errorCode: KafkaError.invalidRecord.rawValue)
             }
-            return result
+            return PushTelemetryResponse()
         }
     }
 

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import Coordinators
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
@@ -115,13 +116,20 @@ public final class BrokerLoop {
         }
     }
 
-    /// Completes a request with the response from the controller or a background job.
-    public func completed(_ ticket: WaitTicket, message: any KafkaMessage, now: ClockReading) {
+    /// Passes the result of the controller, a coordinator or a background job to its waiter.
+    public func completed(_ ticket: WaitTicket, with result: WaitResult, now: ClockReading) {
         guard ticket.loop == index else { return }
-        worked(until: now.monotonicNs)
-        if let body = delayed.removeContinuation(ticket) {
-            return body(message, now)
+        switch result {
+        case .response(let message): completed(ticket, message: message, now: now)
+        case .value(let value):
+            worked(until: now.monotonicNs)
+            delayed.removeCallback(ticket)?(value, now)
         }
+    }
+
+    /// Responds to a suspended request of this loop, unless its client has disconnected.
+    func completed(_ ticket: WaitTicket, message: any KafkaMessage, now: ClockReading) {
+        worked(until: now.monotonicNs)
         guard let request = delayed.remove(ticket) else { return }
         if case .part(let results, let part) = request.kind {
             if let whole = results.add(message, at: part) { respond(whole, to: request.context) }

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import Coordinators
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
@@ -17,9 +18,9 @@ public enum LoopEffect {
     case flush(PartitionCell, FlushUrgency = .required)
     /// Wake delayed requests, of this loop or of others.
     case wake([WaitTicket])
-    /// Submit a job to the node's controller thread; the response is delivered through `completed`.
+    /// Submit a job to the node's controller thread; the result is delivered through `completed`.
     indirect case controller(ControllerJob)
-    /// Run slow work on a partition or directory; the response is delivered through `completed`.
+    /// Run slow work on a partition or directory; the result is delivered through `completed`.
     indirect case background(BackgroundJob)
     /// Read these file ranges into the page cache on an I/O thread, then resume the waiting fetch
     /// by passing its ticket to `warmed`.
@@ -32,8 +33,8 @@ public enum LoopEffect {
     case isr([IsrProposal])
     /// A broker's heartbeat connection was lost.
     case brokerDisconnected(Int32, epoch: Int64)
-    /// Complete a delayed request on another loop.
-    indirect case complete(WaitTicket, any KafkaMessage)
+    /// Complete a delayed request or a callback on another loop.
+    indirect case complete(WaitTicket, WaitResult)
     /// Reload a coordinator because a write to its log failed.
     case reloadCoordinator(PartitionCell)
     /// Take a log directory offline after an I/O error.
@@ -60,18 +61,40 @@ public enum ReadingPause: Sendable {
     case quota
 }
 
-/// Slow work to run off the loop, and the request that waits for its result.
+/// Slow work to run off the loop, and the request or callback that waits for its result.
 public struct BackgroundJob: Sendable {
+    /// Blocking work that computes a value, and records the actions that must follow it.
+    typealias Work<Value> = @Sendable (inout BackgroundEffects) -> Value
+
     public let ticket: WaitTicket
     /// Whether the job validates produced batches, and must not queue with jobs that need a disk.
-    public internal(set) var isValidation = false
-    public let run: @Sendable () -> BackgroundResult
+    public let isValidation: Bool
+    private let work: Work<WaitResult>
+
+    /// Creates a job that computes the response to a suspended request.
+    init(respondingTo ticket: WaitTicket, _ work: @escaping Work<any KafkaMessage>) {
+        (self.ticket, isValidation) = (ticket, false)
+        self.work = { .response(work(&$0)) }
+    }
+
+    /// Creates a job that computes the value for a callback.
+    init<Value>(
+        for callback: Callback<Value>, isValidation: Bool = false, _ work: @escaping Work<Value>
+    ) {
+        (ticket, self.isValidation) = (callback.ticket, isValidation)
+        self.work = { callback.result(work(&$0)) }
+    }
+
+    /// Runs the job. The shell performs the effects, and then passes the result to `completed`.
+    public func run() -> (result: WaitResult, effects: BackgroundEffects) {
+        var effects = BackgroundEffects()
+        let result = work(&effects)
+        return (result, effects)
+    }
 }
 
-/// The result that a background job returns to the loop.
-public struct BackgroundResult {
-    /// The response's message.
-    public var message: any KafkaMessage
+/// The actions that a background job requests from the shell.
+public struct BackgroundEffects {
     /// Delayed requests that the work has satisfied.
     public var wakes: [WaitTicket] = []
     /// The log directories that failed with an I/O error.

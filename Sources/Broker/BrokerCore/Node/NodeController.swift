@@ -31,7 +31,7 @@ public final class NodeController {
         /// Coordinator tasks, to run on any event loop.
         public var tasks: [CoordinatorTask] = []
         /// Responses for delayed requests.
-        public var completions: [(ticket: WaitTicket, message: any KafkaMessage)] = []
+        public var completions: [(ticket: WaitTicket, result: WaitResult)] = []
         /// Jobs for the I/O threads; the results are delivered through `finished`.
         public var jobs: [DiskJob] = []
         /// Requests to other nodes; the outcomes are delivered through `peerResponded`.
@@ -216,16 +216,18 @@ public final class NodeController {
         switch job.work {
         case .decide(let request, let context, let isForwarded):
             serve(request, context, for: isForwarded ? .forwarded(ticket) : .request(ticket))
-        case .producerID(let message):
-            producerIDs.waiters.append { [unowned self] in complete(ticket, message($0)) }
-        case .createTopics(let request, let message):
+        case .producerID(let convert):
+            producerIDs.waiters.append { [unowned self] in
+                effects.completions.append((ticket, convert($0)))
+            }
+        case .createTopics(let request, let convert):
             sendRequest(request) { [unowned self] result in
                 let created: CreateTopicsResponse
                 switch result {
                 case .success(let response): created = response
                 case .failure(let error): created = request.errorResponse(error)
                 }
-                complete(ticket, message(created, controller))
+                effects.completions.append((ticket, convert(created, controller)))
             }
         case .quorum(let message, let version):
             receive(message, version: version, for: ticket)
@@ -292,7 +294,7 @@ public final class NodeController {
     }
 
     func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
-        effects.completions.append((ticket, message))
+        effects.completions.append((ticket, .response(message)))
     }
 
     func deliver(_ message: any KafkaMessage, to sink: ResponseSink) {

@@ -20,7 +20,7 @@ final class NodeCoordinators {
     struct Effects {
         var loads: [CoordinatorLoad] = []
         var tasks: [CoordinatorTask] = []
-        var completions: [(ticket: WaitTicket, message: any KafkaMessage)] = []
+        var completions: [(ticket: WaitTicket, result: WaitResult)] = []
     }
     private(set) var effects = Effects()
 
@@ -118,8 +118,8 @@ final class NodeCoordinators {
         }
     }
 
-    private func complete(_ replies: [(caller: Caller, message: any KafkaMessage)]) {
-        effects.completions += replies.map { ($0.caller, $0.message) }
+    private func complete(_ replies: [(caller: Caller, result: WaitResult)]) {
+        effects.completions += replies.map { ($0.caller, $0.result) }
     }
 }
 

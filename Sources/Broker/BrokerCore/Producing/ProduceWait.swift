@@ -47,13 +47,10 @@ extension ProduceHandler {
 
     private func startJobs() {
         while let job = loop.produceQueues.nextJob() {
-            let ticket = loop.delayed.add(continuation: { [unowned loop] _, now in
+            let callback = loop.delayed.callback { [unowned loop] (_: Void, now) in
                 ProduceHandler(loop: loop).finish(job, now: now)
-            })
-            let work = BackgroundJob(ticket: ticket, isValidation: true) {
-                job.run()
-                return BackgroundResult(message: ProduceResponse())
             }
+            let work = BackgroundJob(for: callback, isValidation: true) { _ in job.run() }
             loop.emit(.background(work))
         }
     }

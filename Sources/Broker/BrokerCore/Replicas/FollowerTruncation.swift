@@ -68,10 +68,11 @@ struct FollowerTruncation: Sendable {
     let view: BrokerView
     private var directories: any DirectoryAccess { view.directories }
 
-    func run() -> BackgroundResult {
-        var result = BackgroundResult(message: FetchResponse())
+    /// Truncates the log, and returns the actions that must follow. Blocks.
+    func run() -> BackgroundEffects {
+        var effects = BackgroundEffects()
         do {
-            result.wakes += try cell.flush(view.settings.durability) {
+            effects.wakes += try cell.flush(view.settings.durability) {
                 $0.follows(leader, in: epoch) && $0.log.prepareToLeaveJournal()
             }
             var (isCut, start) = (false, Offset.zero)
@@ -88,24 +89,24 @@ struct FollowerTruncation: Sendable {
                 }
             }
             if cell.locked({ $0.log.logStartOffset }) < start {
-                result.wakes += try cell.flushManifest(view.settings.durability)
+                effects.wakes += try cell.flushManifest(view.settings.durability)
                 try directories.checkpoint(.logStartOffset, of: cell.logDirectory)
             }
             if let directory = lowerCleanedOffset() {
                 try directories.checkpoint(.cleaner, of: directory)
             }
         } catch let error as FileError {
-            result.failures.append((cell.logDirectory, error))
+            effects.failures.append((cell.logDirectory, error))
         } catch LogError.io(let error) {
-            result.failures.append((cell.logDirectory, error))
+            effects.failures.append((cell.logDirectory, error))
         } catch LogError.corrupt(let reason) {
             view.damage?.readFailed(.corrupt(reason), in: cell.topicPartition)
         } catch {
             // Ignore other errors: the log had already failed, and that failure has been reported
             // for its directory.
         }
-        result.wakes += cell.locked { view.damage?.check($0) } ?? []
-        return result
+        effects.wakes += cell.locked { view.damage?.check($0) } ?? []
+        return effects
     }
 
     private func prepare() throws(LogError) -> (end: Offset, needsCheckpoint: Bool)? {

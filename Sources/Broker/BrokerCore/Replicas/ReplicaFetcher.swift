@@ -497,7 +497,7 @@ final class ReplicaFetcher: Resumable {
         let truncation = FollowerTruncation(
             cell: partition.cell, leader: id.leader, epoch: partition.epoch, target: target,
             view: loop.view)
-        loop.inBackground({ truncation.run() }) { [weak self, unowned loop] _, now in
+        loop.inBackground({ $0 = truncation.run() }) { [weak self, unowned loop] _, now in
             guard let self, self.isUnchanged(partition, in: .truncating) else { return }
             // The leader's next response may truncate further. Back off if there was no progress,
             // to avoid an endless loop.

@@ -140,7 +140,7 @@ final class ReplicaRebuild {
                 kind: .restart(state, wallMs: now.wallMs), offset: state.offset,
                 hasDiverged: cause == .diverged),
             view: loop.view)
-        loop.inBackground({ truncation.run() }) { [self] _, now in
+        loop.inBackground({ $0 = truncation.run() }) { [self] _, now in
             guard cell.locked({ $0.log.localStartOffset }) == state.offset,
                 logEndOffset == state.offset
             else { return fail("its log could not be restarted at offset \(state.offset)", now) }

@@ -126,23 +126,14 @@ final class DeadLetterWrite {
     private func write(
         _ builder: DeadLetterBatch, to index: Int32, of id: KafkaUUID, on loop: BrokerLoop
     ) {
-        loop.inBackground { [letters, topic] in
-            do throws(LogError) {
-                let data = ProduceRequest.PartitionProduceData(
-                    index: index, records: .bytes(try builder.build(letters)))
-                return BackgroundResult(
-                    message: ProduceRequest(
-                        acks: -1, timeoutMs: Int32(Self.timeoutMs),
-                        topicData: [.init(name: topic, topicID: id, partitionData: [data])]))
-            } catch {
-                let failure = ShareError(error.kafkaError, "\(error)")
-                return BackgroundResult(message: ShareError.message(for: failure))
+        loop.inBackground { [letters] _ in
+            Result { () throws(LogError) in try builder.build(letters) }
+        } then: { [self, unowned loop] (built: Result<[UInt8], LogError>, now) in
+            switch built {
+            case .success(let batch): produce(batch, to: index, of: id, on: loop, now)
+            case .failure(let error):
+                finish(ShareError(error.kafkaError, "\(error)"), on: loop, now)
             }
-        } then: { [unowned loop] message, now in
-            guard let request = message as? ProduceRequest else {
-                return self.finish(ShareError(message: message), on: loop, now)
-            }
-            self.produce(request, to: index, on: loop, now)
         }
     }
 
@@ -156,9 +147,8 @@ final class DeadLetterWrite {
                 name: topic, numPartitions: -1, replicationFactor: -1,
                 configs: [.init(name: Self.enablingKey, value: "true")])
         ])
-        loop.consultController(.createTopics(request) { created, _ in created }) {
-            [self, unowned loop] message, now in
-            let result = (message as? CreateTopicsResponse)?.topics.first
+        loop.createTopics(request) { [self, unowned loop] response, now in
+            let result = response.topics.first
             let error = KafkaError(code: result?.errorCode ?? -1)
             guard error == .none || error == .topicAlreadyExists else {
                 return fail(
@@ -170,11 +160,11 @@ final class DeadLetterWrite {
     }
 
     private func produce(
-        _ request: ProduceRequest, to index: Int32, on loop: BrokerLoop, _ now: ClockReading
+        _ batch: [UInt8], to index: Int32, of id: KafkaUUID, on loop: BrokerLoop,
+        _ now: ClockReading
     ) {
         // Bytes have no padding.
-        guard case .bytes(let batch) = request.topicData[0].partitionData[0].records,
-            let header = try? RecordBatchHeader(unsafe batch.span.bytes)
+        guard let header = try? RecordBatchHeader(unsafe batch.span.bytes)
         else { preconditionFailure("the dead letters were not encoded as a batch") }
         letters.removeLast(letters.count - Int(header.recordCount))
         let leader = BrokerID(loop.view.image.topics[topic]?[index]?.leader ?? -1)
@@ -183,6 +173,10 @@ final class DeadLetterWrite {
         }
         guard leader != loop.view.settings.nodeID, let endpoint = loop.view.endpoint(of: leader)
         else { return finish(ShareError(.leaderNotAvailable), on: loop, now) }
+        let data = ProduceRequest.PartitionProduceData(index: index, records: .bytes(batch))
+        let request = ProduceRequest(
+            acks: -1, timeoutMs: Int32(Self.timeoutMs),
+            topicData: [.init(name: topic, topicID: id, partitionData: [data])])
         loop.sendRequest(
             leader, at: endpoint, lane: .deadLetters, request, timeoutMs: 2 * Self.timeoutMs
         ) { [self, unowned loop] outcome, now in

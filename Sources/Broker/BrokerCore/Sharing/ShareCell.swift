@@ -46,7 +46,8 @@ final class ShareCell: @unchecked Sendable {
     private var configuredAt = Offset(-1)
     private var waiters = ShareWaiters()
     /// The requests that wait for the next write, and for the write in flight.
-    private var acknowledgers: (queued: [WaitTicket], writing: [WaitTicket]) = ([], [])
+    private var acknowledgers: (queued: [Callback<ShareError?>], writing: [Callback<ShareError?>]) =
+        ([], [])
     private var deadLetters = DeadLetterProgress()
     private var schedule = ShareSchedule()
     /// Counts the changes outside `core` after which a waiting fetch may find records.
@@ -156,10 +157,9 @@ final class ShareCell: @unchecked Sendable {
         case .cold(let slice):
             guard !schedule.isPrefetching else { break }
             schedule.isPrefetching = true
-            loop.inBackground {
+            loop.inBackground { _ in
                 // If the prefetch fails, the next read detects the error.
-                try? slice.prefetch()
-                return BackgroundResult(message: ShareAcknowledgeResponse())
+                _ = try? slice.prefetch()
             } then: { [unowned loop] _, now in
                 self.run(on: loop, now) {
                     self.schedule.isPrefetching = false
@@ -240,7 +240,7 @@ final class ShareCell: @unchecked Sendable {
                 isLoaded && core.leave(member, releasing: releasing, now: now.shareTime)
             if core.memberCount == 0 { stored.mayBeOutdated = true }
             guard hasReleased, let then else { return false }
-            acknowledgers.queued.append(loop.delayed.add(continuation: { _, now in then(now) }))
+            acknowledgers.queued.append(loop.delayed.callback { _, now in then(now) })
             return true
         }
         if !isPending { then?(now) }
@@ -261,7 +261,7 @@ final class ShareCell: @unchecked Sendable {
                 return .failure(error)
             }
             acknowledgers.queued.append(
-                loop.delayed.add(continuation: { then(ShareError(message: $0), $1) }))
+                loop.delayed.callback(then))
             return .success(true)
         }
         switch result {
@@ -343,11 +343,14 @@ final class ShareCell: @unchecked Sendable {
         acknowledgers.writing = []
     }
 
-    private func complete(_ tickets: [WaitTicket], _ error: ShareError?, on loop: BrokerLoop) {
-        guard !tickets.isEmpty else { return }
-        let message = ShareError.message(for: error)
+    private func complete(
+        _ callbacks: [Callback<ShareError?>], _ error: ShareError?, on loop: BrokerLoop
+    ) {
+        guard !callbacks.isEmpty else { return }
         loop.soon { loop, now in
-            for ticket in tickets { loop.deliver(message, to: ticket, now: now) }
+            for callback in callbacks {
+                loop.deliver(callback.result(error), to: callback.ticket, now: now)
+            }
         }
     }
 

@@ -117,18 +117,4 @@ extension ShareError {
         .invalidRecordState,
         "The member holds no records of this partition. Its leader may have changed, in which "
             + "case the records are delivered again.")
-
-    /// Returns the message that carries the result of a state write to another event loop.
-    static func message(for error: ShareError?) -> ShareAcknowledgeResponse {
-        ShareAcknowledgeResponse(errorCode: error?.code.rawValue ?? 0, errorMessage: error?.message)
-    }
-
-    /// Extracts the error from the result of `message(for:)`; `nil` for success.
-    init?(message: any KafkaMessage) {
-        guard let response = message as? ShareAcknowledgeResponse else {
-            preconditionFailure("a share-partition completed a request with an unexpected message")
-        }
-        guard response.errorCode != 0 else { return nil }
-        self.init(KafkaError(code: response.errorCode), response.errorMessage)
-    }
 }

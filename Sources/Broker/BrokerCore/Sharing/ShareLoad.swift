@@ -83,15 +83,14 @@ struct ShareLoad {
             guard partition.locked({ $0.log.config.tiering == nil }) else {
                 return startInEitherTier(at: timestamp, below: end, stateEpoch: stateEpoch, now)
             }
-            loop.inBackground {
-                BackgroundResult(message: Self.offset(at: timestamp, in: partition, below: end))
-            } then: { message, now in
-                let found = (message as? ListOffsetsResponse)?.topics.first?.partitions.first
-                guard let found, found.errorCode == 0 else {
-                    let error = ShareError(KafkaError(code: found?.errorCode ?? -1))
-                    return cell.loaded(.failure(error), on: loop, now: now)
+            loop.inBackground { _ in
+                Self.offset(at: timestamp, in: partition, below: end)
+            } then: { result, now in
+                switch result {
+                case .success(let offset): store(offset.rawValue, stateEpoch: stateEpoch, now)
+                case .failure(let error):
+                    cell.loaded(.failure(ShareError(error.kafkaError)), on: loop, now: now)
                 }
-                store(found.offset, stateEpoch: stateEpoch, now)
             }
         }
     }
@@ -118,17 +117,13 @@ struct ShareLoad {
     /// Returns the first offset at or after `timestamp`, or `end` if there is none. Blocks.
     private static func offset(
         at timestamp: Int64, in partition: PartitionCell, below end: Offset
-    ) -> ListOffsetsResponse {
-        var result = ListOffsetsResponse.ListOffsetsPartitionResponse()
-        do {
+    ) -> Result<Offset, LogError> {
+        Result { () throws(LogError) in
             let found = try partition.lookUp { replica throws(LogError) in
                 try replica.log.offset(forTimestamp: timestamp, upTo: end)
             }
-            result.offset = min(found?.offset ?? end, end).rawValue
-        } catch {
-            result.errorCode = error.kafkaError.rawValue
+            return min(found?.offset ?? end, end)
         }
-        return ListOffsetsResponse(topics: [.init(partitions: [result])])
     }
 
     private func store(_ startOffset: Int64, stateEpoch: Int32, _ now: ClockReading) {

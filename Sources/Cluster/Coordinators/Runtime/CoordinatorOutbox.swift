@@ -5,17 +5,18 @@ public import KafkaWire
 /// A coordinator's response to a caller.
 public struct CoordinatorReply: Sendable {
     public let caller: Caller
-    public let message: any KafkaMessage
-    /// Builds the response to send instead if an earlier write is lost.
-    public let onLoss: @Sendable (KafkaError) -> any KafkaMessage
+    let result: WaitResult
+    /// Builds the result to deliver instead if an earlier write is lost.
+    let onLoss: @Sendable (KafkaError) -> WaitResult
+}
 
+extension CoordinatorReply {
+    /// Creates the response to a client's request.
     public init(
         _ message: any KafkaMessage, to caller: Caller,
         onLoss: @escaping @Sendable (KafkaError) -> any KafkaMessage
     ) {
-        self.caller = caller
-        self.message = message
-        self.onLoss = onLoss
+        self.init(caller: caller, result: .response(message)) { .response(onLoss($0)) }
     }
 }
 

@@ -25,7 +25,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     /// The actions that the owner must perform after a call, in order.
     public struct Output {
         /// The responses that can now be sent.
-        public var replies: [(caller: Caller, message: any KafkaMessage)] = []
+        public var replies: [(caller: Caller, result: WaitResult)] = []
         /// The commands to run outside the coordinator.
         public var commands: [Machine.Command] = []
         /// The error with which the log failed, if any. The partition must then be reloaded.
@@ -186,7 +186,8 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
             (
                 offset,
                 .reply(
-                    CoordinatorReply(reply.onLoss(error), to: reply.caller, onLoss: reply.onLoss))
+                    CoordinatorReply(
+                        caller: reply.caller, result: reply.onLoss(error), onLoss: reply.onLoss))
             ))
     }
 
@@ -195,7 +196,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
             held[heldStart].required <= highWatermark || PlantedBug.earlyAnswer.isPlanted
         {
             switch held[heldStart].item {
-            case .reply(let reply): output.replies.append((reply.caller, reply.message))
+            case .reply(let reply): output.replies.append((reply.caller, reply.result))
             case .command(let command): output.commands.append(command)
             }
             heldStart += 1

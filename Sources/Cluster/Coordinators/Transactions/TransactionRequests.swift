@@ -4,20 +4,26 @@ public import KafkaWire
 /// The caller that awaits an operation's result, and the conversion of that result to its response.
 public struct Respondent<Value>: Sendable {
     public let caller: Caller
-    /// Builds the response from the result.
-    public let message: @Sendable (Result<Value, KafkaError>) -> any KafkaMessage
+    private let convert: @Sendable (Result<Value, KafkaError>) -> WaitResult
 
+    /// - Parameter message: builds the response to a client's request from the result.
     public init(
         _ caller: Caller,
         _ message: @escaping @Sendable (Result<Value, KafkaError>) -> any KafkaMessage
     ) {
         self.caller = caller
-        self.message = message
+        convert = { .response(message($0)) }
     }
 
-    func reply(_ result: Result<Value, KafkaError>) -> CoordinatorReply {
-        let message = message
-        return CoordinatorReply(message(result), to: caller) { message(.failure($0)) }
+    /// Passes the result unchanged to a callback of the broker itself.
+    public init(_ callback: Callback<Result<Value, KafkaError>>) where Value: Sendable {
+        caller = callback.ticket
+        convert = { callback.result($0) }
+    }
+
+    /// Returns the reply that delivers `result`, or the error with which an earlier write is lost.
+    public func reply(_ result: Result<Value, KafkaError>) -> CoordinatorReply {
+        CoordinatorReply(caller: caller, result: convert(result)) { convert(.failure($0)) }
     }
 }
 

@@ -1,5 +1,6 @@
 import BrokerCore
 import ClusterController
+import Coordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
@@ -257,7 +258,7 @@ final class NodeProcess {
         case .brokerDisconnected(let id, let epoch):
             onController { $0.brokerDisconnected(id, epoch: epoch) }
         case .isr(let proposals): onController { $0.propose(proposals) }
-        case .complete(let ticket, let message): complete(ticket, message)
+        case .complete(let ticket, let result): complete(ticket, result)
         case .reloadCoordinator(let cell): onController { $0.reloadCoordinator(cell) }
         case .directoryFailed(let path, let error):
             onController { $0.fail(directory: path, reason: error.description) }
@@ -270,12 +271,12 @@ final class NodeProcess {
     }
 
     private func run(_ job: BackgroundJob) {
-        let result = job.run()
-        wake(result.wakes, except: nil)
-        for (directory, error) in result.failures {
+        let (result, effects) = job.run()
+        wake(effects.wakes, except: nil)
+        for (directory, error) in effects.failures {
             onController { $0.fail(directory: directory, reason: error.description) }
         }
-        complete(job.ticket, result.message)
+        complete(job.ticket, result)
     }
 
     private func resume(_ id: ConnectionID) {
@@ -325,7 +326,7 @@ final class NodeProcess {
         }
         if effects.serves { serves = true }
         wake(effects.wakes, except: nil)
-        for (ticket, message) in effects.completions { complete(ticket, message) }
+        for (ticket, result) in effects.completions { complete(ticket, result) }
         for load in effects.loads {
             after(us: 10...20_000) { [self] in
                 if let task = load.load() { carryOut(task) }
@@ -383,9 +384,9 @@ final class NodeProcess {
         }
     }
 
-    private func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
+    private func complete(_ ticket: WaitTicket, _ result: WaitResult) {
         onLoop(Int(ticket.loop)) { [self] in
-            $0.completed(ticket, message: message, now: node.now)
+            $0.completed(ticket, with: result, now: node.now)
         }
     }
 

@@ -333,10 +333,10 @@ final class ReplicaCluster {
         case .wake(let tickets): broker.loop.woken(tickets, now: now)
         case .background(let job):
             add(.background(broker.id), of: broker.id) { [self] broker in
-                let result = job.run()
-                #expect(result.failures.isEmpty)
-                broker.loop.woken(result.wakes, now: now)
-                broker.loop.completed(job.ticket, message: result.message, now: now)
+                let (result, effects) = job.run()
+                #expect(effects.failures.isEmpty)
+                broker.loop.woken(effects.wakes, now: now)
+                broker.loop.completed(job.ticket, with: result, now: now)
             }
         case .warm(let slices, let ticket):
             for slice in slices { try slice.prefetch() }

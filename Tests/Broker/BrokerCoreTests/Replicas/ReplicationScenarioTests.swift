@@ -162,7 +162,7 @@ import Testing
         let broker = try #require(cluster.brokers[2])
         let cell = try #require(broker.cell("words"))
         let epoch = try cluster.partition("words").leaderEpoch
-        func cut(in epoch: Int32, at offset: Int64) -> BackgroundResult {
+        func cut(in epoch: Int32, at offset: Int64) -> BackgroundEffects {
             FollowerTruncation(
                 cell: cell, leader: BrokerID(1), epoch: LeaderEpoch(epoch),
                 target: .init(kind: .end, offset: Offset(offset)), view: broker.loop.view

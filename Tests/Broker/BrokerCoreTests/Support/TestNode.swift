@@ -1,4 +1,5 @@
 import ClusterController
+import Coordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
@@ -363,7 +364,7 @@ final class TestNode {
     func runValidation() {
         guard !validations.isEmpty else { return }
         let job = validations.removeFirst()
-        complete(job.ticket, job.run().message)
+        complete(job.ticket, job.run().result)
         settle()
     }
 
@@ -422,13 +423,13 @@ final class TestNode {
         case .background(let job) where job.isValidation && holdsValidations:
             validations.append(job)
         case .background(let job):
-            let result = job.run()
-            wake(result.wakes)
-            for (directory, error) in result.failures {
+            let (result, effects) = job.run()
+            wake(effects.wakes)
+            for (directory, error) in effects.failures {
                 controller.fail(directory: directory, reason: error.description)
             }
             carryOut(controller.takeEffects())
-            loop.completed(job.ticket, message: result.message, now: clock.now)
+            loop.completed(job.ticket, with: result, now: clock.now)
         case .warm(let slices, let ticket):
             unwarmed.append((slices, ticket))
             if !holdsWarming { readUnwarmed() }
@@ -442,7 +443,7 @@ final class TestNode {
         case .isr(let proposals):
             controller.propose(proposals)
             carryOut(controller.takeEffects())
-        case .complete(let ticket, let message): complete(ticket, message)
+        case .complete(let ticket, let result): complete(ticket, result)
         case .reloadCoordinator(let cell):
             controller.reloadCoordinator(cell)
             carryOut(controller.takeEffects())
@@ -462,7 +463,7 @@ final class TestNode {
             tiering?.published(view, now: clock.now)
         }
         wake(effects.wakes)
-        for (ticket, message) in effects.completions { complete(ticket, message) }
+        for (ticket, result) in effects.completions { complete(ticket, result) }
         for load in effects.loads {
             if let task = load.load() { loops[0].run(task, now: clock.now) }
         }
@@ -482,8 +483,8 @@ final class TestNode {
         }
     }
 
-    private func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
-        loops[Int(ticket.loop)].completed(ticket, message: message, now: clock.now)
+    private func complete(_ ticket: WaitTicket, _ result: WaitResult) {
+        loops[Int(ticket.loop)].completed(ticket, with: result, now: clock.now)
     }
 
     private func wake(_ tickets: [WaitTicket]) {

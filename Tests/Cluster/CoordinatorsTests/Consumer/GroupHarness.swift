@@ -96,7 +96,9 @@ final class GroupHarness {
             machine.environment = GroupEnvironment(settings: settings, metadata: metadata)
             operation(machine)
         }
-        for (caller, message) in output.replies { answers[caller.request] = message }
+        for case (let caller, .response(let message)) in output.replies {
+            answers[caller.request] = message
+        }
         for case .createTopics(let topics, _) in output.commands {
             for topic in topics { metadata.set(topic.name, topic.numPartitions) }
             created += topics.map(\.name)

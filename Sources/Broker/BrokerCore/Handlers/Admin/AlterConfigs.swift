@@ -79,7 +79,7 @@ private struct AlterConfigsHandler {
     /// SASL settings. Only the broker itself can check that, because the stores are its files.
     private func validateSecurity(
         of request: some ControllerRequest, _ records: [MetadataRecord], _ context: RequestContext,
-        rejection: @escaping @Sendable (String) -> any KafkaMessage
+        rejection: @escaping (String) -> any KafkaMessage
     ) {
         let own = ConfigResource.broker(loop.view.settings.nodeID.rawValue)
         for case .configRecord(let record) in records
@@ -104,13 +104,9 @@ private struct AlterConfigsHandler {
         guard let validate = validator,
             setsStore || next != loop.view.controller.brokerConfigs.security
         else { return loop.toController(request, context) }
-        // Validate the TLS and SASL configs on an I/O thread. A background job must return a Kafka
-        // message, so an empty ApiVersions response signals that they are valid.
-        loop.inBackground({
-            BackgroundResult(message: validate(next).map(rejection) ?? ApiVersionsResponse())
-        }) { message, now in
+        loop.inBackground({ _ in validate(next) }) { (problem: String?, now) in
             guard loop.isConnected(context) else { return }
-            guard message is ApiVersionsResponse else { return loop.respond(message, to: context) }
+            if let problem { return loop.respond(rejection(problem), to: context) }
             loop.toController(request, context.at(now))
         }
     }

@@ -39,8 +39,7 @@ private struct AlterReplicaLogDirsHandler {
         _ request: AlterReplicaLogDirsRequest, _ context: RequestContext
     ) {
         let view = loop.view
-        loop.inBackground(context) {
-            var result = BackgroundResult(message: AlterReplicaLogDirsResponse())
+        loop.inBackground(context) { effects in
             var response = AlterReplicaLogDirsResponse()
             for directory in request.dirs {
                 for topic in directory.topics {
@@ -51,17 +50,16 @@ private struct AlterReplicaLogDirsHandler {
                                 let reply = view.directories.moves.alter(
                                     TopicPartition(topic: topic.name, partition: partition),
                                     to: directory.path, view, now: context.now.wallMs)
-                                result.wakes += reply.wakes
+                                effects.wakes += reply.wakes
                                 if let failure = reply.failure {
-                                    result.failures.append(failure)
+                                    effects.failures.append(failure)
                                 }
                                 return .init(
                                     partitionIndex: partition, errorCode: reply.error.rawValue)
                             }))
                 }
             }
-            result.message = response
-            return result
+            return response
         }
     }
 }

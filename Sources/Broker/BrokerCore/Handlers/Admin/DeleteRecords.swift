@@ -40,9 +40,8 @@ private struct DeleteRecordsHandler {
     ) {
         let view = loop.view
         let ticket = loop.suspend(context)
-        loop.inBackground({
+        loop.inBackground({ effects -> DeleteRecordsResponse in
             var touched: [PartitionCell] = []
-            var failures: [(directory: String, error: FileError)] = []
             var topics = request.topics.map { topic in
                 DeleteRecordsResponse.DeleteRecordsTopicResult(
                     name: topic.name,
@@ -51,7 +50,6 @@ private struct DeleteRecordsHandler {
                     })
             }
             var saved: Set<String> = []
-            var wakes: [WaitTicket] = []
             // Write the log start offset checkpoint of each affected directory. Look the
             // directories up again each time, because a replica may move to another one meanwhile.
             while let directory = touched.map(\.logDirectory).filter({ !saved.contains($0) }).min()
@@ -59,20 +57,17 @@ private struct DeleteRecordsHandler {
                 saved.insert(directory)
                 do throws(FileError) {
                     for cell in touched where cell.logDirectory == directory {
-                        wakes += try cell.flushManifest(view.settings.durability)
+                        effects.wakes += try cell.flushManifest(view.settings.durability)
                     }
                     try view.directories.checkpoint(.logStartOffset, of: directory)
                 } catch {
-                    failures.append((directory, error))
+                    effects.failures.append((directory, error))
                     failPartitions(&topics, in: directory, view, .kafkaStorageError)
                 }
             }
-            return BackgroundResult(
-                message: DeleteRecordsResponse(topics: topics),
-                wakes: wakes + touched.flatMap { cell in cell.locked { $0.takeFollowerFetches() } },
-                failures: failures)
-        }) { message, now in
-            guard let response = message as? DeleteRecordsResponse else { return }
+            for cell in touched { effects.wakes += cell.locked { $0.takeFollowerFetches() } }
+            return DeleteRecordsResponse(topics: topics)
+        }) { response, now in
             DeletedRecords(
                 response, ticket: ticket,
                 deadline: context.now.deadline(afterMs: Int64(request.timeoutMs))

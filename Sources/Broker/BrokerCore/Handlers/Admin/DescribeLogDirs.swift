@@ -19,7 +19,7 @@ private struct DescribeLogDirsHandler {
 
     func describeLogDirs(_ request: DescribeLogDirsRequest, _ context: RequestContext) {
         let view = loop.view
-        loop.inBackground(context) {
+        loop.inBackground(context) { _ in
             var wanted: UTF8Dictionary<Set<Int32>>?
             if let topics = request.topics {
                 wanted = UTF8Dictionary(grouping: topics, by: \.topic).mapValues {
@@ -29,7 +29,7 @@ private struct DescribeLogDirsHandler {
             let results = view.directories.statuses().map { status in
                 describe(status, view, wanted)
             }
-            return BackgroundResult(message: DescribeLogDirsResponse(results: results))
+            return DescribeLogDirsResponse(results: results)
         }
     }
 }

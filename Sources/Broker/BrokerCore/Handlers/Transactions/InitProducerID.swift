@@ -37,8 +37,8 @@ private struct InitProducerIDHandler {
                 .producerID { result in
                     switch result {
                     case .success(let id):
-                        InitProducerIDResponse(producerID: id.rawValue, producerEpoch: 0)
-                    case .failure(let error): failure(error)
+                        .response(InitProducerIDResponse(producerID: id.rawValue, producerEpoch: 0))
+                    case .failure(let error): .response(failure(error))
                     }
                 })
         }
