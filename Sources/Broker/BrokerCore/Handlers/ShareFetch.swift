@@ -41,8 +41,10 @@ private struct ShareFetchHandler {
             try validate(request, hasAcknowledgements: !acknowledged.isEmpty)
             let step = try continueSession(request, named.map(\.id), caller)
             for id in step.removed {
-                caller.registry.cell(caller.key.group, id)?
-                    .leave(step.member, releasing: false, on: loop, now: context.now)
+                guard let cell = caller.registry.cell(caller.key.group, id) else { continue }
+                ShareDriver(cell, on: loop).run(context.now) {
+                    $0.leave(step.member, releasing: false, now: context.now)
+                }
             }
             let fetch = PendingShareFetch(request, caller, step)
             caller.acknowledge(acknowledged, as: step.member, allowsRenewal: request.isRenewAck) {

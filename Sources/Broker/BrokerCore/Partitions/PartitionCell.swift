@@ -17,6 +17,13 @@ public protocol PartitionLock: AnyObject, Sendable {
 extension PartitionLock {
     /// Returns `false`: a lock that does not support non-blocking acquisition is treated as held.
     public func tryEnter() -> Bool { false }
+
+    /// Runs `body` with the lock held.
+    @inline(__always) func withLock<Value>(_ body: () -> Value) -> Value {
+        enter()
+        defer { leave() }
+        return body()
+    }
 }
 
 /// One partition of this node: its replica, protected by a lock that the shell provides.

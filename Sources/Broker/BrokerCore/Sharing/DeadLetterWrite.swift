@@ -155,7 +155,9 @@ final class DeadLetterWrite {
                     "cannot be created: \(result?.errorMessage ?? error.name)", on: loop, now)
             }
             let failure = DeadLetterFailure(reason: "the topic is being created", isRoutine: true)
-            cell.deadLettersWritten(.failure(failure), on: loop, now: now)
+            ShareDriver(cell, on: loop).run(now) {
+                $0.deadLettersWritten(.failure(failure), now: now)
+            }
         }
     }
 
@@ -249,7 +251,9 @@ final class DeadLetterWrite {
 
     private func finish(_ error: ShareError?, on loop: BrokerLoop, _ now: ClockReading) {
         guard let error else {
-            return cell.deadLettersWritten(.success(letters), on: loop, now: now)
+            return ShareDriver(cell, on: loop).run(now) {
+                $0.deadLettersWritten(.success(letters), now: now)
+            }
         }
         let cause = "\(error.code.name): \(error.message ?? error.code.message)"
         fail("cannot be written to: \(cause)", on: loop, now)
@@ -257,6 +261,6 @@ final class DeadLetterWrite {
 
     private func fail(_ problem: String, on loop: BrokerLoop, _ now: ClockReading) {
         let failure = DeadLetterFailure(reason: "the dead-letter topic '\(topic)' \(problem)")
-        cell.deadLettersWritten(.failure(failure), on: loop, now: now)
+        ShareDriver(cell, on: loop).run(now) { $0.deadLettersWritten(.failure(failure), now: now) }
     }
 }

@@ -70,7 +70,9 @@ extension BrokerLoop {
             guard let member else { continue }
             soon { loop, now in
                 for cell in loop.view.shares?.cells(of: key.group) ?? [] {
-                    cell.leave(member, releasing: true, on: loop, now: now)
+                    ShareDriver(cell, on: loop).run(now) {
+                        $0.leave(member, releasing: true, now: now)
+                    }
                 }
             }
         }

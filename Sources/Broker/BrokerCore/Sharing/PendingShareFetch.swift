@@ -157,13 +157,16 @@ final class PendingShareFetch: Resumable {
                 return .failed(error)
             }
             item.cell = cell
-            switch cell.acquire(attempt, on: loop, now: now) {
+            let driver = ShareDriver(cell, on: loop)
+            switch driver.run(now, { $0.acquire(attempt, now: now) }) {
             case .unloaded: item.cell = nil
             case .notMember:
                 guard isInSession() else { return .notMember }
-                cell.join(member, on: loop, now: now)
+                driver.run(now) { $0.join(member) }
                 // Another loop may have closed the session meanwhile, and missed this member.
-                if !isInSession() { cell.leave(member, releasing: false, on: loop, now: now) }
+                if !isInSession() {
+                    driver.run(now) { $0.leave(member, releasing: false, now: now) }
+                }
             case let outcome: return outcome
             }
         }
@@ -172,7 +175,8 @@ final class PendingShareFetch: Resumable {
 
     private func stopWaiting(_ now: ClockReading) {
         for item in items where item.isWaiting {
-            item.cell?.stopWaiting(ticket, on: caller.loop, now: now)
+            guard let cell = item.cell else { continue }
+            ShareDriver(cell, on: caller.loop).run(now) { $0.stopWaiting(ticket) }
         }
     }
 

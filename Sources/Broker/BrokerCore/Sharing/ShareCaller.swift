@@ -101,7 +101,9 @@ struct ShareCaller {
                     continue
                 }
                 guard let cell = registry.cell(key.group, id) else { throw .locksLost }
-                cell.acknowledge(parsed, from: member, on: loop, now: context.now) { error, now in
+                ShareDriver(cell, on: loop).commit(context.now) { leader throws(ShareError) in
+                    try leader.acknowledge(parsed, from: member, now: context.now)
+                } then: { error, now in
                     if error == nil { count(parsed) }
                     finish(index, error, now)
                 }
@@ -140,7 +142,9 @@ struct ShareCaller {
         guard !cells.isEmpty else { return then(now) }
         var outstanding = cells.count
         for cell in cells {
-            cell.leave(member, releasing: true, on: loop, now: now) { now in
+            ShareDriver(cell, on: loop).commit(now) {
+                $0.leave(member, releasing: true, now: now)
+            } then: { _, now in
                 outstanding -= 1
                 if outstanding == 0 { then(now) }
             }

@@ -23,6 +23,7 @@ struct ShareLoad {
 
     let cell: ShareCell
     unowned let loop: BrokerLoop
+    private var driver: ShareDriver { ShareDriver(cell, on: loop) }
 
     /// Reads the state, and passes the result to the cell.
     func start(now: ClockReading) {
@@ -31,7 +32,7 @@ struct ShareLoad {
             switch result {
             case .failure(let error): fail(error, now)
             case .success(let state) where state.startOffset >= 0:
-                cell.loaded(Self.parse(state), on: loop, now: now)
+                finish(Self.parse(state), now)
             case .success(let state):
                 loop.whenReadable(
                     [cell.partition], .required, maxWaitMs: ReadableWait.maxWaitMs, now: now
@@ -64,7 +65,7 @@ struct ShareLoad {
     }
 
     private func chooseStart(stateEpoch: Int32, _ now: ClockReading) {
-        guard cell.isLoading(on: loop, now: now) else { return }
+        guard driver.run(now, { $0.isLoading }) else { return }
         let partition = cell.partition
         let (start, end, isEndUnknown) = partition.locked { replica -> (Offset, Offset, Bool) in
             let (log, end) = (replica.log, replica.highWatermark)
@@ -73,7 +74,7 @@ struct ShareLoad {
                 || log.config.isReadOnly && end < log.logEndOffset
             return (log.logStartOffset, end, replica.isEndUnknown || trailsSource)
         }
-        switch loop.shares.settings(of: cell.key.groupID, in: loop.view).offsetReset {
+        switch driver.settings.offsetReset {
         case .earliest: store(start.rawValue, stateEpoch: stateEpoch, now)
         case _ where isEndUnknown:
             loop.after(Self.retryBackoffMs, now: now) { chooseStart(stateEpoch: stateEpoch, $1) }
@@ -89,7 +90,7 @@ struct ShareLoad {
                 switch result {
                 case .success(let offset): store(offset.rawValue, stateEpoch: stateEpoch, now)
                 case .failure(let error):
-                    cell.loaded(.failure(ShareError(error.kafkaError)), on: loop, now: now)
+                    finish(.failure(ShareError(error.kafkaError)), now)
                 }
             }
         }
@@ -109,7 +110,7 @@ struct ShareLoad {
             case .failure(let error):
                 // The Java consumer treats REQUEST_TIMED_OUT as fatal.
                 let code = error == .requestTimedOut ? KafkaError.replicaNotAvailable : error
-                cell.loaded(.failure(ShareError(code)), on: loop, now: now)
+                finish(.failure(ShareError(code)), now)
             }
         }
     }
@@ -133,8 +134,13 @@ struct ShareLoad {
         loop.writeShareState(cell.key, write, now: now) { error, now in
             if let error { return fail(error, now) }
             let state = LoadedShareState(stateEpoch: stateEpoch, startOffset: startOffset)
-            cell.loaded(.success(state), on: loop, now: now)
+            finish(.success(state), now)
         }
+    }
+
+    private func finish(_ result: Result<LoadedShareState, ShareError>, _ now: ClockReading) {
+        let settings = driver.settings
+        driver.run(now) { $0.loaded(result, settings: settings, now: now) }
     }
 
     /// Fails the waiting fetches with an error that clients retry. The Java consumer treats the
@@ -142,7 +148,7 @@ struct ShareLoad {
     private func fail(_ error: ShareStateError, _ now: ClockReading) {
         let message = "Cannot load the share-partition: \(error.message ?? error.code.message)"
         let failure = ShareError(fencedBy: error) ?? ShareError(.notLeaderOrFollower, message)
-        cell.loaded(.failure(failure), on: loop, now: now)
+        finish(.failure(failure), now)
     }
 }
 

@@ -177,11 +177,11 @@ import Testing
         try member.fetch()
         member.client.disconnect()
         try queue.produce(3)
-        queue.node.advance(ms: ShareCell.checkIntervalMs)
+        queue.node.advance(ms: ShareLeader.checkIntervalMs)
         #expect(
             try queue.status()?.ready == 3
-                && queue.status()?.oldestAgeMs == ShareCell.checkIntervalMs)
-        queue.node.advance(ms: ShareCell.maxIdleMs)
+                && queue.status()?.oldestAgeMs == ShareLeader.checkIntervalMs)
+        queue.node.advance(ms: ShareLeader.maxIdleMs)
         #expect(try queue.status() == nil && queue.node.view.shares?.charge(0) == 0)
     }
 
@@ -223,7 +223,7 @@ import Testing
         #expect(
             try member.fetch() == "0-1 #1"
                 && member.records.map(\.text) == records[..<2].map(\.value))
-        queue.node.advance(ms: ShareCell.checkIntervalMs)
+        queue.node.advance(ms: ShareLeader.checkIntervalMs)
         #expect(try member.fetch(acknowledging: [(1...1, 1)]) == "3-3 #1")
         #expect(try member.records.map(\.text) == [records[3].value])
         try queue.configure(["martlet.share.order": "none"])

@@ -39,7 +39,7 @@ enum ShareOutcome {
 }
 
 /// The state of a partition's log as a share-partition last saw it.
-struct LogPosition {
+struct ShareLogBounds {
     private var epoch: LeaderEpoch
     private var highWatermark = Offset.zero
     /// The log start offset.
@@ -53,13 +53,13 @@ struct LogPosition {
 
     /// Returns the current position, or `nil` if another broker may have led the partition since.
     /// An epoch that is one higher cannot have had another leader.
-    func next(in partition: PartitionCell, readsCommitted: Bool) -> LogPosition? {
+    func next(in partition: PartitionCell, readsCommitted: Bool) -> ShareLogBounds? {
         let replica = partition.enter()
         defer { partition.leave() }
         guard let current = replica.leaderEpoch, current.rawValue - 1 <= epoch.rawValue else {
             return nil
         }
-        var next = LogPosition(epoch: current)
+        var next = ShareLogBounds(epoch: current)
         next.highWatermark = replica.highWatermark
         next.start = replica.log.logStartOffset.rawValue
         next.end = replica.visibleEnd(readCommitted: readsCommitted).rawValue
@@ -85,8 +85,14 @@ struct StoredPosition {
 
 /// The timers and pending notifications of a share-partition. Times are monotonic, in ms.
 struct ShareSchedule {
-    /// The ticket with which an event loop waits for the partition on behalf of all fetches.
-    var watch: WaitTicket?
+    /// The wait of one event loop for the partition, on behalf of all fetches.
+    enum Watch {
+        case idle
+        case requested
+        case waiting(WaitTicket)
+    }
+
+    var watch = Watch.idle
     var isPrefetching = false
     var isDownloading = false
     /// Whether a read was interrupted, so that the waiting fetches must try again immediately.
