@@ -23,7 +23,7 @@ package final class NodeTiering {
 
     let context: TieringContext
     let ownership: StoreOwnership
-    let tiers: PartitionTiers
+    let uploads: NodeUploads
     let downloads: Downloads
     let sources: SourceTopics
     let rebuilds: RebuildDownloads
@@ -33,13 +33,13 @@ package final class NodeTiering {
     package init(view: BrokerView, environment: NodeEnvironment, seed: UInt64, now: ClockReading) {
         context = TieringContext(view: view, environment: environment, seed: seed, now: now)
         ownership = StoreOwnership(context)
-        tiers = PartitionTiers(context, ownership: ownership)
+        uploads = NodeUploads(context, ownership: ownership)
         sources = SourceTopics(context)
-        downloads = Downloads(context, tiers: tiers, sources: sources)
+        downloads = Downloads(context, uploads: uploads, sources: sources)
         rebuilds = RebuildDownloads(context)
         backups = MetadataBackups(context, ownership: ownership)
         ownership.onChange = { [unowned self] in
-            tiers.viewChanged()
+            uploads.viewChanged()
             backups.viewChanged()
         }
     }
@@ -49,7 +49,7 @@ package final class NodeTiering {
         setTime(now)
         context.view = view
         ownership.viewChanged()
-        tiers.viewChanged()
+        uploads.viewChanged()
         sources.viewChanged()
         backups.viewChanged()
     }

@@ -85,16 +85,6 @@ extension StoreClient {
         }
     }
 
-    /// Reads the newest backup, or `nil` if the store has none.
-    package func loadNewestBackup(then: @escaping Then<ClusterBackup?>) {
-        listCluster { result in
-            result.continuing(then) { objects in
-                guard let newest = objects.newestBackup else { return then(.success(nil)) }
-                load(newest) { then($0.map { $0 }) }
-            }
-        }
-    }
-
     /// Encodes a backup in the background, and writes it as `entry`.
     package func put(
         _ backup: ClusterBackup, as entry: ClusterObjects.Backup, then: @escaping Then<Void>

@@ -13,16 +13,16 @@ final class CatalogRefreshes {
     }
 
     private let context: TieringContext
-    private let tiers: PartitionTiers
+    private let uploads: NodeUploads
     private let sources: SourceTopics
     private let host: NodeCacheHost
     /// The load or timer of each entry retains its cell.
     private var states: [ObjectIdentifier: State] = [:]
 
     init(
-        _ context: TieringContext, tiers: PartitionTiers, sources: SourceTopics, host: NodeCacheHost
+        _ context: TieringContext, uploads: NodeUploads, sources: SourceTopics, host: NodeCacheHost
     ) {
-        (self.context, self.tiers, self.sources, self.host) = (context, tiers, sources, host)
+        (self.context, self.uploads, self.sources, self.host) = (context, uploads, sources, host)
     }
 
     /// Calls `then` once `cell.remote` is recent, or with an error that needs an operator. While
@@ -52,7 +52,7 @@ final class CatalogRefreshes {
         if case .readOnly = cell.locked({ $0.log.config.tiering?.mode }) {
             sources.refresh(cell, then: done)
         } else {
-            tiers.refresh(cell, then: done)
+            uploads.refresh(cell, then: done)
         }
     }
 

@@ -45,10 +45,10 @@ final class Downloads {
     private let reader: RemoteReader
     private var lookupCount = 0
 
-    init(_ context: TieringContext, tiers: PartitionTiers, sources: SourceTopics) {
+    init(_ context: TieringContext, uploads: NodeUploads, sources: SourceTopics) {
         self.context = context
         host = NodeCacheHost(context)
-        refreshes = CatalogRefreshes(context, tiers: tiers, sources: sources, host: host)
+        refreshes = CatalogRefreshes(context, uploads: uploads, sources: sources, host: host)
         reader = RemoteReader(host.settings, context.scheduler, host: host)
     }
 

@@ -5,7 +5,7 @@ import RemoteLog
 import Replication
 
 /// The state of a leader's log at one instant.
-struct LeaderSurvey: Sendable {
+struct LeaderLogState: Sendable {
     let epoch: LeaderEpoch
     let config: LogConfig
     let lineage: Lineage
@@ -41,7 +41,7 @@ struct ReplicaSurvey: Sendable {
         case none
         /// `awaitsUpload` is true if local retention is waiting for a newer catalog.
         case follower(awaitsUpload: Bool)
-        case leader(LeaderSurvey)
+        case leader(LeaderLogState)
     }
 
     /// The result of a survey.
@@ -167,7 +167,7 @@ struct ReplicaSurvey: Sendable {
 
     private func survey(
         _ replica: PartitionReplica, _ epoch: LeaderEpoch, durableStart: Offset
-    ) throws(LogError) -> LeaderSurvey {
+    ) throws(LogError) -> LeaderLogState {
         let log = replica.log
         let start = log.logStartOffset
         let closed = log.closedSegments(endingAbove: start)
@@ -180,7 +180,7 @@ struct ReplicaSurvey: Sendable {
         {
             rollsInMs = since.saturatingSum(tiering.uploadIntervalMs).saturatingDifference(nowMs)
         }
-        return LeaderSurvey(
+        return LeaderLogState(
             epoch: epoch, config: log.config, lineage: log.lineage, closed: closed,
             stableEnd: stable.last?.offsets.upperBound ?? start, dueEnd: try dueEnd(log, stable),
             uploadedEnd: log.uploadedEnd, cleaningCount: log.cleaningCount,

@@ -4,6 +4,8 @@ import RemoteLog
 import Replication
 
 /// The upload of one closed segment, under a key that is never used again.
+///
+/// Its steps are `run` (open the files), `verify`, `write` and `confirm`.
 final class SegmentUpload {
     /// A segment in the store with the same content as the local one.
     struct Copy {
@@ -13,19 +15,41 @@ final class SegmentUpload {
         let isComplete: Bool
     }
 
+    /// How `run` ended.
+    enum Outcome {
+        /// The store has the segment, and `copy` describes it.
+        case stored
+        /// The log or the store's ownership changed, so the upload must be planned again.
+        case outdated
+        /// `cancel` was called first.
+        case cancelled
+        case failed(StoreError)
+    }
+
+    /// The receiver of the outcome.
+    typealias Done = (Outcome) -> Void
+
+    private enum Phase {
+        /// The upload waits for a slot or the quota, or checks the local files.
+        case preparing
+        /// The store may have some of the objects under `key`.
+        case writing(key: String)
+        /// The store has listed all objects, and no catalog names them yet.
+        case stored(Copy)
+        /// A catalog that was sent to the store names the objects.
+        case cataloged(Copy)
+        /// The catalog already had an identical segment, so nothing was written.
+        case reused(Copy)
+        /// The upload was cancelled while `preparing` or, if it has a key, while `writing`.
+        case cancelled(key: String?)
+    }
+
     /// How often a failed listing is repeated before the whole upload is.
     private static let maxListingRetries = 3
 
     let local: ClosedSegment
     let isBackup: Bool
-    /// The key of the objects that this upload writes; `nil` until it starts to.
-    private(set) var key: String?
-    /// The result; `nil` while the upload is waiting or in progress.
-    private(set) var copy: Copy?
-    /// Whether a catalog that was sent to the store names `copy`.
-    var isCataloged = false
-    /// Whether the result is no longer wanted.
-    var isCancelled = false
+    private var phase = Phase.preparing
     private let cell: PartitionCell
     private let epoch: LeaderEpoch
     private let writer: CatalogWriter
@@ -39,26 +63,67 @@ final class SegmentUpload {
         (self.isBackup, self.services) = (isBackup, services)
     }
 
+    /// The key of the objects that this upload writes; `nil` unless it has started to.
+    var key: String? {
+        switch phase {
+        case .preparing, .reused: nil
+        case .writing(let key): key
+        case .cancelled(let key): key
+        case .stored(let copy), .cataloged(let copy): copy.segment.key
+        }
+    }
+
+    /// The segment in the store; `nil` unless the upload has succeeded.
+    var copy: Copy? {
+        switch phase {
+        case .preparing, .writing, .cancelled: nil
+        case .stored(let copy), .cataloged(let copy), .reused(let copy): copy
+        }
+    }
+
+    /// Whether a catalog that was sent to the store names `copy`.
+    var isCataloged: Bool {
+        switch phase {
+        case .preparing, .writing, .stored, .cancelled: false
+        case .cataloged, .reused: true
+        }
+    }
+
     /// The keys of the objects that this upload may have written.
     var objectKeys: [String] {
         key.map { key in [".rsm-manifest", ".indexes", ".log"].map { key + $0 } } ?? []
     }
 
-    /// Runs the upload. It succeeds without a `copy` if it was cancelled or the log has changed.
+    /// Records that a catalog with `copy` is being sent to the store.
+    func markCataloged() { if case .stored(let copy) = phase { phase = .cataloged(copy) } }
+
+    /// Stops an upload that has not succeeded. It ends as `cancelled` after its requests in flight.
+    func cancel() {
+        precondition(copy == nil, "a finished upload cannot be cancelled")
+        phase = .cancelled(key: key)
+    }
+
+    private var isCancelled: Bool { if case .cancelled = phase { true } else { false } }
+
+    private var isWanted: Bool { !isCancelled && services.ownership.generation != nil }
+
+    // MARK: Steps
+
+    /// Runs the upload, and calls `done` once.
     ///
     /// - Parameter existing: the catalog's segment for the same offsets, if any.
-    func run(unlessIdenticalTo existing: RemoteSegment?, then: @escaping StoreClient.Then<Void>) {
-        guard isWanted else { return then(.success(())) }
+    func run(unlessIdenticalTo existing: RemoteSegment?, then done: @escaping Done) {
+        let then: Done = { [self] in done(isCancelled ? .cancelled : $0) }
+        guard isWanted else { return then(.outdated) }
         let (cell, local, isBackup) = (cell, local, isBackup)
         services.context.scheduler.inBackground {
             SegmentFiles.open(local, of: cell, fingerprinting: isBackup)
         } then: { [self] (result: Result<SegmentFiles?, StoreError>) in
-            result.continuing(then) { files in
-                guard let files else { return then(.success(())) }
+            result.continuing(orFail: then) { files in
+                guard let files else { return then(.outdated) }
                 if let existing, files.isIdentical(to: existing) {
-                    copy = Copy(segment: existing, isComplete: files.isComplete)
-                    isCataloged = true
-                    return then(.success(()))
+                    let copy = Copy(segment: existing, isComplete: files.isComplete)
+                    return succeed(.reused(copy), then: then)
                 }
                 verify(files, SegmentCheck(files.export), then: then)
             }
@@ -67,33 +132,31 @@ final class SegmentUpload {
 
     /// Writes the segment if it is intact, because the replicas then delete their copies.
     private func verify(
-        _ files: SegmentFiles, _ check: SegmentCheck, then: @escaping StoreClient.Then<Void>
+        _ files: SegmentFiles, _ check: SegmentCheck, then: @escaping Done
     ) {
         guard !check.isFinished else {
             return services.awaitQuota(bytes: local.size) { [self] in
                 if PlantedBug.tierTrustedAbsence.isPlanted { return write(files, then: then) }
                 writer.checkClaim { [self] result in
-                    result.continuing(then) { write(files, then: then) }
+                    result.continuing(orFail: then) { write(files, then: then) }
                 }
             }
         }
         services.context.scheduler.inBackground {
             check.advanced()
         } then: { [self] (result: Result<SegmentCheck, StoreError>) in
-            guard isWanted, isCurrent(files) else { return then(.success(())) }
-            result.continuing(then) { next in verify(files, next, then: then) }
+            guard isWanted, isCurrent(files) else { return then(.outdated) }
+            result.continuing(orFail: then) { next in verify(files, next, then: then) }
         }
     }
 
-    private var isWanted: Bool { !isCancelled && services.ownership.generation != nil }
-
-    private func write(_ files: SegmentFiles, then: @escaping StoreClient.Then<Void>) {
-        guard isWanted else { return then(.success(())) }
+    private func write(_ files: SegmentFiles, then: @escaping Done) {
+        guard isWanted else { return then(.outdated) }
         let (context, store, name) = (services.context, services.store, cell.topicPartition)
         let id = SegmentManifest.newID(using: &context.random)
         let key = BucketLayout(topicID: cell.topicID, partition: name.partition)
             .segmentKey(topic: name.topic, baseOffset: local.offsets.lowerBound, id: id)
-        self.key = key
+        phase = .writing(key: key)
         let (segment, indexes) = files.layOut(key: key)
         let manifest = SegmentManifest(
             segment, id: id, topic: name.topic, topicID: cell.topicID, partition: name.partition,
@@ -107,10 +170,10 @@ final class SegmentUpload {
             store.put(object.key, object.parts, then: done)
         } then: { [self] result in
             // A deposed leader may have truncated and rewritten the files during the upload.
-            guard isWanted, isCurrent(files) else { return then(.success(())) }
-            result.continuing(then) { _ in
+            guard isWanted, isCurrent(files) else { return then(.outdated) }
+            result.continuing(orFail: then) { _ in
                 store.put(segment.manifestKey, [.bytes(manifest.bytes)]) { [self] result in
-                    result.continuing(then) {
+                    result.continuing(orFail: then) {
                         confirm(Copy(segment: segment, isComplete: files.isComplete), then: then)
                     }
                 }
@@ -118,22 +181,20 @@ final class SegmentUpload {
         }
     }
 
-    /// Sets `copy` once the objects are listed in the store that has the writer's catalog. Some
+    /// Succeeds once the objects are listed in the store that has the writer's catalog. Some
     /// may have gone to a mount point while it was empty.
-    private func confirm(_ written: Copy, failures: Int = 0, then: @escaping StoreClient.Then<Void>)
-    {
+    private func confirm(_ written: Copy, failures: Int = 0, then: @escaping Done) {
         let (context, segment) = (services.context, written.segment)
         let done: StoreClient.Then<[RemoteSegment]> = { [self] result in
             switch result {
             case .success(let missing):
-                guard missing.isEmpty else { return then(.failure(.vanished(segment.key))) }
-                copy = written
+                guard missing.isEmpty else { return then(.failed(.vanished(segment.key))) }
                 context.metrics.count(
                     .copyBytes, topic: cell.topicPartition.topic, by: segment.size)
-                then(.success(()))
+                succeed(.stored(written), then: then)
             case .failure(let error):
                 guard isWanted, !writer.isFenced, failures < Self.maxListingRetries else {
-                    return then(.failure(error))
+                    return then(.failed(error))
                 }
                 context.scheduler.after(ms: context.backoffMs(afterFailures: failures + 1)) {
                     [self] in confirm(written, failures: failures + 1, then: then)
@@ -146,86 +207,23 @@ final class SegmentUpload {
         }
     }
 
+    private func succeed(_ next: Phase, then: Done) {
+        guard !isCancelled else { return then(.cancelled) }
+        phase = next
+        then(.stored)
+    }
+
     private func isCurrent(_ files: SegmentFiles) -> Bool {
         cell.locked { $0.leaderEpoch == epoch && $0.log.isCurrent(files.export) }
     }
 }
 
-/// The open files of a closed segment.
-private struct SegmentFiles: Sendable {
-    let export: SegmentExport
-    let producers: [UInt8]
-    var fingerprint: UInt32?
-    var isComplete = false
-    var indexChecksums: [UInt32]?
-
-    /// Opens a segment, or returns `nil` if the log no longer has it. Blocks.
-    static func open(
-        _ local: ClosedSegment, of cell: PartitionCell, fingerprinting: Bool
-    ) -> Result<SegmentFiles?, StoreError> {
-        let export: SegmentExport?
-        do throws(LogError) {
-            export = try cell.lookUp { replica throws(LogError) -> SegmentExport? in
-                guard replica.currentEpoch != nil else { return nil }
-                return try replica.log.exportSegment(at: local.offsets.lowerBound)
-            }
-        } catch {
-            return .failure(StoreError(.localFile, "\(error)"))
+extension Result where Failure == StoreError {
+    /// Passes the value to the next step, or ends the upload with the error.
+    fileprivate func continuing(orFail done: SegmentUpload.Done, _ next: (Success) -> Void) {
+        switch self {
+        case .success(let value): next(value)
+        case .failure(let error): done(.failed(error))
         }
-        guard let export, export.segment == local else { return .success(nil) }
-        do throws(FileError) {
-            var files = SegmentFiles(export: export, producers: try export.producers.read())
-            files.indexChecksums = try export.indexChecksums(producers: files.producers)
-            if fingerprinting { try files.scanBatches() }
-            return .success(files)
-        } catch {
-            return .failure(StoreError(.localFile, error.description))
-        }
-    }
-
-    private mutating func scanBatches() throws(FileError) {
-        var hash: UInt64 = 0
-        var records: Int64 = 0
-        try export.log.forEachBatch { header, _ in
-            for word in [UInt64(bitPattern: header.baseOffset.rawValue), UInt64(header.crc)] {
-                let rotated: UInt64 = hash << 29 | hash >> 35
-                hash = (rotated ^ word) &* 0x9E37_79B9_7F4A_7C15
-            }
-            records += Int64(header.recordCount)
-            return true
-        }
-        let offsets = export.segment.offsets
-        fingerprint = UInt32(hash >> 32)
-        isComplete = records == offsets.upperBound - offsets.lowerBound
-    }
-
-    func isIdentical(to entry: RemoteSegment) -> Bool {
-        let local = export.segment
-        return entry.offsets == local.offsets && entry.size == local.size && fingerprint != nil
-            && entry.fingerprint == fingerprint
-    }
-
-    /// Returns the catalog entry and the parts of the `.indexes` object.
-    func layOut(key: String) -> (RemoteSegment, [ObjectPart]) {
-        var parts: [ObjectPart] = []
-        var size = 0
-        func add(_ part: ObjectPart?) -> Range<Int> {
-            guard let part, part.count > 0 else { return size..<size }
-            parts.append(part)
-            size += part.count
-            return size - part.count..<size
-        }
-        let indexes = RemoteSegment.Indexes(
-            offset: add(.file(export.offsetIndex)), timestamp: add(.file(export.timeIndex)),
-            producerSnapshot: add(.bytes(producers)),
-            leaderEpoch: add(.bytes(export.epochCheckpoint)),
-            transaction: add(export.transactionIndex.map { .file($0) }))
-        let local = export.segment
-        var segment = RemoteSegment(
-            key: key, offsets: local.offsets, used: local.offsets, size: local.size,
-            maxTimestamp: export.largestTimestamp, indexes: indexes)
-        segment.fingerprint = fingerprint
-        segment.indexChecksums = indexChecksums
-        return (segment, parts)
     }
 }

@@ -15,7 +15,7 @@ struct UploadGauges {
 
     /// Returns the current values. Segments count as not uploaded until that is known.
     mutating func update(
-        _ survey: LeaderSurvey, _ catalog: Catalog?, nowMs: Int64
+        _ survey: LeaderLogState, _ catalog: Catalog?, nowMs: Int64
     ) -> TieringMetrics.Partition {
         var state = TieringMetrics.Partition()
         (state.deleteLagBytes, state.deleteLagSegments) = (deletionLag.bytes, deletionLag.segments)

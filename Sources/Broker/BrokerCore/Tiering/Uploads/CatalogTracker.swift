@@ -5,7 +5,7 @@ import Replication
 
 /// One replica's knowledge of the store. It alone sets `cell.remote` and the log's uploaded end
 /// from the partition's catalogs.
-final class KnownCatalog {
+final class CatalogTracker {
     let loader: CatalogLoader
     /// The newest catalog that this node has seen; `nil` before the first listing.
     private(set) var found: CatalogLoader.Found?

@@ -7,7 +7,7 @@ import RemoteLog
 /// A tiered log only appends. A backup also appends, but only segments from which compaction has
 /// removed nothing. Anything else replaces the whole catalog with this replica's segments, because
 /// an older value would reappear if a tombstone were missing from the segments after it.
-final class PartitionUploads {
+final class UploadPlanner {
     /// The next catalog, and the work that remains after it.
     struct Plan {
         var draft: CatalogDraft
@@ -26,7 +26,7 @@ final class PartitionUploads {
     private(set) var retry = RetryState()
     private let cell: PartitionCell
     private let services: UploadServices
-    /// Called with `true` after a failed upload, and with `false` after any other.
+    /// Called when an upload ends, unless it was cancelled.
     private let finished: (_ hasFailed: Bool) -> Void
     /// The uploads by base offset. A backup keeps finished ones, to recognize unchanged segments.
     private var uploads: [Offset: SegmentUpload] = [:]
@@ -40,7 +40,7 @@ final class PartitionUploads {
     private var replacement: (end: Offset, cleaningCount: Int)?
 
     init(
-        _ cell: PartitionCell, _ survey: LeaderSurvey, _ services: UploadServices,
+        _ cell: PartitionCell, _ survey: LeaderLogState, _ services: UploadServices,
         finished: @escaping (_ hasFailed: Bool) -> Void
     ) {
         (self.cell, self.services, self.finished) = (cell, services, finished)
@@ -52,7 +52,7 @@ final class PartitionUploads {
     var objectKeys: Set<String> { Set(uploads.values.flatMap(\.objectKeys)) }
 
     /// Adds the finished uploads to a draft, and cancels those that the log no longer needs.
-    func plan(_ draft: CatalogDraft, _ survey: LeaderSurvey) -> Plan {
+    func plan(_ draft: CatalogDraft, _ survey: LeaderLogState) -> Plan {
         let segments = survey.closed.filter { $0.offsets.upperBound > draft.logStartOffset }
         if !survey.isBackup || !survey.copies { replacement = nil }
         cancelUnwanted(segments, draft, survey)
@@ -80,7 +80,7 @@ final class PartitionUploads {
 
     /// Records that the plan's draft is being written, or is equal to the current catalog.
     func accept(_ plan: Plan) {
-        for upload in plan.included { upload.isCataloged = true }
+        for upload in plan.included { upload.markCataloged() }
         if let count = plan.replacedAt { (copiedCleaningCount, replacement) = (count, nil) }
     }
 
@@ -96,8 +96,8 @@ final class PartitionUploads {
             uploads[segment.offsets.lowerBound] = upload
             let existing = plan.draft.segment(holding: segment.offsets.upperBound + -1)
             services.uploads.run { [self] release in
-                upload.run(unlessIdenticalTo: existing) { [self] result in
-                    complete(upload, result)
+                upload.run(unlessIdenticalTo: existing) { [self] outcome in
+                    complete(upload, outcome)
                     release()
                 }
             }
@@ -107,22 +107,32 @@ final class PartitionUploads {
     /// Cancels all uploads, and deletes the objects that no catalog names.
     func cancelAll() { cancel { _ in true } }
 
-    private func complete(_ upload: SegmentUpload, _ result: Result<Void, StoreError>) {
-        if upload.copy == nil || upload.isCancelled { discard(upload) }
-        guard !upload.isCancelled else { return }
-        if upload.copy == nil { uploads[upload.local.offsets.lowerBound] = nil }
-        guard case .failure(let error) = result else {
-            if upload.copy != nil { retry = RetryState() }
-            return finished(false)
+    private func complete(_ upload: SegmentUpload, _ outcome: SegmentUpload.Outcome) {
+        switch outcome {
+        case .stored:
+            retry = RetryState()
+            finished(false)
+        // Another upload may have taken its offset in `uploads`.
+        case .cancelled: discard(upload)
+        case .outdated:
+            remove(upload)
+            finished(false)
+        case .failed(let error):
+            remove(upload)
+            services.context.metrics.count(.copyErrors, topic: cell.topicPartition.topic)
+            // Uploads that fail together count as one attempt.
+            if services.nowMs >= retry.nextMs { retry.failed(error, cell.topicPartition, services) }
+            finished(true)
         }
-        services.context.metrics.count(.copyErrors, topic: cell.topicPartition.topic)
-        // Uploads that fail together count as one attempt.
-        if services.nowMs >= retry.nextMs { retry.failed(error, cell.topicPartition, services) }
-        finished(true)
+    }
+
+    private func remove(_ upload: SegmentUpload) {
+        discard(upload)
+        uploads[upload.local.offsets.lowerBound] = nil
     }
 
     private func cancelUnwanted(
-        _ segments: [ClosedSegment], _ draft: CatalogDraft, _ survey: LeaderSurvey
+        _ segments: [ClosedSegment], _ draft: CatalogDraft, _ survey: LeaderLogState
     ) {
         guard !uploads.isEmpty else { return }
         let local = Dictionary(segments.map { ($0.offsets.lowerBound, $0) }) { $1 }
@@ -140,8 +150,8 @@ final class PartitionUploads {
     private func cancel(where isUnwanted: (SegmentUpload) -> Bool) {
         for (offset, upload) in uploads.sorted(by: { $0.key < $1.key }) where isUnwanted(upload) {
             uploads[offset] = nil
-            upload.isCancelled = true
-            if upload.copy != nil { discard(upload) }
+            // A running upload is discarded when it ends, because it may still write objects.
+            if upload.copy == nil { upload.cancel() } else { discard(upload) }
         }
     }
 
@@ -153,7 +163,7 @@ final class PartitionUploads {
     // MARK: Backups
 
     /// Returns whether the backup holds records that this replica has compacted, or is unverified.
-    private func isOutdated(_ draft: CatalogDraft, _ survey: LeaderSurvey) -> Bool {
+    private func isOutdated(_ draft: CatalogDraft, _ survey: LeaderLogState) -> Bool {
         if survey.cleaningCount != copiedCleaningCount { return true }
         if draft.segments.contains(where: { $0.fingerprint == nil }) { return true }
         // Cleanings before this leader started show only in the sizes. Replicas roll at different
@@ -171,7 +181,7 @@ final class PartitionUploads {
     /// Plans the replacement of the whole backup. It must include every record that can have
     /// superseded a compacted one, and must not shorten the backup.
     private func replace(
-        _ draft: CatalogDraft, _ segments: [ClosedSegment], _ survey: LeaderSurvey
+        _ draft: CatalogDraft, _ segments: [ClosedSegment], _ survey: LeaderLogState
     ) -> Plan {
         var end = max(survey.closedEnd, replicatedEnd, draft.endOffset)
         if let replacement, replacement.cleaningCount == survey.cleaningCount {

@@ -8,8 +8,28 @@ import RemoteLog
 ///
 /// It runs one step at a time, chosen from the latest survey. It only reads the store until there
 /// is something to change, and then claims the partition.
-final class PartitionLeader {
-    private enum Step { case inspect, look, claim, commit, sweep }
+final class PartitionUploader {
+    /// The work on the catalog, in the order in which a new leader first needs it. Segments are
+    /// uploaded beside these steps, once the partition is claimed and has a catalog.
+    private enum Step {
+        /// List the store and read the newest catalog.
+        case loadCatalog
+        /// Check without a claim whether a sweep would find anything.
+        case findOrphans
+        /// Fence earlier writers, and read the catalog that they left.
+        case claim
+        /// Write the next catalog, with the finished uploads and without the expired segments.
+        case commit
+        /// Delete the objects that no catalog names.
+        case sweep
+    }
+
+    private enum Phase {
+        case idle
+        /// A step waits for a slot or for the store.
+        case busy
+        case stopped
+    }
 
     /// How long the abandoned segments of a backup are kept, in ms: 7 days.
     private static let abandonedBackupMs: Int64 = 604_800_000
@@ -18,20 +38,20 @@ final class PartitionLeader {
     /// Whether the next survey should roll the active segment, whatever its age.
     private(set) var needsRoll = false
     private let cell: PartitionCell
-    private let known: KnownCatalog
+    private let known: CatalogTracker
     private let services: UploadServices
     /// Requests a new survey.
     private let wake: () -> Void
-    private var survey: LeaderSurvey
+    private var survey: LeaderLogState
     /// The log end offset when this leader started.
     private let firstEnd: Offset
-    private var uploads: PartitionUploads?
+    private var uploads: UploadPlanner?
     private var writer: CatalogWriter?
     private var sweeps: SweepSchedule
     private var gauges: UploadGauges
     private var retry = RetryState()
     /// Whether `known` reflects a listing that began in this epoch.
-    private var isInspected = false
+    private var isCatalogLoaded = false
     /// Whether the store has objects that a sweep will delete.
     private var hasOrphans = false
     /// The orphaned segments that the last sweep kept, because the log lacks their records.
@@ -39,11 +59,10 @@ final class PartitionLeader {
     /// Whether `writer` has found or confirmed a catalog. Uploads wait for that, so that segments
     /// without a catalog always mean that it was lost.
     private var hasCatalog = false
-    private var isBusy = false
-    private var isStopped = false
+    private var phase = Phase.idle
 
     init(
-        _ cell: PartitionCell, _ survey: LeaderSurvey, _ known: KnownCatalog,
+        _ cell: PartitionCell, _ survey: LeaderLogState, _ known: CatalogTracker,
         _ deletionLag: DelayedDeletions.Lag, _ services: UploadServices, wake: @escaping () -> Void
     ) {
         (self.cell, self.survey, self.known) = (cell, survey, known)
@@ -52,7 +71,7 @@ final class PartitionLeader {
         sweeps = SweepSchedule(
             firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
         gauges = UploadGauges(deletionLag)
-        uploads = PartitionUploads(cell, survey, services) { [weak self] hasFailed in
+        uploads = UploadPlanner(cell, survey, services) { [weak self] hasFailed in
             if hasFailed { self?.sweeps.restart(now: services.nowMs) }
             wake()
         }
@@ -62,10 +81,10 @@ final class PartitionLeader {
     var deadlines: [Int64] { [retry.nextMs, uploads?.retry.nextMs ?? .min, sweeps.nextMs] }
 
     /// Starts the uploads and the step that a new survey calls for.
-    func advance(_ survey: LeaderSurvey) {
+    func advance(_ survey: LeaderLogState) {
         self.survey = survey
         let generation = services.ownership.generation
-        if !isBusy, let writer, writer.isFenced || generation ?? 0 > writer.id.generation {
+        if phase == .idle, let writer, writer.isFenced || generation ?? 0 > writer.id.generation {
             forgetStore()
         }
         let plan = plan()
@@ -79,12 +98,12 @@ final class PartitionLeader {
             if !plan.draft.isChanged { uploads?.accept(plan) }
             uploads?.start(plan, for: writer, isBackup: survey.isBackup)
         }
-        guard !isBusy, services.nowMs >= retry.nextMs, step != nil else { return }
-        isBusy = true
+        guard phase == .idle, services.nowMs >= retry.nextMs, step != nil else { return }
+        phase = .busy
         services.catalogTasks.run { [self] release in
+            guard phase == .busy else { return release() }
             perform { [self] result in
-                isBusy = false
-                if !isStopped { finish(result) }
+                if phase == .busy { finish(result) }
                 release()
             }
         }
@@ -92,7 +111,7 @@ final class PartitionLeader {
 
     /// Ends the leader's work. Requests in flight are harmless.
     func stop() {
-        isStopped = true
+        phase = .stopped
         uploads?.cancelAll()
         services.context.metrics.set(nil, of: cell.topicPartition)
     }
@@ -101,7 +120,7 @@ final class PartitionLeader {
 
     /// The catalog from which the next one is derived; `nil` while it is unknown.
     private var base: Catalog? {
-        writer?.latest ?? (isInspected ? known.adopted ?? known.found?.catalog : nil)
+        writer?.latest ?? (isCatalogLoaded ? known.adopted ?? known.found?.catalog : nil)
     }
 
     /// The view must have the leader epoch, so that the mark before the claim covers it.
@@ -121,13 +140,13 @@ final class PartitionLeader {
         return min(base.endOffset, firstEnd)
     }
 
-    private func problem(isIdle: Bool, _ plan: PartitionUploads.Plan?) -> String? {
+    private func problem(isIdle: Bool, _ plan: UploadPlanner.Plan?) -> String? {
         if let problem = services.ownership.problem { return problem }
         if !isIdle, let problem = retry.problem { return problem }
         return plan?.pending.isEmpty == false ? uploads?.retry.problem : nil
     }
 
-    private func plan() -> PartitionUploads.Plan? {
+    private func plan() -> UploadPlanner.Plan? {
         guard let base else { return nil }
         var draft = known.draft(base, for: survey.lineage)
         if survey.config.tiering == nil { draft.removeAll() }
@@ -143,16 +162,16 @@ final class PartitionLeader {
             || survey.isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
     }
 
-    private func step(for plan: PartitionUploads.Plan?) -> Step? {
+    private func step(for plan: UploadPlanner.Plan?) -> Step? {
         let isSweepDue = services.nowMs >= sweeps.nextMs && mayWrite
         guard let plan else {
             let hasSegments = survey.hasRemoteHead || !survey.closed.isEmpty
             let isNeeded = hasSegments && survey.config.tiering != nil || known.isUnconfirmed
-            return isNeeded || isSweepDue ? .inspect : nil
+            return isNeeded || isSweepDue ? .loadCatalog : nil
         }
         // Turning tiering off and on again resets the replica's knowledge.
         let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
-        if isReset { return .inspect }
+        if isReset { return .loadCatalog }
         guard mayWrite else { return nil }
         if plan.draft.flaw != nil || plan.draft.discarded != nil && writer?.latest != nil {
             return .commit
@@ -169,10 +188,10 @@ final class PartitionLeader {
             return isSweepDue ? .sweep : nil
         }
         if writer != nil || needsClaim(plan) { return isSettled ? .claim : nil }
-        return isSweepDue ? .look : nil
+        return isSweepDue ? .findOrphans : nil
     }
 
-    private func needsClaim(_ plan: PartitionUploads.Plan) -> Bool {
+    private func needsClaim(_ plan: UploadPlanner.Plan) -> Bool {
         if hasOrphans || !plan.pending.isEmpty || plan.draft.discarded != nil { return true }
         guard let found = known.found, let catalog = found.catalog else {
             // A claim without a catalog means that an earlier leader did not finish its first.
@@ -185,7 +204,7 @@ final class PartitionLeader {
         return !isConfirmable || known.adopted != nil || changesCatalog(plan)
     }
 
-    private func changesCatalog(_ plan: PartitionUploads.Plan) -> Bool {
+    private func changesCatalog(_ plan: UploadPlanner.Plan) -> Bool {
         // The start of a log that is no longer tiered is of no use to a restore.
         let isUnused = base?.segments.isEmpty == true && base?.abandoned.isEmpty == true
         return plan.draft.isChanged && !(isUnused && survey.config.tiering == nil)
@@ -194,14 +213,17 @@ final class PartitionLeader {
     // MARK: Steps
 
     private func perform(then: @escaping StoreClient.Then<Void>) {
-        let plan = isStopped ? nil : plan()
-        guard !isStopped, let step = step(for: plan) else { return then(.success(())) }
+        let plan = plan()
+        guard let step = step(for: plan) else { return then(.success(())) }
         switch step {
-        case .inspect: inspect(then: then)
-        case .look: look(then: then)
+        case .loadCatalog: loadCatalog(then: then)
+        case .findOrphans: findOrphans(then: then)
         case .claim:
             services.ownership.confirm { [self] result in
-                result.continuing(then) { isStopped ? then(result) : claim(then: then) }
+                guard phase == .busy else {
+                    return then(.failure(StoreError(.unavailable, "the leader has resigned")))
+                }
+                result.continuing(then) { claim(then: then) }
             }
         case .sweep: sweep(then: then)
         case .commit: if let plan { commit(plan, then: then) }
@@ -209,6 +231,7 @@ final class PartitionLeader {
     }
 
     private func finish(_ result: Result<Void, StoreError>) {
+        phase = .idle
         switch result {
         case .success: if writer?.isConfirmed == true { retry = RetryState() }
         case .failure(let error):
@@ -223,20 +246,19 @@ final class PartitionLeader {
     private func forgetStore() {
         uploads?.cancelAll()
         if writer != nil { sweeps.restart(now: services.nowMs) }
-        (writer, isInspected) = (nil, false)
+        (writer, isCatalogLoaded) = (nil, false)
     }
 
-    private func inspect(then: @escaping StoreClient.Then<Void>) {
+    private func loadCatalog(then: @escaping StoreClient.Then<Void>) {
         known.load { [self] error in
             if let error { return then(.failure(error)) }
-            isInspected = true
+            isCatalogLoaded = true
             then(.success(()))
         }
     }
 
-    /// Checks without a claim whether a sweep would find anything.
-    private func look(then: @escaping StoreClient.Then<Void>) {
-        inspect { [self] result in
+    private func findOrphans(then: @escaping StoreClient.Then<Void>) {
+        loadCatalog { [self] result in
             result.continuing(then) { _ in
                 guard let catalog = base, let listing = known.found?.listing else {
                     return then(result)
@@ -297,7 +319,7 @@ final class PartitionLeader {
         }
     }
 
-    private func commit(_ plan: PartitionUploads.Plan, then: @escaping StoreClient.Then<Void>) {
+    private func commit(_ plan: UploadPlanner.Plan, then: @escaping StoreClient.Then<Void>) {
         let (draft, name) = (plan.draft, cell.topicPartition)
         // Local retention may have followed a later leader's catalog. The draft then lacks offsets
         // that are in the store, and must not raise the log start offset past them.

@@ -5,7 +5,10 @@ import LogStorage
 import RemoteLog
 
 /// Uploads and expires the segments of this node's tiered partitions (ADR 44).
-final class PartitionTiers {
+///
+/// It keeps a `TieredReplica` for each of them. On the leader, that has a `PartitionUploader`,
+/// which writes the catalogs, and whose `UploadPlanner` starts a `SegmentUpload` for each segment.
+final class NodeUploads {
     /// The minimum time between searches for new partitions and leaders, in ms.
     private static let maxSearchDelayMs: Int64 = 200
     /// The time between the first checks of two partitions, in ms. It spreads the requests that
@@ -15,8 +18,8 @@ final class PartitionTiers {
     private let context: TieringContext
     private let services: UploadServices
     /// The partitions that are tiered, or were during this process, in order of discovery.
-    private var partitions: [TieredPartition] = []
-    private var byCell: [ObjectIdentifier: TieredPartition] = [:]
+    private var partitions: [TieredReplica] = []
+    private var byCell: [ObjectIdentifier: TieredReplica] = [:]
     /// The topics that may have objects in the store, those that may have had some, and the configs
     /// that they were derived from.
     private var topics: (names: [String], disabled: [String], configs: ConfigsImage)?
@@ -73,16 +76,16 @@ final class PartitionTiers {
             for case let cell? in view.topic(named: name)?.partitions ?? [] { partition(of: cell) }
         }
         var delay: Int64 = 0
-        for partition in partitions where partition.noteLeader() {
+        for partition in partitions where partition.updateLeadership() {
             partition.wake(afterMs: delay % services.intervalMs)
             delay += Self.paceMs
         }
     }
 
     @discardableResult
-    private func partition(of cell: PartitionCell) -> TieredPartition {
+    private func partition(of cell: PartitionCell) -> TieredReplica {
         if let known = byCell[ObjectIdentifier(cell)] { return known }
-        let partition = TieredPartition(cell, services)
+        let partition = TieredReplica(cell, services)
         byCell[ObjectIdentifier(cell)] = partition
         partitions.append(partition)
         viewChanged()

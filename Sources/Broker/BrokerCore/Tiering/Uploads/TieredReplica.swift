@@ -8,7 +8,7 @@ import Replication
 ///
 /// A survey sends no request to the store. Surveys follow each other quickly while the log changes,
 /// and slow down to `remote.log.manager.task.interval.ms` while it does not.
-final class TieredPartition {
+final class TieredReplica {
     /// The time until the next survey after a change, in ms.
     private static let minDelayMs: Int64 = 250
     /// The minimum time between a follower's listings, in ms.
@@ -19,11 +19,11 @@ final class TieredPartition {
     let cell: PartitionCell
     private(set) var isStopped = false
     private let services: UploadServices
-    private let known: KnownCatalog
+    private let known: CatalogTracker
     private let deletionLag: DelayedDeletions.Lag
-    private var leader: PartitionLeader?
-    /// The leader epoch and the store's ownership at the last `noteLeader`.
-    private var noted: (epoch: Int32?, generation: Int32?, conflict: OwnershipConflict?)?
+    private var uploader: PartitionUploader?
+    /// The leader epoch and the store's ownership at the last `updateLeadership`.
+    private var lastLeadership: (epoch: Int32?, generation: Int32?, conflict: OwnershipConflict?)?
     /// Whether the topic was tiered at any time that this process has seen.
     private var wasTiered = false
 
@@ -49,21 +49,21 @@ final class TieredPartition {
 
     init(_ cell: PartitionCell, _ services: UploadServices) {
         (self.cell, self.services) = (cell, services)
-        known = KnownCatalog(cell, services)
+        known = CatalogTracker(cell, services)
         deletionLag = DelayedDeletions.Lag(topic: cell.topicPartition.topic)
         delayMs = services.intervalMs
     }
 
     /// Returns whether the partition's leader or the store's ownership changed since the last call.
-    func noteLeader() -> Bool {
+    func updateLeadership() -> Bool {
         let image = context.view.image.topics[cell.topicID]?[cell.topicPartition.partition]
         let ownership = services.ownership
         let current = (image?.leaderEpoch, ownership.generation, ownership.conflict)
-        if let noted, noted == current { return false }
-        if let generation = noted?.generation, generation != ownership.generation {
+        if let lastLeadership, lastLeadership == current { return false }
+        if let generation = lastLeadership?.generation, generation != ownership.generation {
             known.distrust()
         }
-        noted = (current.0, current.1, current.2)
+        lastLeadership = (current.0, current.1, current.2)
         (refreshDelayMs, nextRefreshMs) = (0, .min)
         return true
     }
@@ -72,7 +72,7 @@ final class TieredPartition {
     func refresh(then: @escaping (StoreError?) -> Void) {
         known.load { [self] error in
             then(error)
-            if error == nil, known.isUnconfirmed, leader != nil { wake() }
+            if error == nil, known.isUnconfirmed, uploader != nil { wake() }
         }
     }
 
@@ -106,7 +106,7 @@ final class TieredPartition {
             maintenance: NodeMaintenance(view: context.view, environment: context.environment),
             durability: context.view.settings.durability, nowMs: context.scheduler.wallMs,
             expiryMs: context.expiryMs(of: cell), expires: expires,
-            rolls: leader?.needsRoll == true,
+            rolls: uploader?.needsRoll == true,
             trims: mode == .tiered && uploadedEnd != trimmedEnd)
         trimmedEnd = uploadedEnd
         context.scheduler.inBackground({ survey.run() }, then: { [self] in surveyed($0) })
@@ -145,7 +145,7 @@ final class TieredPartition {
     }
 
     /// Runs the leader's work. Returns the monotonic times at which it needs another survey.
-    private func lead(_ survey: LeaderSurvey) -> [Int64] {
+    private func lead(_ survey: LeaderLogState) -> [Int64] {
         // The controller lets a topic turn tiering off only with `remote.log.delete.on.disable`.
         let configs = context.view.image.configs[.topic(cell.topicPartition.topic)]
         let isDisabled = wasTiered || configs.deletesOnDisable || configs.disablesTiering
@@ -153,20 +153,20 @@ final class TieredPartition {
             resign()
             return []
         }
-        if leader?.epoch != survey.epoch { resign() }
-        let leader =
-            leader
-            ?? PartitionLeader(cell, survey, known, deletionLag, services) { [weak self] in
+        if uploader?.epoch != survey.epoch { resign() }
+        let uploader =
+            uploader
+            ?? PartitionUploader(cell, survey, known, deletionLag, services) { [weak self] in
                 self?.wake()
             }
-        self.leader = leader
-        leader.advance(survey)
-        return leader.deadlines + [services.nowMs.saturatingSum(survey.rollsInMs ?? 0)]
+        self.uploader = uploader
+        uploader.advance(survey)
+        return uploader.deadlines + [services.nowMs.saturatingSum(survey.rollsInMs ?? 0)]
     }
 
     private func resign() {
-        leader?.stop()
-        leader = nil
+        uploader?.stop()
+        uploader = nil
     }
 
     /// Loads the catalog that local retention is waiting for, at growing intervals while it does
