@@ -79,7 +79,7 @@ public final class PartitionCell: @unchecked Sendable {
     }
 
     /// Records the replica's new directory. Its log has just been replaced, and the lock is still
-    /// held.
+    /// held. So is the flush lock: the directory never changes during `betweenFlushes`.
     func moved(to logDirectory: String) {
         directoryLock.enter()
         directory = logDirectory

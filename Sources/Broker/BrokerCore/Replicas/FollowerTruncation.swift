@@ -75,18 +75,16 @@ struct FollowerTruncation: Sendable {
             effects.wakes += try cell.flush(view.settings.durability) {
                 $0.follows(leader, in: epoch) && $0.log.prepareToLeaveJournal()
             }
-            var (isCut, start) = (false, Offset.zero)
-            while !isCut {
-                // A flush after `prepare` would raise the recovery point again.
-                isCut = try cell.betweenFlushes { () throws(LogError) in
-                    let directory = cell.logDirectory
-                    guard let (end, needsCheckpoint) = try prepare() else { return true }
-                    if needsCheckpoint { try lowerRecoveryPoint(in: directory) }
-                    start = cell.locked { $0.log.logStartOffset }
-                    var planned = try planSetAside()
-                    try planned?.copy()
-                    return try cut(at: end, in: directory, settingAside: planned)
-                }
+            var start = Offset.zero
+            // A flush after `prepare` would raise the recovery point again. The same lock keeps the
+            // replica from moving to a directory whose recovery point has not been lowered.
+            try cell.betweenFlushes { () throws(LogError) in
+                guard let (end, needsCheckpoint) = try prepare() else { return }
+                if needsCheckpoint { try lowerRecoveryPoint(in: cell.logDirectory) }
+                start = cell.locked { $0.log.logStartOffset }
+                var planned = try planSetAside()
+                try planned?.copy()
+                try cut(at: end, settingAside: planned)
             }
             if cell.locked({ $0.log.logStartOffset }) < start {
                 effects.wakes += try cell.flushManifest(view.settings.durability)
@@ -137,15 +135,10 @@ struct FollowerTruncation: Sendable {
         return try replica.planSetAside(from: target.divergence(in: replica))
     }
 
-    /// Truncates the log. Returns `false` if the replica has moved to another directory, whose
-    /// recovery point has not been lowered yet.
-    private func cut(
-        at end: Offset, in directory: String, settingAside planned: SetAsideTruncation?
-    ) throws(LogError) -> Bool {
+    private func cut(at end: Offset, settingAside planned: SetAsideTruncation?) throws(LogError) {
         let replica = cell.enter()
         defer { cell.leave() }
-        guard replica.follows(leader, in: epoch) else { return true }
-        guard cell.logDirectory == directory else { return false }
+        guard replica.follows(leader, in: epoch) else { return }
         if let planned, let records = try replica.truncate(planned) {
             view.damage?.setAside(records, of: cell.topicPartition, leader: leader)
         }
@@ -159,7 +152,6 @@ struct FollowerTruncation: Sendable {
             // Local retention may have run since the truncation was prepared.
             if !target.needsRebuild(of: replica) { try replica.truncate(to: end) }
         }
-        return true
     }
 
     /// Lowers the cleaned offset to the log end offset if it is higher. Returns the log directory
