@@ -70,6 +70,17 @@ extension CoordinatorServices {
         return view.groupShard(of: group).map { .success($0) } ?? .failure(.notCoordinator)
     }
 
+    /// Authorizes a member's heartbeat, which needs READ on the group and DESCRIBE on `topics`, and
+    /// returns the shard that coordinates the group.
+    func groupShard(
+        of group: String, subscribingTo topics: [String], _ context: RequestContext
+    ) -> Result<ShardCell<GroupMachine>, KafkaError> {
+        groupShard(of: group, for: .read, context).flatMap { shard in
+            topics.allSatisfy { allows(.describe, .topic, $0, context) }
+                ? .success(shard) : .failure(.topicAuthorizationFailed)
+        }
+    }
+
     /// Authorizes `operation` on a transactional id and returns the shard that coordinates it.
     func transactionShard(
         of id: String, for operation: ACLOperation, _ context: RequestContext

@@ -96,9 +96,13 @@ struct FetchHandler {
     /// Completes the session's delayed fetch when the client sends a new one. The client now wants
     /// different data, and the earlier fetch must not delay it.
     private func expirePoll(of session: Int32) {
-        guard let ticket = loop.fetchSessions.takePoll(of: session),
-            let waiting = loop.delayed[ticket],
-            case .fetch(let state) = waiting.kind
+        if let ticket = loop.fetchSessions.takePoll(of: session) { expire(ticket) }
+    }
+
+    /// Responds to the fetch that waits under `ticket`, if any, as if its wait had ended.
+    func expire(_ ticket: WaitTicket, onlyIfQuiet: Bool = false) {
+        guard let waiting = loop.delayed[ticket], case .fetch(let state) = waiting.kind,
+            !onlyIfQuiet || state.isQuietPoll
         else { return }
         retry(state, waiting.context, ticket: ticket, expired: true)
     }

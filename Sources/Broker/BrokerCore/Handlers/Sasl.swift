@@ -39,10 +39,7 @@ struct SaslHandler {
         guard let connection = loop.connections[context.connection], connection.outstanding > 1
         else { return }
         for ticket in loop.delayed.tickets(of: context.connection) {
-            guard let waiting = loop.delayed[ticket], case .fetch(let state) = waiting.kind,
-                state.isQuietPoll
-            else { continue }
-            FetchHandler(loop: loop).retry(state, waiting.context, ticket: ticket, expired: true)
+            FetchHandler(loop: loop).expire(ticket, onlyIfQuiet: true)
         }
     }
 

@@ -3,15 +3,46 @@ import KafkaWire
 
 /// A request to the share coordinator (API keys 83 to 87): operations of one kind for one group.
 public protocol ShareStateRequest: KafkaRequest where Response: ShareStateResponse {
-    /// - Precondition: `operations` is not empty, and all are of one group.
-    init(_ operations: [ShareStateOperation])
-    var operations: [ShareStateOperation] { get }
+    associatedtype Topic: ShareStateTopic where Topic.Partition: ShareStateRequestPartition
+    init(groupID: String, topics: [Topic])
+    var groupID: String { get }
+    var topics: [Topic] { get }
 }
 
 /// A response of the share coordinator.
 public protocol ShareStateResponse: KafkaResponse {
-    init(_ outcomes: [ShareStateOutcome])
-    var outcomes: [ShareStateOutcome] { get }
+    associatedtype Topic: ShareStateTopic where Topic.Partition: ShareStateResponsePartition
+    init(results: [Topic])
+    var results: [Topic] { get }
+}
+
+/// One topic of a `ShareStateRequest` or `ShareStateResponse`.
+public protocol ShareStateTopic {
+    associatedtype Partition
+    init(topicID: KafkaUUID, partitions: [Partition])
+    var topicID: KafkaUUID { get }
+    var partitions: [Partition] { get }
+}
+
+/// One partition of such a topic.
+public protocol ShareStatePartition {
+    /// Creates an entry with those fields of `state` that its message has.
+    init(_ state: ShareState)
+    /// Those fields, with the defaults of the others.
+    var state: ShareState { get }
+    var partition: Int32 { get set }
+}
+
+/// One partition of a request.
+public protocol ShareStateRequestPartition: ShareStatePartition {
+    /// The operation that the request's API performs.
+    static var kind: ShareStateOperation.Kind { get }
+}
+
+/// One partition of a response.
+public protocol ShareStateResponsePartition: ShareStatePartition {
+    var errorCode: Int16 { get set }
+    var errorMessage: String? { get set }
 }
 
 /// The result for one partition in a response of the share coordinator.
@@ -24,14 +55,12 @@ public struct ShareStateOutcome: Sendable {
         (topicID, partition, self.result) = (key.topicID, key.partition, result)
     }
 
-    fileprivate init(
-        _ topicID: KafkaUUID, _ partition: Int32, _ code: Int16, _ message: String?,
-        _ state: ShareState = ShareState()
-    ) {
-        (self.topicID, self.partition) = (topicID, partition)
+    fileprivate init(_ topicID: KafkaUUID, _ entry: some ShareStateResponsePartition) {
+        (self.topicID, partition) = (topicID, entry.partition)
+        let code = KafkaError(code: entry.errorCode)
         result =
-            code == 0
-            ? .success(state) : .failure(.init(code: KafkaError(code: code), message: message))
+            code == .none
+            ? .success(entry.state) : .failure(.init(code: code, message: entry.errorMessage))
     }
 
     private var error: ShareStateError? {
@@ -45,10 +74,10 @@ public struct ShareStateOutcome: Sendable {
 
 extension Array {
     /// Groups the elements by topic, in order of first appearance, and converts them.
-    fileprivate func grouped<Partition>(
-        by topic: (Element) -> KafkaUUID, _ partition: (Element) -> Partition
-    ) -> [(id: KafkaUUID, partitions: [Partition])] {
-        var topics: [(id: KafkaUUID, partitions: [Partition])] = []
+    fileprivate func grouped<Topic: ShareStateTopic>(
+        by topic: (Element) -> KafkaUUID, _ partition: (Element) -> Topic.Partition
+    ) -> [Topic] {
+        var topics: [(id: KafkaUUID, partitions: [Topic.Partition])] = []
         var indexes: [KafkaUUID: Int] = [:]
         for element in self {
             let id = topic(element)
@@ -59,224 +88,47 @@ extension Array {
             }
             topics[index].partitions.append(partition(element))
         }
-        return topics
+        return topics.map { Topic(topicID: $0.id, partitions: $0.partitions) }
     }
 }
 
-extension InitializeShareGroupStateRequest: ShareStateRequest {
+extension ShareStateRequest {
+    /// - Precondition: `operations` is not empty, and all are of one group.
     public init(_ operations: [ShareStateOperation]) {
-        let topics = operations.grouped(by: \.key.topicID) {
-            PartitionData(
-                partition: $0.key.partition, stateEpoch: $0.state.stateEpoch,
-                startOffset: $0.state.startOffset)
+        let topics: [Topic] = operations.grouped(by: \.key.topicID) {
+            var entry = Topic.Partition($0.state)
+            entry.partition = $0.key.partition
+            return entry
         }
-        self.init(
-            groupID: operations[0].key.groupID,
-            topics: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
+        self.init(groupID: operations[0].key.groupID, topics: topics)
     }
 
+    /// One operation for each partition.
     public var operations: [ShareStateOperation] {
         topics.flatMap { topic in
             topic.partitions.map {
-                ShareStateOperation(
-                    .initialize,
-                    .init(groupID: groupID, topicID: topic.topicID, partition: $0.partition),
-                    ShareState(stateEpoch: $0.stateEpoch, startOffset: $0.startOffset))
+                let key = SharePartitionKey(
+                    groupID: groupID, topicID: topic.topicID, partition: $0.partition)
+                return ShareStateOperation(Topic.Partition.kind, key, $0.state)
             }
         }
     }
 }
 
-extension ReadShareGroupStateRequest: ShareStateRequest {
-    public init(_ operations: [ShareStateOperation]) {
-        let topics = operations.grouped(by: \.key.topicID) {
-            PartitionData(partition: $0.key.partition, leaderEpoch: $0.state.leaderEpoch)
-        }
-        self.init(
-            groupID: operations[0].key.groupID,
-            topics: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var operations: [ShareStateOperation] {
-        topics.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOperation(
-                    .read, .init(groupID: groupID, topicID: topic.topicID, partition: $0.partition),
-                    ShareState(leaderEpoch: $0.leaderEpoch))
-            }
-        }
-    }
-}
-
-extension WriteShareGroupStateRequest: ShareStateRequest {
-    public init(_ operations: [ShareStateOperation]) {
-        let topics = operations.grouped(by: \.key.topicID) {
-            PartitionData(
-                partition: $0.key.partition, stateEpoch: $0.state.stateEpoch,
-                leaderEpoch: $0.state.leaderEpoch, startOffset: $0.state.startOffset,
-                deliveryCompleteCount: $0.state.deliveryCompleteCount,
-                stateBatches: $0.state.batches.converted())
-        }
-        self.init(
-            groupID: operations[0].key.groupID,
-            topics: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var operations: [ShareStateOperation] {
-        topics.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOperation(
-                    .write,
-                    .init(groupID: groupID, topicID: topic.topicID, partition: $0.partition),
-                    ShareState(
-                        stateEpoch: $0.stateEpoch, leaderEpoch: $0.leaderEpoch,
-                        startOffset: $0.startOffset,
-                        deliveryCompleteCount: $0.deliveryCompleteCount,
-                        batches: $0.stateBatches.converted()))
-            }
-        }
-    }
-}
-
-extension DeleteShareGroupStateRequest: ShareStateRequest {
-    public init(_ operations: [ShareStateOperation]) {
-        let topics = operations.grouped(by: \.key.topicID) {
-            PartitionData(partition: $0.key.partition)
-        }
-        self.init(
-            groupID: operations[0].key.groupID,
-            topics: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var operations: [ShareStateOperation] {
-        topics.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOperation(
-                    .delete,
-                    .init(groupID: groupID, topicID: topic.topicID, partition: $0.partition))
-            }
-        }
-    }
-}
-
-extension ReadShareGroupStateSummaryRequest: ShareStateRequest {
-    public init(_ operations: [ShareStateOperation]) {
-        let topics = operations.grouped(by: \.key.topicID) {
-            PartitionData(partition: $0.key.partition)
-        }
-        self.init(
-            groupID: operations[0].key.groupID,
-            topics: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var operations: [ShareStateOperation] {
-        topics.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOperation(
-                    .summary,
-                    .init(groupID: groupID, topicID: topic.topicID, partition: $0.partition))
-            }
-        }
-    }
-}
-
-extension InitializeShareGroupStateResponse: ShareStateResponse {
+extension ShareStateResponse {
+    /// Creates the response with the given outcomes.
     public init(_ outcomes: [ShareStateOutcome]) {
-        let topics = outcomes.grouped(by: \.topicID) {
-            PartitionResult(partition: $0.partition, errorCode: $0.code, errorMessage: $0.message)
+        let topics: [Topic] = outcomes.grouped(by: \.topicID) {
+            var entry = Topic.Partition($0.state)
+            entry.partition = $0.partition
+            (entry.errorCode, entry.errorMessage) = ($0.code, $0.message)
+            return entry
         }
-        self.init(results: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
+        self.init(results: topics)
     }
 
+    /// One outcome for each partition.
     public var outcomes: [ShareStateOutcome] {
-        results.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOutcome(topic.topicID, $0.partition, $0.errorCode, $0.errorMessage)
-            }
-        }
-    }
-}
-
-extension WriteShareGroupStateResponse: ShareStateResponse {
-    public init(_ outcomes: [ShareStateOutcome]) {
-        let topics = outcomes.grouped(by: \.topicID) {
-            PartitionResult(partition: $0.partition, errorCode: $0.code, errorMessage: $0.message)
-        }
-        self.init(results: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var outcomes: [ShareStateOutcome] {
-        results.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOutcome(topic.topicID, $0.partition, $0.errorCode, $0.errorMessage)
-            }
-        }
-    }
-}
-
-extension DeleteShareGroupStateResponse: ShareStateResponse {
-    public init(_ outcomes: [ShareStateOutcome]) {
-        let topics = outcomes.grouped(by: \.topicID) {
-            PartitionResult(partition: $0.partition, errorCode: $0.code, errorMessage: $0.message)
-        }
-        self.init(results: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var outcomes: [ShareStateOutcome] {
-        results.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOutcome(topic.topicID, $0.partition, $0.errorCode, $0.errorMessage)
-            }
-        }
-    }
-}
-
-extension ReadShareGroupStateResponse: ShareStateResponse {
-    public init(_ outcomes: [ShareStateOutcome]) {
-        let topics = outcomes.grouped(by: \.topicID) {
-            PartitionResult(
-                partition: $0.partition, errorCode: $0.code, errorMessage: $0.message,
-                stateEpoch: $0.state.stateEpoch, startOffset: $0.state.startOffset,
-                stateBatches: $0.state.batches.converted())
-        }
-        self.init(results: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var outcomes: [ShareStateOutcome] {
-        results.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOutcome(
-                    topic.topicID, $0.partition, $0.errorCode, $0.errorMessage,
-                    ShareState(
-                        stateEpoch: $0.stateEpoch, startOffset: $0.startOffset,
-                        batches: $0.stateBatches.converted()))
-            }
-        }
-    }
-}
-
-extension ReadShareGroupStateSummaryResponse: ShareStateResponse {
-    public init(_ outcomes: [ShareStateOutcome]) {
-        let topics = outcomes.grouped(by: \.topicID) {
-            PartitionResult(
-                partition: $0.partition, errorCode: $0.code, errorMessage: $0.message,
-                stateEpoch: $0.state.stateEpoch, leaderEpoch: $0.state.leaderEpoch,
-                startOffset: $0.state.startOffset,
-                deliveryCompleteCount: $0.state.deliveryCompleteCount)
-        }
-        self.init(results: topics.map { .init(topicID: $0.id, partitions: $0.partitions) })
-    }
-
-    public var outcomes: [ShareStateOutcome] {
-        results.flatMap { topic in
-            topic.partitions.map {
-                ShareStateOutcome(
-                    topic.topicID, $0.partition, $0.errorCode, $0.errorMessage,
-                    ShareState(
-                        stateEpoch: $0.stateEpoch, leaderEpoch: $0.leaderEpoch,
-                        startOffset: $0.startOffset, deliveryCompleteCount: $0.deliveryCompleteCount
-                    ))
-            }
-        }
+        results.flatMap { topic in topic.partitions.map { ShareStateOutcome(topic.topicID, $0) } }
     }
 }

@@ -27,12 +27,8 @@ private struct ConsumerGroupHandler {
         guard loop.view.groupEnvironment.hasConsumerGroups else {
             return loop.respond(errorResponse(.unsupportedVersion), to: context)
         }
-        let shard = loop.groupShard(of: request.groupID, for: .read, context)
-        if case .success = shard, let names = request.subscribedTopicNames,
-            !names.allSatisfy({ loop.allows(.describe, .topic, $0, context) })
-        {
-            return loop.respond(errorResponse(.topicAuthorizationFailed), to: context)
-        }
+        let shard = loop.groupShard(
+            of: request.groupID, subscribingTo: request.subscribedTopicNames ?? [], context)
         loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
             machine.consumerHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }

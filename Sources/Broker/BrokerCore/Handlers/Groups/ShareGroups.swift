@@ -28,12 +28,8 @@ private struct ShareGroupHandler {
         guard loop.view.groupEnvironment.hasShareGroups else {
             return loop.respond(errorResponse(.unsupportedVersion), to: context)
         }
-        let shard = loop.groupShard(of: request.groupID, for: .read, context)
-        if case .success = shard, let names = request.subscribedTopicNames,
-            !names.allSatisfy({ loop.allows(.describe, .topic, $0, context) })
-        {
-            return loop.respond(errorResponse(.topicAuthorizationFailed), to: context)
-        }
+        let shard = loop.groupShard(
+            of: request.groupID, subscribingTo: request.subscribedTopicNames ?? [], context)
         loop.coordinate(shard, context, failed: errorResponse) { machine, caller, now in
             machine.shareHeartbeat(request, from: GroupClient(context, loop.view), caller, now)
         }
