@@ -122,7 +122,7 @@ final class LoopShell: @unchecked Sendable {
     func recordActivity(from handler: ConnectionHandler) {
         arrival = beginEvent()
         isArrivalFresh = true
-        core.heard(from: handler.id, now: arrival)
+        core.bytesArrived(from: handler.id, now: arrival)
     }
 
     func received(_ frame: inout MutableRawSpan, on handler: ConnectionHandler, isFollowed: Bool) {

@@ -58,10 +58,10 @@ final class MarkerWrite: Resumable {
         }
         outstanding -= 1
         if !waits.isEmpty { alarm = loop.delayed.resume(self, at: deadline) }
-        settle(on: loop, now)
+        finishIfDone(on: loop, now)
     }
 
-    func resume(on loop: BrokerLoop, now: ClockReading) { settle(on: loop, now) }
+    func resume(on loop: BrokerLoop, now: ClockReading) { finishIfDone(on: loop, now) }
 
     // MARK: Writing
 
@@ -104,7 +104,7 @@ final class MarkerWrite: Resumable {
             case .failure(let error): results[partition] = Self.translated(error)
             }
             outstanding -= 1
-            settle(on: loop, now)
+            finishIfDone(on: loop, now)
         }
     }
 
@@ -120,7 +120,7 @@ final class MarkerWrite: Resumable {
 
     // MARK: Waiting
 
-    private func settle(on loop: BrokerLoop, _ now: ClockReading) {
+    private func finishIfDone(on loop: BrokerLoop, _ now: ClockReading) {
         waits.removeAll { wait in
             guard let result = result(of: wait, now) else { return false }
             results[wait.partition] = result

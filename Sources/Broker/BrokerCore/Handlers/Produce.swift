@@ -24,7 +24,7 @@ struct ProduceHandler {
     func produce(
         _ frame: inout MutableRawSpan, bodyStart: Int, _ context: RequestContext
     ) throws(RequestError) {
-        let exchange = loop.spareExchanges.take()
+        let exchange = loop.exchangePool.acquire()
         do {
             try exchange.read(
                 frame.bytes, from: bodyStart, version: context.apiVersion,
@@ -68,7 +68,7 @@ struct ProduceHandler {
             progress.topic += 1
         }
         // Earlier batches may have been replicated while no request waited under the ticket.
-        if isResumed { exchange.settle(ticket: progress.ticket, expired: false) }
+        if isResumed { exchange.resolveWaits(ticket: progress.ticket, expired: false) }
         exchange.throttleMs = max(
             context.throttleMs, loop.throttle(frame.byteCount, .produce, context))
         if exchange.isWaiting {
@@ -273,14 +273,14 @@ struct ProduceHandler {
         } else {
             loop.finish(context, with: nil)
         }
-        loop.spareExchanges.keep(exchange)
+        loop.exchangePool.recycle(exchange)
     }
 
     /// Responds to a delayed request once none of its partitions is waiting.
     func retry(
         _ exchange: ProduceExchange, _ context: RequestContext, ticket: WaitTicket, expired: Bool
     ) {
-        exchange.settle(ticket: ticket, expired: expired)
+        exchange.resolveWaits(ticket: ticket, expired: expired)
         guard !exchange.isWaiting else { return }
         loop.delayed.remove(ticket)
         finishProduce(exchange, context)

@@ -32,7 +32,7 @@ public final class BrokerLoop {
     var quotas = LoopQuotas()
     var telemetry = ClientTelemetry()
     var joinedWrites = JoinedWrites()
-    var spareExchanges = SpareExchanges()
+    var exchangePool = ProduceExchangePool()
     var produceQueues = ProduceQueues()
     /// The work that validating produced batches may still take during the current event.
     var validationBudget = ValidationJob.inlineBudget
@@ -74,7 +74,7 @@ public final class BrokerLoop {
                 id: id, listener: listener, serves: serves,
                 requester: Requester(.anonymous, host: clientAddress), login: login))
         meter.opened(on: listener)
-        heard(from: id, now: now)
+        bytesArrived(from: id, now: now)
         if let login { SaslHandler(loop: self).awaitAuthentication(of: id, login, now: now) }
     }
 
@@ -84,7 +84,7 @@ public final class BrokerLoop {
     }
 
     /// Records that bytes were received, whether or not they complete a frame.
-    public func heard(from id: ConnectionID, now: ClockReading) {
+    public func bytesArrived(from id: ConnectionID, now: ClockReading) {
         if quotas.isCharging { quotas.stopCharging(now: now.monotonicNs) }
         validationBudget = ValidationJob.inlineBudget
         meter.arrived(now: now.monotonicNs)

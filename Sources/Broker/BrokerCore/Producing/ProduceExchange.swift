@@ -131,7 +131,7 @@ final class ProduceExchange {
     }
 
     /// Stops waiting for the partitions that have completed, failed or, if `expired`, timed out.
-    func settle(ticket: WaitTicket, expired: Bool) {
+    func resolveWaits(ticket: WaitTicket, expired: Bool) {
         var kept = 0
         for index in waits.indices where !isSettled(waits[index], ticket, expired: expired) {
             waits.swapAt(kept, index)
@@ -213,7 +213,7 @@ final class ProduceExchange {
 }
 
 /// A pool of produce request objects that later requests reuse, to avoid allocations.
-struct SpareExchanges {
+struct ProduceExchangePool {
     private var spare: [ProduceExchange] = []
     /// The maximum number of pooled produce request objects. One with more topics or partitions
     /// than this is not pooled.
@@ -221,10 +221,10 @@ struct SpareExchanges {
 
     var count: Int { spare.count }
 
-    mutating func take() -> ProduceExchange { spare.popLast() ?? ProduceExchange() }
+    mutating func acquire() -> ProduceExchange { spare.popLast() ?? ProduceExchange() }
 
     /// Returns `exchange` to the pool. It must not be used afterwards.
-    mutating func keep(_ exchange: ProduceExchange) {
+    mutating func recycle(_ exchange: ProduceExchange) {
         guard
             max(spare.count + 1, exchange.topics.count, exchange.partitions.count) <= Self.capacity
         else { return }

@@ -91,7 +91,7 @@ struct ProducePlan {
     }
 
     /// Applies the coordinator's results.
-    mutating func take(_ errors: [TopicPartition: KafkaError], version: Int16) {
+    mutating func apply(_ errors: [TopicPartition: KafkaError], version: Int16) {
         for (position, partition) in asked {
             let error = errors[partition] ?? .unknownServerError
             guard error != .none else { continue }

@@ -34,7 +34,7 @@ extension ProduceHandler {
             loop.joinViaAnyBroker(addition, verifyOnly: !plan.raisesEpochs, now: now) {
                 [self] errors, now in
                 var plan = plan
-                plan.take(errors, version: version)
+                plan.apply(errors, version: version)
                 loop.produceQueues.first(of: connection)?.progress.admission = plan.admission
                 resume(connection, now: now)
             }

@@ -305,7 +305,7 @@ final class ReplicaFetcher: Resumable {
                 guard let requested = partitions[key]?.fetchedBy, requested <= request else {
                     continue
                 }
-                take(data, bytes, for: key, now: now, on: loop)
+                handlePartition(data, bytes, for: key, now: now, on: loop)
             }
         }
         step(on: loop)
@@ -338,7 +338,7 @@ final class ReplicaFetcher: Resumable {
     }
 
     /// Processes the response for one partition.
-    private func take(
+    private func handlePartition(
         _ data: FetchResponse.PartitionData, _ body: RawSpan, for key: ReplicaKey,
         now: ClockReading, on loop: BrokerLoop
     ) {

@@ -188,7 +188,7 @@ final class NodeProcess {
     /// Handles bytes received on a connection.
     func received(_ bytes: [UInt8], on connection: SimulatedConnection) {
         guard connections[connection.id] != nil else { return }
-        loops[connection.loop].heard(from: connection.id, now: node.now)
+        loops[connection.loop].bytesArrived(from: connection.id, now: node.now)
         for frame in connection.frames.add(bytes) { take(frame, on: connection) }
     }
 

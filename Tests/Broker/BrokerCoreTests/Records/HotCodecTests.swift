@@ -153,7 +153,7 @@ import Testing
         #expect(unknown.responses.flatMap(\.partitionResponses).map(\.errorMessage) == [nil])
     }
 
-    @Test(arguments: [(SpareExchanges.capacity, 1), (SpareExchanges.capacity + 1, 0)])
+    @Test(arguments: [(ProduceExchangePool.capacity, 1), (ProduceExchangePool.capacity + 1, 0)])
     func largeExchangesAreNotPooled(partitions: Int, kept: Int) throws {
         let node = try TestNode()
         let request = ProduceRequest(
@@ -162,12 +162,12 @@ import Testing
                 .init(name: "none", partitionData: (0..<partitions).map { .init(index: Int32($0)) })
             ])
         _ = try node.connect().call(request, version: 12)
-        #expect(node.loops[0].spareExchanges.count == kept)
+        #expect(node.loops[0].exchangePool.count == kept)
     }
 
     @Test func limitsPoolSize() {
-        var spare = SpareExchanges()
-        for _ in 0...SpareExchanges.capacity { spare.keep(ProduceExchange()) }
-        #expect(spare.count == SpareExchanges.capacity)
+        var spare = ProduceExchangePool()
+        for _ in 0...ProduceExchangePool.capacity { spare.recycle(ProduceExchange()) }
+        #expect(spare.count == ProduceExchangePool.capacity)
     }
 }

@@ -213,7 +213,7 @@ final class TestNode {
     func deliver(_ frames: [(bytes: [UInt8], connection: ConnectionID)], loop: Int) {
         for index in frames.indices {
             var (bytes, id) = frames[index]
-            loops[loop].heard(from: id, now: clock.now)
+            loops[loop].bytesArrived(from: id, now: clock.now)
             var span = bytes.mutableSpan
             var raw = span.mutableBytes
             loops[loop].received(
