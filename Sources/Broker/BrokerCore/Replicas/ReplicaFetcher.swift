@@ -41,8 +41,8 @@ final class ReplicaFetcher: Resumable {
     private var nextBackoffEnd = Int64.max
     private var backoff = FetcherBackoff()
     private var clockReports = ClockReports()
-    private var connectionReports = FetchFailureThrottle()
-    private var partitionReports = FetchFailureThrottle()
+    private var connectionReports = FailureThrottle()
+    private var partitionReports = FailureThrottle()
 
     /// The Fetch versions that the fetcher uses: those with topic ids and the broker epoch.
     private static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound

@@ -5,6 +5,7 @@ public enum CoordinatorEvent: Sendable {
     case notLoaded(TopicPartition, reason: String)
     case recordsSkipped(TopicPartition, count: Int, first: String)
     case deadLettersFailed(TopicPartition, group: String, reason: String)
+    case shareStateFailed(broker: Int32, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -25,6 +26,11 @@ public enum CoordinatorEvent: Sendable {
                 "share group \(group) keeps its dead letters from \(partition) and retries, "
                     + "because \(reason)",
                 [("partition", "\(partition)"), ("group", group), ("reason", reason)])
+        case .shareStateFailed(let broker, let reason):
+            EventMessage(
+                "share-state-requests-failed", .coordinators, .warn,
+                "requests to the share coordinator on broker \(broker) are failing and will be "
+                    + "retried: \(reason)", [("broker", "\(broker)"), ("reason", reason)])
         }
     }
 }

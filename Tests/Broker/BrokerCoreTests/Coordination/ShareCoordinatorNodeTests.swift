@@ -214,6 +214,24 @@ import Testing
                 + repeatElement(.fencedLeaderEpoch, count: 4))
     }
 
+    @Test func reportsTheCauseOfRepeatedFailuresOnce() throws {
+        var results: [KafkaError] = []
+        try writeRemotely(1) { results.append($0) }
+        for failures in 1...FailureThrottle.quietFailures + 2 {
+            for sent in node.takePeerRequests()
+            where sent.request.message is WriteShareGroupStateRequest {
+                node.respondAsPeer(sent, .failed(.unreachable("no route")))
+            }
+            node.advance(ms: 500)
+            let reports = node.reports.all.filter {
+                $0.contains("share coordinator on broker 2") && $0.contains("no route")
+            }
+            #expect(reports.count == (failures < FailureThrottle.quietFailures ? 0 : 1))
+        }
+        try respond(.none)
+        #expect(results == [.none])
+    }
+
     @Test func retriesForALimitedTime() throws {
         var results: [KafkaError] = []
         try writeRemotely(1) { results.append($0) }

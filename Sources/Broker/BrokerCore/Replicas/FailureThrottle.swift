@@ -1,8 +1,8 @@
 import KafkaWire
 
-/// Decides when to report a failing fetcher to the operator: at the first failure that is not
+/// Decides when to report failing requests to the operator: at the first failure that is not
 /// transient, then periodically while the failures last, and when they end.
-struct FetchFailureThrottle {
+struct FailureThrottle {
     private var lastReport: Int64?
 
     /// The number of consecutive failures before the first report; a leader change causes a few.
