@@ -157,6 +157,21 @@ def test_a_clean_stop_leaves_no_journal(new_server):
     check_events(node)
 
 
+def test_a_stop_keeps_a_journal_that_was_copied_in(new_server):
+    node = new_server(**SETTINGS)
+    node.start()
+    lose_power(node, fill(node))
+    away = journal(node).rename(node.folder / "away")
+    node.start()
+    check_events(node, WARM_UP)
+    away.rename(journal(node))
+    node.process.terminate()
+    node.process.wait(60)
+    assert "restart the node to replay it" in node.output.read_text()
+    node.start()
+    check_events(node)
+
+
 def test_a_size_of_zero_replays_the_last_journal_and_creates_none(new_server):
     node = new_server(**SETTINGS)
     node.start()

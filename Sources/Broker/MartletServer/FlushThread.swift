@@ -26,6 +26,8 @@ final class FlushThread: @unchecked Sendable {
     private var hasCheckpointed = false
     /// The last value of `GroupCommit.checkpointPause`.
     private var checkpointPause: Int64 = 0
+    /// Whether `background` has a job that starts writeback.
+    private var isWritingBack = false
     /// For each partition with a job on `concurrent`, whether it needs a flush that has not begun.
     private var jobs: [ObjectIdentifier: Bool] = [:]
     private let commits: GroupCommit
@@ -94,6 +96,7 @@ final class FlushThread: @unchecked Sendable {
                 failed(directory, error)
             }
         }
+        do throws(FileError) { try commits.stop() } catch { failed(directory, error) }
         ended.lock()
         ended.unlock(withValue: true)
     }
@@ -134,12 +137,22 @@ final class FlushThread: @unchecked Sendable {
         for cell in effects.background {
             background.submit { [self] state in if case .active = state { flush(cell) } }
         }
+        if !effects.writeback.isEmpty { startWriteback(of: effects.writeback) }
         // Start writeback for all files first. Each sync then waits less, and the first one also
         // commits the other files' entries in the file system's journal.
         if effects.inline.count > 1 {
             for cell in effects.inline { cell.locked { $0.beginFlush() }?.startWriting() }
         }
         for cell in effects.inline { flush(cell) }
+    }
+
+    /// Skips the step if the disk is still busy with the previous one.
+    private func startWriteback(of cells: [PartitionCell]) {
+        if condition.withLock({ exchange(&isWritingBack, with: true) }) { return }
+        background.submit { [self] _ in
+            for cell in cells { cell.locked { $0.log.openActiveFile }?.startWriting() }
+            condition.withLock { isWritingBack = false }
+        }
     }
 
     /// Gives a partition at most one job, because a second would only block a thread.

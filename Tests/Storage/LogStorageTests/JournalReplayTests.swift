@@ -56,6 +56,37 @@ import Testing
         #expect(try files.recoveredValues() == ["first", "x"])
     }
 
+    @Test(arguments: [true, false])
+    func entriesOfALogWithAnUnknownTopicIDAreSetAside(isMissing: Bool) throws {
+        let files = node.files.afterPowerCut()
+        let metadata = "\(TestLog.directory)/\(PartitionMetadataFile.fileName)"
+        try LogManifest.remove(in: TestLog.directory, files)
+        try isMissing ? files.remove(metadata) : files.overwrite(metadata, at: 0, with: [0, 0])
+        #expect(try values(setAsideBy: files.replayJournal(), files) == ["a", "b", "c"])
+    }
+
+    @Test(arguments: ["append", "checkpoint", "close"])
+    func journalThatIsCopiedInAfterStartupIsKept(by operation: String) throws {
+        var copy = try #require(try node.files.readFile(JournaledLogs.path, limit: .max))
+        copy[16] ^= 1  // The file's ID, which would otherwise come from the same seed.
+        let running = try JournaledLogs()
+        if operation != "append" {
+            try running.write("x")
+            try running.journal.checkpoint(running.logs)
+            try running.files.remove(JournaledLogs.path)
+        }
+        try running.files.overwrite(JournaledLogs.path, at: 0, with: copy)
+        let error = #expect(throws: FileError.self) {
+            switch operation {
+            case "append": try running.write("x")
+            case "checkpoint": try running.journal.beginCheckpoint()
+            default: try running.journal.close()
+            }
+        }
+        #expect(error?.message.hasSuffix("restart the node to replay it") == true)
+        #expect(try running.files.readFile(JournaledLogs.path, limit: .max) == copy)
+    }
+
     @Test func ignoresAFrameOfAnotherJournal() throws {
         let files = node.files.afterPowerCut()
         try JournalFrameWriter(capacity: 4096).write(

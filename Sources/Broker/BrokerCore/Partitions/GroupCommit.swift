@@ -16,15 +16,20 @@ package final class GroupCommit {
         package var concurrent: [PartitionCell] = []
         /// Partitions to flush in the background. No request waits for them.
         package var background: [PartitionCell] = []
+        /// Partitions whose writeback should start in the background. The caller may skip them.
+        package var writeback: [PartitionCell] = []
     }
 
     /// For this long after a commit, another is expected.
     private static let busyNs: Int64 = 1_000_000_000
     private static let maxPauseNs: Int64 = 20_000_000
+    /// Two steps of writeback are at least this far apart, in journaled bytes and in time.
+    private static let writebackStep = (bytes: 256 << 10, ns: Int64(20_000_000))
 
     /// The log directory.
     package let directory: String
     private let journal: Journal?
+    private let fileSystem: any FileSystem
     private let checkpointNs: Int64
     private var staged: [(cell: PartitionCell, ticket: JournalTicket)] = []
     /// The partitions that the next checkpoint must flush, and when the first was added.
@@ -34,12 +39,14 @@ package final class GroupCommit {
     private var lastCommit: Int64?
     private var isCheckpointing = false
     private var fullPause: Int64 = 0
+    /// When the next step of writeback is due, and its first index in `dirty`.
+    private var nextWriteback = (bytes: writebackStep.bytes, time: Int64.min, index: 0)
 
     package init(
         directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
         seed: UInt64
     ) {
-        self.directory = directory
+        (self.directory, self.fileSystem) = (directory, fileSystem)
         checkpointNs = pace.checkpointMs * 1_000_000
         journal =
             durability == .flushed && pace.journalBytes >= Journal.minBytes
@@ -90,7 +97,25 @@ package final class GroupCommit {
             if ticket.wantsFlush { effects.background.append(cell) }
             effects.wakes += cell.locked { $0.complete(ticket) }
         }
+        effects.writeback = dueWriteback(committedBytes: journal.committedBytes, now: now)
         return effects
+    }
+
+    /// Selects up to four journaled partitions in rotation. The kernel would otherwise write the
+    /// segments of all at once, and the journal's syncs would wait behind them.
+    private func dueWriteback(committedBytes: Int, now: Int64) -> [PartitionCell] {
+        guard committedBytes >= nextWriteback.bytes, now >= nextWriteback.time else { return [] }
+        let (step, first) = (Self.writebackStep, nextWriteback.index % dirty.count)
+        let cells = dirty[first...].prefix(min(1 + dirty.count / 128, 4))
+        nextWriteback = (committedBytes + step.bytes, now + step.ns, cells.endIndex)
+        return Array(cells)
+    }
+
+    /// Ends the last round.
+    ///
+    /// - Throws: if the shutdown must keep the journal. The caller takes the directory offline.
+    package func stop() throws(FileError) {
+        try Journal.checkOwner(journal, in: directory, fileSystem)
     }
 
     // MARK: Checkpoints

@@ -42,6 +42,8 @@ package final class Journal {
     private var isFull = false
     /// Whether a write has failed. The file is then kept as it is, for the next start.
     package private(set) var hasFailed = false
+    /// The total size of the committed frames.
+    package private(set) var committedBytes = 0
 
     /// Creates a journal without touching the disk. `JournalReplay` must have run.
     ///
@@ -95,7 +97,7 @@ package final class Journal {
     }
 
     /// Makes the staged batches durable. Blocks. Returns `false` if their logs must be flushed
-    /// instead, because the journal or the disk is full.
+    /// instead, because the journal or the disk is full, or no file descriptor is free.
     package func commit() throws(FileError) -> Bool {
         guard let frame, !frame.isEmpty else { return true }
         defer { frame.count = JournalFrame.headerBytes }
@@ -106,6 +108,7 @@ package final class Journal {
                 return false
             }
             try file?.sync()
+            committedBytes += frame.count
             return true
         } catch {
             hasFailed = true
@@ -116,6 +119,7 @@ package final class Journal {
     private func append(_ frame: JournalFrameWriter) throws(FileError) -> Bool {
         do throws(FileError) {
             if file == nil, mayGrow(to: chunkBytes) {
+                try Self.checkOwner(self, in: directory, fileSystem)
                 let created = try fileSystem.open(path, .create)
                 if try created.size > 0 { try created.truncate(to: 0) }
                 if !PlantedBug.unnamedJournal.isPlanted { try fileSystem.syncDirectory(directory) }
@@ -125,6 +129,7 @@ package final class Journal {
             }
             return try file?.append(frame, mayGrow: mayGrow) ?? false
         } catch {
+            if error.isOutOfDescriptors { return false }
             guard error.isDiskFull, !error.operation.hasPrefix("sync") else { throw error }
             return false
         }
@@ -140,6 +145,10 @@ package final class Journal {
     /// Starts a checkpoint of all committed frames. A file that was deleted is created again.
     package func beginCheckpoint() throws(FileError) {
         if try fileSystem.status(path) == nil { file = nil }
+        do throws(FileError) { try Self.checkOwner(self, in: directory, fileSystem) } catch {
+            // The check is repeated before the file is removed.
+            if !error.isOutOfDescriptors { throw error }
+        }
         checkpointEnd = file?.nextSequence
     }
 
@@ -152,8 +161,28 @@ package final class Journal {
     /// Frees the file and the memory until the next append. A checkpoint must cover all frames.
     package func close() throws(FileError) {
         precondition(liveBytes == 0, "the journal has records that are not synced elsewhere")
+        try Self.checkOwner(self, in: directory, fileSystem)
         (file, frame) = (nil, nil)
         try Self.remove(in: directory, fileSystem)
+    }
+
+    /// Throws if the directory's file may have entries that `journal` did not write, because an
+    /// operator has put it there since startup. Only the next replay can judge them.
+    package static func checkOwner(
+        _ journal: Journal?, in directory: String, _ fileSystem: any FileSystem
+    ) throws(FileError) {
+        let path = SmallFile.path(directory, fileName)
+        // The first block never has entries.
+        guard try fileSystem.status(path)?.size ?? 0 > JournalFrame.blockBytes else { return }
+        if let id = journal?.file?.id {
+            let start = try fileSystem.open(path, .read)
+                .readBytes(at: 0, count: JournalFrame.headerBytes)
+            if JournalFrame.header(start)?.fileID == id { return }
+        }
+        journal?.hasFailed = true
+        throw FileError(
+            operation: "check", path: path, code: 17,
+            message: "the file was added or replaced after startup; restart the node to replay it")
     }
 
     /// Durably removes a directory's journal, if it has one. All its logs must be flushed.
@@ -164,4 +193,9 @@ package final class Journal {
         try fileSystem.remove(path)
         try fileSystem.syncDirectory(directory)
     }
+}
+
+extension PartitionLog {
+    /// The active segment's `.log` file, if it is open. Deferred batches may be missing from it.
+    package var openActiveFile: (any StorageFile)? { active.log }
 }

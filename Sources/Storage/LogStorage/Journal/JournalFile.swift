@@ -7,7 +7,7 @@ struct JournalFile {
     static let maxFillBytes = 512 << 10
 
     private let file: any StorageFile
-    private let id: Int64
+    let id: Int64
     private let chunkBytes: Int
     /// The sequence number of the last frame in each chunk.
     private var chunks: [Int64] = []

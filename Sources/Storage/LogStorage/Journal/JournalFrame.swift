@@ -76,8 +76,8 @@ struct JournalFrame {
         return frame
     }
 
-    private static func header(_ bytes: [UInt8]) -> (checksum: UInt32, length: Int, fileID: Int64)?
-    {
+    /// Parses the start of a frame, without verifying its checksum.
+    static func header(_ bytes: [UInt8]) -> (checksum: UInt32, length: Int, fileID: Int64)? {
         // Bytes have no padding.
         let span = unsafe bytes.span.bytes
         var reader = WireReader(span)

@@ -18,10 +18,11 @@ package struct JournalReplay {
     /// A partition directory with the name in an entry.
     private struct Replica {
         let directory: String
-        let topicID: KafkaUUID?
         let manifest: LogManifest?
-        /// The base offset of the first segment.
-        let start: Offset
+        /// The topic ID, if it is known, and the base offset of the first segment. They are read
+        /// only if there is no manifest.
+        var topicID: KafkaUUID?
+        var start = Offset.zero
     }
 
     private let directories: [String]
@@ -29,6 +30,7 @@ package struct JournalReplay {
     private var replicas: [TopicPartition: Replica?] = [:]
     private var setAside: [String: SetAsideFiles] = [:]
     private var open: [String: any StorageFile] = [:]
+    private var lastOpened = ""
     private var written: Set<String> = []
     /// The directories whose entries may be unsynced.
     private var changed: Set<String> = []
@@ -100,7 +102,8 @@ package struct JournalReplay {
         let path = SmallFile.path(replica.directory, name)
         guard let manifest = replica.manifest else {
             // Apache Kafka or an earlier release has opened the log, and may have changed it.
-            guard replica.topicID ?? .zero == entry.topicID, entry.endOffset > replica.start else {
+            guard replica.topicID ?? entry.topicID == entry.topicID, entry.endOffset > replica.start
+            else {
                 return
             }
             let found = try existing(path)?.readBytes(at: entry.position, count: entry.count)
@@ -149,12 +152,13 @@ package struct JournalReplay {
             guard try fileSystem.status(directory)?.isDirectory == true else { continue }
             // Opening the log reports any corrupt file.
             let manifest = try LogManifest.read(in: directory, fileSystem).manifest
-            let topicID = try? PartitionMetadataFile.read(directory, fileSystem)
+            found = Replica(directory: directory, manifest: manifest)
+            if manifest != nil { break }
+            // With an unknown ID, the entries are kept.
+            found?.topicID = try? PartitionMetadataFile.read(directory, fileSystem)
             let first = try fileSystem.list(directory).lazy.compactMap { SegmentFileName($0) }
                 .first { $0.kind == .log && $0.state == .live }
-            found = Replica(
-                directory: directory, topicID: topicID, manifest: manifest,
-                start: first?.baseOffset ?? .zero)
+            found?.start = first?.baseOffset ?? .zero
         }
         replicas[partition] = .some(found)
         return found
@@ -167,9 +171,10 @@ package struct JournalReplay {
 
     private mutating func file(_ path: String) throws(FileError) -> any StorageFile {
         if let file = open[path] { return file }
-        if open.count >= fileSystem.maxOpenFilesPerOperation { open = [:] }
+        // Logs recur in a cycle, in which the newest file is needed last.
+        if open.count >= fileSystem.maxOpenFilesPerOperation { open[lastOpened] = nil }
         let file = try fileSystem.open(path, .create)
-        open[path] = file
+        (open[path], lastOpened) = (file, path)
         return file
     }
 
@@ -207,10 +212,10 @@ extension StorageFile {
         -> Bool
     {
         let found = try readBytes(at: position, count: batches.count)
-        if found == batches { return false }
         // Bytes have no padding.
         let expected = unsafe batches.span.bytes
         let actual = unsafe found.span.bytes
+        if actual.hasSameBytes(as: expected) { return false }
         var iterator = BatchIterator(expected)
         while let range = (try? iterator.next())?.range, range.lowerBound < found.count {
             if found[range.lowerBound...].starts(with: batches[range]) { continue }
@@ -224,5 +229,21 @@ extension StorageFile {
             return !isTorn && LogSegment.isBatch(other)
         }
         return false
+    }
+}
+
+extension RawSpan {
+    /// Compares eight bytes at a time, which an array's `==` does not. Shorter spans never match.
+    fileprivate func hasSameBytes(as other: RawSpan) -> Bool {
+        guard byteCount == other.byteCount, byteCount >= 8 else { return false }
+        for start in stride(from: 0, to: byteCount, by: 8) {
+            let at = Swift.min(start, byteCount - 8)
+            // Safe: the loads check their bounds, and any bits are an integer.
+            let word = unsafe unsafeLoadUnaligned(fromByteOffset: at, as: UInt64.self)
+            if unsafe word != other.unsafeLoadUnaligned(fromByteOffset: at, as: UInt64.self) {
+                return false
+            }
+        }
+        return true
     }
 }

@@ -25,7 +25,7 @@ final class LogSegment {
     /// Whether batches were appended since `finishIndexes`.
     private(set) var isChanged = false
     private var bytesSinceIndexEntry = 0
-    private var log: (any StorageFile)?
+    private(set) var log: (any StorageFile)?
     /// The last batches, whose write was deferred (ADR 23).
     private(set) var unwritten: [UInt8] = []
     /// The maximum size of `unwritten` in bytes. Copying more would cost more than the system calls

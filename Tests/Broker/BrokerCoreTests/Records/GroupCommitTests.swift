@@ -73,6 +73,20 @@ import Testing
         #expect(commits.nextDue == nil)
     }
 
+    @Test func writebackRotatesAtTheRateOfTheJournal() throws {
+        func written(after bytes: Int, atMs: Int64) throws -> [Int32] {
+            try stage(bytes: [bytes, bytes, bytes])
+            return try commits.commit(now: atMs * 1_000_000).writeback
+                .map(\.topicPartition.partition)
+        }
+        #expect(try written(after: 100_000, atMs: 0) == [0])
+        #expect(try written(after: 100_000, atMs: 19) == [])
+        #expect(try written(after: 1, atMs: 20) == [1])
+        #expect(try written(after: 1, atMs: 1000) == [])
+        #expect(try written(after: 100_000, atMs: 1000) == [2])
+        #expect(try written(after: 100_000, atMs: 1020) == [0])
+    }
+
     @Test func newEpochIsFlushedOnceInTheBackground() throws {
         for expected in [3, 0] {
             try stage(epoch: 1)
