@@ -301,8 +301,16 @@ let swiftTargets: [Target] = [
 let cTargets: [Target] = [
     .target(name: "CProcessCalls", path: "Sources/Base/CProcessCalls"),
     .target(name: "CThreadCalls", path: "Sources/Base/CThreadCalls"),
+    .systemLibrary(
+        name: "CMartletSystemCodecs", path: "Sources/Wire/CMartletSystemCodecs",
+        pkgConfig: "liblz4 libzstd snappy",
+        providers: [
+            .apt(["liblz4-dev", "libsnappy-dev", "libzstd-dev", "zlib1g-dev"]),
+            .brew(["lz4", "snappy", "zstd"]),
+        ]),
     .target(
-        name: "CCompression", path: "Sources/Wire/CCompression",
+        name: "CCompression", dependencies: ["CMartletSystemCodecs"],
+        path: "Sources/Wire/CCompression",
         linkerSettings: ["z", "lz4", "zstd", "snappy"].map { .linkedLibrary($0) }),
     .target(name: "CFileCalls", path: "Sources/Storage/CFileCalls"),
     .systemLibrary(
@@ -356,7 +364,9 @@ let testTargets: [Target] = [
     tests("Network/ObjectStoreCore", ["ObjectStoreCore"]),
     tests("Network/ObjectStore", ["NIOHTTP1", "ObjectStore", "SimpleHTTP", "TestSupport"]),
     tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
-    tests("Network/SimpleHTTP", ["NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
+    tests(
+        "Network/SimpleHTTP",
+        ["KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
     tests(
         "Network/TLSChannels",
         ["NIOCore", "NIOEmbedded", "NIOSSL", "NIOTLS", "TLSChannels", "TLSRecords", "TestSupport"],
@@ -566,6 +576,8 @@ let testTargets: [Target] = [
 
 let package = Package(
     name: "martlet",
+    // Only the client and Streams libraries are written for macOS, and they are untested there.
+    platforms: [.macOS(.v26)],
     products: [
         .executable(name: "martlet", targets: ["martlet"]),
         .library(name: "MartletServer", targets: ["MartletServer"]),

@@ -1,3 +1,7 @@
+#if !__has_include(<lmdb.h>)
+#error "lmdb.h is missing: install liblmdb-dev"
+#endif
+
 #include <errno.h>
 #include <linux/falloc.h>
 #include <lmdb.h>

@@ -1,3 +1,7 @@
+#if !__has_include(<zlib.h>)
+#error "zlib.h is missing: install zlib1g-dev (Debian) or zlib (Homebrew)"
+#endif
+
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,3 +1,7 @@
+#if !__has_include(<lz4frame.h>)
+#error "lz4frame.h is missing: install liblz4-dev (Debian) or lz4 (Homebrew)"
+#endif
+
 #include <lz4frame.h>
 #include <string.h>
 

@@ -1,3 +1,7 @@
+#if !__has_include(<snappy-c.h>)
+#error "snappy-c.h is missing: install libsnappy-dev (Debian) or snappy (Homebrew)"
+#endif
+
 #include <snappy-c.h>
 
 #include "buffer.h"
