@@ -1,5 +1,4 @@
 import Foundation
-import JWTKit
 import Synchronization
 import Testing
 
@@ -35,16 +34,11 @@ import Testing
         }
     }
 
-    private func document() throws -> String {
-        let point = try #require(ES256PrivateKey().publicKey.parameters)
-        return """
-            {"keys":[{"kty":"EC","crv":"P-256","alg":"ES256","x":"\(point.x)","y":"\(point.y)"}]}
-            """
-    }
+    private func document() -> String { #"{"keys":[\#(TokenSigner().webKey(id: "k"))]}"# }
 
     @Test(arguments: [nil, "<html>Maintenance</html>", #"{"error":"busy"}"#])
     func failedRefreshKeepsKeysAndIsRetried(response: String?) async throws {
-        let provider = Provider(try document(), response)
+        let provider = Provider(document(), response)
         let keys = provider.keys(refresh: .milliseconds(1), backoff: .milliseconds(1))
         let first = try #require(await keys.current())
         let refresh = Task { await keys.keepFresh() }
@@ -55,7 +49,7 @@ import Testing
     }
 
     @Test func recoversFromOutageAtStartup() async throws {
-        let provider = Provider(nil, nil, try document())
+        let provider = Provider(nil, nil, document())
         let keys = provider.keys(backoff: .milliseconds(1))
         let refresh = Task { await keys.keepFresh() }
         defer { refresh.cancel() }
@@ -72,7 +66,7 @@ import Testing
     }
 
     @Test func unknownKeysCauseOneRequestPerInterval() async throws {
-        let provider = Provider(try document(), try document())
+        let provider = Provider(document(), document())
         let keys = provider.keys(backoff: .seconds(86_400))
         let first = await keys.current()
         let start = ContinuousClock.now
@@ -83,7 +77,7 @@ import Testing
     }
 
     @Test func emptyKeySetRevokesKeys() async throws {
-        let keys = Provider(try document(), #"{"keys":[]}"#).keys(backoff: .seconds(86_400))
+        let keys = Provider(document(), #"{"keys":[]}"#).keys(backoff: .seconds(86_400))
         let first = try #require(await keys.current())
         #expect(await keys.reloaded() !== first)
     }

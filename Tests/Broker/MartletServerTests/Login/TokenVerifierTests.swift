@@ -1,6 +1,6 @@
 import BrokerCore
+import Crypto
 import Foundation
-import JWTKit
 import KafkaConfig
 import KafkaSecurity
 import KafkaText
@@ -10,7 +10,7 @@ import Testing
 
 /// Tests which bearer tokens are accepted, with a provider whose keys are in a file.
 @Suite struct TokenVerifierTests {
-    private struct Claims: JWTPayload {
+    private struct Claims: Encodable {
         var sub: String? = "alice"
         var iss: String? = "https://birds"
         var aud: [String]? = ["other", "martlet"]
@@ -20,34 +20,17 @@ import Testing
         var iat: Int? = Self.now
         var nbf: Int?
         static let now = Int(Date().timeIntervalSince1970)
-        func verify(using algorithm: some JWTAlgorithm) {}
     }
 
-    private let key = ES256PrivateKey()
+    private let key = TokenSigner()
     private let file = FileManager.default.temporaryDirectory.appendingPathComponent(
         "jwks-\(UUID().uuidString).json")
 
-    private func publish(_ keys: [ES256PrivateKey]) throws {
-        let texts = try keys.enumerated().map { index, key in
-            let point = try #require(key.publicKey.parameters)
-            return """
-                {"kty":"EC","crv":"P-256","alg":"ES256","use":"sig","kid":"k\(index)",
-                "x":"\(Self.forURLs(point.x))","y":"\(Self.forURLs(point.y))"}
-                """
-        }
+    private func publish(_ keys: [TokenSigner]) throws {
+        let texts = keys.enumerated().map { $1.webKey(id: "k\($0)") }
         // Providers also publish keys that are not for signing.
         let other = #"{"kty":"RSA","use":"enc","kid":"e","n":"AQ","e":"AQAB"}"#
         try Data("{\"keys\":[\((texts + [other]).joined(separator: ","))]}".utf8).write(to: file)
-    }
-
-    private static func forURLs(_ base64: String) -> String {
-        base64.replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
-    }
-
-    private func sign(_ claims: Claims, _ key: ES256PrivateKey) async throws -> String {
-        let signer = JWTKeyCollection()
-        await signer.add(ecdsa: key)
-        return try await signer.sign(claims)
     }
 
     private func verifier(_ more: String = "") throws -> TokenVerifier {
@@ -74,7 +57,7 @@ import Testing
     }
 
     private func reason(_ claims: Claims) async throws -> String? {
-        let token = try await sign(claims, key)
+        let token = try key.sign(claims)
         guard case .refused(let reason) = await (try verifier()).check(token, identity: "") else {
             return nil
         }
@@ -82,10 +65,10 @@ import Testing
     }
 
     @Test func validTokenYieldsItsUser() async throws {
-        try publish([ES256PrivateKey(), key])
+        try publish([TokenSigner(), key])
         defer { try? FileManager.default.removeItem(at: file) }
         let claims = Claims()
-        let token = try await sign(claims, key)
+        let token = try key.sign(claims)
         var alice = AuthenticatedClient(Principal(user: "alice"))
         alice.expiresAt = claims.exp.map { Int64($0) * 1000 }
         let verifier = try verifier()
@@ -123,8 +106,8 @@ import Testing
         }
         let verifier = try verifier()
         let unsigned =
-            "eyJhbGciOiJub25lIn0." + (try await sign(Claims(), key)).split(separator: ".")[1] + "."
-        for token in ["", "a.b.c", unsigned, try await sign(Claims(), ES256PrivateKey())] {
+            "eyJhbGciOiJub25lIn0." + (try key.sign(Claims())).split(separator: ".")[1] + "."
+        for token in ["", "a.b.c", unsigned, try TokenSigner().sign(Claims())] {
             guard case .refused(let reason) = await verifier.check(token, identity: "") else {
                 Issue.record("accepted: \(token)")
                 continue
@@ -171,12 +154,12 @@ import Testing
     @Test func changedKeyFileRevokesKeys() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
-        let (verifier, token) = (try verifier(), try await sign(Claims(), key))
+        let (verifier, token) = (try verifier(), try key.sign(Claims()))
         guard case .accepted = await verifier.check(token, identity: "") else {
             Issue.record("the published key is not accepted")
             return
         }
-        try publish([ES256PrivateKey(), ES256PrivateKey()])
+        try publish([TokenSigner(), TokenSigner()])
         guard case .refused = await verifier.check(token, identity: "") else {
             Issue.record("the removed key is still accepted")
             return
@@ -186,7 +169,7 @@ import Testing
     /// A token without `kid` is tried with a limited number of keys.
     @Test(arguments: [JSONWebKeySet.attemptLimit, JSONWebKeySet.attemptLimit + 1])
     func limitsKeysPerToken(count: Int) async throws {
-        try publish((1..<count).map { _ in ES256PrivateKey() } + [key])
+        try publish((1..<count).map { _ in TokenSigner() } + [key])
         defer { try? FileManager.default.removeItem(at: file) }
         #expect((try await reason(Claims()) == nil) == (count <= JSONWebKeySet.attemptLimit))
     }
@@ -199,7 +182,7 @@ import Testing
             "sasl.oauthbearer.expected.issuer=\(composed)\n"
                 + "sasl.oauthbearer.expected.audience=\(composed)\n")
         func user(_ claims: Claims, identity: String = "") async throws -> [UInt8]? {
-            let verdict = await verifier.check(try await sign(claims, key), identity: identity)
+            let verdict = await verifier.check(try key.sign(claims), identity: identity)
             guard case .accepted(let client, _) = verdict else { return nil }
             return Array(client.principal.name.utf8)
         }
@@ -217,12 +200,14 @@ import Testing
     @Test func cve_2026_33557_rejectsUnverifiedTokens() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
-        let signer = JWTKeyCollection()
-        await signer.add(hmac: .init(from: try Data(contentsOf: file)), digestAlgorithm: .sha256)
-        let parts = try await sign(Claims(), key).split(separator: ".")
+        let secret = SymmetricKey(data: try Data(contentsOf: file))
+        let selfSigned = try TokenSigner.token(Claims(), algorithm: "HS256") {
+            Data(HMAC<SHA256>.authenticationCode(for: $0, using: secret))
+        }
+        let parts = try key.sign(Claims()).split(separator: ".")
         for token in [
             "eyJhbGciOiJub25lIn0.\(parts[1]).", "\(parts[0]).\(parts[1]).",
-            try await signer.sign(Claims()),
+            selfSigned,
         ] {
             guard case .refused = await (try verifier()).check(token, identity: "") else {
                 Issue.record("accepted: \(token)")
@@ -233,7 +218,7 @@ import Testing
 
     /// Without verification keys, every token is rejected.
     @Test func cve_2026_110985_missingKeys() async throws {
-        let token = try await sign(Claims(), key)
+        let token = try key.sign(Claims())
         for keys in [nil, "", "{}", #"{"keys":[]}"#] {
             if let keys { try Data(keys.utf8).write(to: file) }
             guard case .refused = await (try verifier()).check(token, identity: "") else {
