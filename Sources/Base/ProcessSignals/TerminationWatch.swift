@@ -14,20 +14,16 @@ package final class TerminationWatch: Sendable {
     }
     private static let watches = Mutex(Watches())
 
-    /// Counts signals. Posting a semaphore is one of the few async-signal-safe operations.
-    nonisolated(unsafe) private static let received = {
-        let semaphore = UnsafeMutablePointer<sem_t>.allocate(capacity: 1)
-        sem_init(semaphore, 0, 0)
-        return semaphore
-    }()
+    /// Counts signals. `signal()` is an atomic increment and a post to a system semaphore, so it is
+    /// async-signal-safe. macOS has no unnamed POSIX semaphores.
+    private static let received = DispatchSemaphore(value: 0)
 
     private static let startCalling: Void = {
         // Initialize the semaphore here rather than in a signal handler.
         _ = received
         let thread = Thread {
             while true {
-                // `sem_wait` fails when it is interrupted.
-                guard sem_wait(received) == 0 else { continue }
+                received.wait()
                 for handler in watches.withLock({ Array($0.handlers.values) }) { handler() }
             }
         }
@@ -44,7 +40,7 @@ package final class TerminationWatch: Sendable {
                 var before = sigaction()
                 sigaction(number, nil, &before)
                 watches.actions[number] = before
-                signal(number) { _ in sem_post(TerminationWatch.received) }
+                signal(number) { _ in TerminationWatch.received.signal() }
             }
         }
     }

@@ -21,7 +21,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private let eventLoop: any EventLoop
     private let log: Logger
     private let network: NetworkSettings
-    private let tls: TLSConnector?
+    private let tls: ClientTLS?
     private let credentials: ClientCredentials?
     private let emit: @Sendable ([Machine.Output]) -> Void
     // Accessed only on the event loop.
@@ -52,7 +52,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         network: NetworkSettings, metrics: ClientMetrics,
         emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
-        tls = if let settings = network.tls { try TLSConnector(settings) } else { nil }
+        tls = if let settings = network.tls { try settings.makeContext() } else { nil }
         credentials =
             if let sasl = network.sasl { try ClientCredentials(sasl, log: log) } else { nil }
         self.machine = machine
@@ -210,10 +210,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
             )
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let tls {
-                        try channel.pipeline.syncOperations.addHandler(
-                            tls.handler(for: address.host))
-                    }
+                    try tls?.addHandlers(to: channel, host: address.host)
                     try channel.pipeline.syncOperations.addHandler(
                         FrameHandler(limit: maxFrameBytes) { event in
                             self.received(event, on: id)

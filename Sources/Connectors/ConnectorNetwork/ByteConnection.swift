@@ -1,7 +1,6 @@
 import KafkaTLS
 import NIOCore
 import NIOPosix
-public import NIOSSL
 import Synchronization
 
 /// A TCP connection to a connector's server, optionally with TLS. One task reads; any thread may
@@ -33,7 +32,7 @@ public final class ByteConnection: Sendable {
     ///   - readAhead: the number of unread bytes at which socket reads pause.
     /// - Throws: `ConnectionFailure`.
     public static func open(
-        _ address: ServerAddress, tls: NIOSSLContext?, timeout: Duration, readAhead: Int = 1 << 20
+        _ address: ServerAddress, tls: ClientTLS?, timeout: Duration, readAhead: Int = 1 << 20
     ) async throws(ConnectionFailure) -> ByteConnection {
         let inbox = Inbox(address, readAhead: readAhead)
         let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
@@ -42,10 +41,7 @@ public final class ByteConnection: Sendable {
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    if let tls {
-                        try channel.pipeline.syncOperations.addHandler(
-                            try tls.clientHandler(host: address.host))
-                    }
+                    try tls?.addHandlers(to: channel, host: address.host)
                     try channel.pipeline.syncOperations.addHandler(InboxHandler(inbox))
                 }
             }
@@ -78,14 +74,13 @@ public final class ByteConnection: Sendable {
     ///
     /// - Throws: `ConnectionFailure`, also if unread plaintext remains: an attacker could have
     ///   injected it, and the caller would take it for encrypted data.
-    public func startTLS(_ tls: NIOSSLContext) async throws(ConnectionFailure) {
+    public func startTLS(_ tls: ClientTLS) async throws(ConnectionFailure) {
         do {
             try await channel.eventLoop.submit { [self] in
                 guard inbox.isEmpty else {
                     throw ConnectionFailure("the server sent unencrypted data")
                 }
-                try channel.pipeline.syncOperations.addHandler(
-                    try tls.clientHandler(host: address.host), position: .first)
+                try tls.addHandlers(to: channel, host: address.host, position: .first)
             }.get()
         } catch { throw ConnectionFailure("cannot start TLS with \(address): \(error.reason)") }
     }

@@ -1,5 +1,5 @@
 import KafkaTLS
-public import NIOSSL
+import NIOSSL
 
 /// A connector's trust store and key store, as PEM, PKCS12 or JKS files.
 public struct TLSStores: Sendable {
@@ -32,11 +32,11 @@ public struct TLSStores: Sendable {
     /// Loads the stores and creates a TLS context.
     ///
     /// - Throws: `StoreError`, or the TLS library's error if it rejects their content.
-    public func context() throws -> NIOSSLContext {
+    public func context() throws -> ClientTLS {
         let identity = try KeyStore(
             path: own?.path, password: own?.password,
             keyPassword: keyPassword.isEmpty ? nil : keyPassword)
         let trusted = try TrustStore(path: trusted?.path, password: trusted?.password)
-        return try .make(.client(identity: identity, trusted: trusted), identity: identity)
+        return try ClientTLS(.client(identity: identity, trusted: trusted), identity: identity)
     }
 }

@@ -1,6 +1,6 @@
 import ConnectorNetwork
+import KafkaTLS
 import MartletConnect
-import NIOSSL
 
 /// A JMS server's addresses, protocol and credentials.
 struct JMSServer: Sendable {
@@ -10,7 +10,7 @@ struct JMSServer: Sendable {
     let username: String
     let password: HiddenText
     /// The TLS context; nil if no address uses TLS.
-    let tls: NIOSSLContext?
+    let tls: ClientTLS?
     /// The config key names of these settings, for error messages.
     let keys: Keys
 

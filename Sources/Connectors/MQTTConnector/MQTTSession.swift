@@ -1,7 +1,6 @@
 import ConnectorNetwork
 import KafkaTLS
 import MartletConnect
-import NIOSSL
 import Synchronization
 
 /// An MQTT connection that is subscribed to the connector's topics. One task reads; any thread may
@@ -167,7 +166,7 @@ final class MQTTSession: Sendable {
 }
 
 extension MQTTSettings {
-    fileprivate func tlsContext() throws -> NIOSSLContext {
+    fileprivate func tlsContext() throws -> ClientTLS {
         do { return try stores.context() } catch {
             throw RunFailure(
                 "cannot load mqtt.ssl.trust.store.path or mqtt.ssl.key.store.path: \(error.reason)")

@@ -1,5 +1,5 @@
 public import KafkaText
-@_exported public import class HTTPServer.ListenerTLS
+@_exported public import class ServerTLS.ListenerTLS
 
 /// The configuration of a gateway.
 public struct GatewaySettings: Sendable {

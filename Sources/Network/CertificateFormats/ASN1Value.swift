@@ -1,3 +1,5 @@
+import KafkaText
+
 /// The reason why a certificate or a store cannot be parsed.
 package enum FormatError: Error, Equatable {
     /// The encoding is invalid or truncated.
@@ -95,12 +97,44 @@ package struct ASN1Value: Sendable {
         return Array(content.dropFirst())
     }
 
-    /// Returns a non-negative INTEGER of at most 7 bytes.
-    package func integer() throws -> Int {
-        guard tag == 0x02, content.count <= 7, let first = content.first, first < 0x80 else {
+    /// Returns a non-negative INTEGER of at most 7 bytes, which may have an implicit tag.
+    package func integer(tag expected: UInt8 = 0x02) throws -> Int {
+        guard tag == expected, content.count <= 7, let first = content.first, first < 0x80 else {
             throw FormatError.malformed
         }
         return content.reduce(0) { $0 << 8 | Int($1) }
+    }
+
+    /// Returns a UTCTime or a GeneralizedTime (RFC 5280, 4.1.2.5) in seconds since 1970. As in
+    /// Java, it may end with an offset from UTC instead of `Z`.
+    func time() throws -> Int64 {
+        guard tag == 0x17 || tag == 0x18 else { throw FormatError.malformed }
+        var rest = content
+        func number(_ range: ClosedRange<Int>) throws -> Int {
+            let digits = [rest.popFirst(), rest.popFirst()].map { Int($0 ?? 0) - 0x30 }
+            let value: Int = digits[0] * 10 + digits[1]
+            guard digits.allSatisfy((0...9).contains), range.contains(value) else {
+                throw FormatError.malformed
+            }
+            return value
+        }
+        func minutes() throws -> Int { try number(0...23) * 60 + number(0...59) }
+        var year = try number(0...99)
+        if tag == 0x18 {
+            year = try year * 100 + number(0...99)
+        } else {
+            year += year < 50 ? 2000 : 1900
+        }
+        var seconds = try CalendarDate.days(year, number(1...12), number(1...31)) * 86_400
+        seconds += try minutes() * 60 + number(0...59)
+        switch rest.popFirst() {
+        case UInt8(ascii: "Z"): break
+        case UInt8(ascii: "+"): seconds -= try minutes() * 60
+        case UInt8(ascii: "-"): seconds += try minutes() * 60
+        default: throw FormatError.malformed
+        }
+        guard rest.isEmpty else { throw FormatError.malformed }
+        return Int64(seconds)
     }
 
     /// Returns an OBJECT IDENTIFIER in dotted form, such as `2.5.4.3`.

@@ -8,11 +8,21 @@ extension X509Certificate {
     private static let digitalSignature: UInt8 = 0x80
     private static let keyCertSign: UInt8 = 0x04
     /// The size of the smallest RSA modulus that Java accepts.
-    private static let minRSABits = 1024
+    package static let minRSABits = 1024
 
     /// Whether it may sign other certificates as a trust anchor.
-    package var mayBeIssuingAnchor: Bool {
-        version < 3 || (isAuthority && (keyUsage ?? .max) & Self.keyCertSign != 0)
+    package var mayBeIssuingAnchor: Bool { version < 3 || mayIssue }
+
+    /// Whether it may sign other certificates as an intermediate CA.
+    package var mayIssue: Bool {
+        version == 3 && isAuthority && (keyUsage ?? .max) & Self.keyCertSign != 0
+    }
+
+    /// Returns whether `other` has the name of its issuer, and no conflicting key identifier.
+    package func namesIssuer(_ other: X509Certificate) -> Bool {
+        guard issuer == other.subject else { return false }
+        guard let authorityKeyID, let keyID = other.subjectKeyID else { return true }
+        return authorityKeyID == keyID
     }
 
     /// Whether the key usage allows the signature with which a handshake proves the key.

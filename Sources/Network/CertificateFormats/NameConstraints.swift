@@ -42,12 +42,12 @@ struct NameConstraints {
     }
 }
 
-/// A validated certification path, whose names have yet to be checked against its constraints.
+/// A certification path with valid signatures, whose constraints have yet to be checked.
 package struct CertificatePath {
     /// The maximum number of pairs of a name and a subtree in one path.
     package static let maxComparisons = 1 << 20
 
-    private let certificates: [X509Certificate]
+    let certificates: [X509Certificate]
 
     /// - Parameter certificates: from the peer's own certificate to the trust anchor.
     package init(_ certificates: [X509Certificate]) { self.certificates = certificates }

@@ -52,7 +52,7 @@ package struct JavaStore {
 
     /// - Throws: `FormatError`.
     package init(_ bytes: [UInt8]) throws {
-        var reader = Reader(rest: bytes.dropFirst(4))
+        var reader = FieldReader(Array(bytes.dropFirst(4)))
         let version = try reader.number(4)
         var keyCount = 0
         for _ in 0..<(try reader.number(4)) {
@@ -78,22 +78,5 @@ package struct JavaStore {
     private static func key(_ value: ASN1Value) throws -> StoreEntry.Key {
         try value.child(0, 0).objectID() == "1.3.6.1.4.1.42.2.17.1.1"
             ? .jks(value.child(1).bytes()) : .encrypted(PasswordEncrypted(privateKey: value))
-    }
-
-    private struct Reader {
-        var rest: ArraySlice<UInt8>
-
-        mutating func bytes(_ count: Int) throws -> [UInt8] {
-            guard count <= rest.count else { throw FormatError.malformed }
-            defer { rest = rest.dropFirst(count) }
-            return Array(rest.prefix(count))
-        }
-
-        mutating func number(_ size: Int) throws -> Int {
-            try bytes(size).reduce(0) { $0 << 8 | Int($1) }
-        }
-
-        /// Reads length-prefixed bytes.
-        mutating func part(_ size: Int) throws -> [UInt8] { try bytes(try number(size)) }
     }
 }

@@ -17,6 +17,9 @@ package struct X509Certificate: Sendable {
     /// The `AlgorithmIdentifier` of `signature`.
     package let signatureAlgorithm: ASN1Value
     package let signature: [UInt8]
+    /// The copy of `signatureAlgorithm` that is signed.
+    private let signedAlgorithm: ASN1Value
+    private let validityPeriod: ASN1Value
 
     /// Whether the basic constraints mark it as a certificate authority.
     package private(set) var isAuthority = false
@@ -31,6 +34,15 @@ package struct X509Certificate: Sendable {
     private(set) var nameConstraints: [UInt8]?
     private(set) var subjectKeyID: [UInt8]?
     private(set) var authorityKeyID: [UInt8]?
+    /// The string that contains the value of each extension, by object identifier.
+    private(set) var extensions: [String: ASN1Value] = [:]
+    /// Whether an extension is repeated, or is critical and not one that verification processes.
+    private(set) var hasUnusableExtension = false
+
+    /// The key usages, the alternative names, and the basic, name and policy constraints.
+    private static let processedExtensions = [15, 17, 19, 30, 32, 33, 36, 37, 54].map {
+        "2.5.29.\($0)"
+    }
 
     /// One subject alternative name.
     package struct AlternativeName: Hashable, Sendable, CustomStringConvertible {
@@ -63,15 +75,41 @@ package struct X509Certificate: Sendable {
         signedBytes = Array(signed.encoded)
         signatureAlgorithm = try root.child(1)
         signature = try root.child(2).bits()
+        signedAlgorithm = fields[1]
+        validityPeriod = fields[3]
         guard let extensions = fields[6...].first(where: { $0.tag == 0xA3 }) else { return }
         for item in try extensions.child(0).children() { try addExtension(item) }
+    }
+
+    /// Returns the first and the last second of the validity period, since 1970.
+    ///
+    /// - Throws: `FormatError`.
+    package func validity() throws -> (start: Int64, end: Int64) {
+        (try validityPeriod.child(0).time(), try validityPeriod.child(1).time())
+    }
+
+    /// Returns the algorithm of `signature`.
+    ///
+    /// - Throws: `FormatError`, also if the certificate names two different ones.
+    package func signatureScheme() throws -> CertificateSignatureScheme {
+        guard signedAlgorithm.encoded == signatureAlgorithm.encoded else {
+            throw FormatError.malformed
+        }
+        return try CertificateSignatureScheme(algorithm: signatureAlgorithm)
     }
 
     private mutating func addExtension(_ item: ASN1Value) throws {
         let parts = try item.children()
         guard let type = parts.first, let last = parts.last else { throw FormatError.malformed }
         func value() throws -> ASN1Value { try ASN1Value(last.bytes()) }
-        switch try type.objectID() {
+        let id = try type.objectID()
+        let isCritical = parts.contains { $0.tag == 0x01 && $0.content != [0] }
+        if extensions.updateValue(last, forKey: id) != nil
+            || (isCritical && !Self.processedExtensions.contains(id))
+        {
+            hasUnusableExtension = true
+        }
+        switch id {
         case "2.5.29.14": subjectKeyID = try value().bytes()
         case "2.5.29.15": keyUsage = try value().bits().first ?? 0
         case "2.5.29.17":
@@ -85,101 +123,6 @@ package struct X509Certificate: Sendable {
         case "2.5.29.37": extendedKeyUsage = try value().children().map { try $0.objectID() }
         case "2.16.840.1.113730.1.1": netscapeType = try value().bits().first ?? 0
         default: break
-        }
-    }
-}
-
-/// The algorithm of a key.
-package enum KeyType: Hashable, Sendable {
-    case rsa, ec, ed25519
-    /// An RSA key that is restricted to PSS signatures (RFC 4055).
-    case rsaPSS
-    /// Any other algorithm or elliptic curve, with its name.
-    case other(String)
-
-    /// P-256, P-384 and P-521.
-    private static let curves = ["1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35"]
-
-    /// Reads an `AlgorithmIdentifier`.
-    ///
-    /// - Throws: `FormatError`.
-    init(algorithm: ASN1Value) throws {
-        switch try algorithm.child(0).objectID() {
-        case "1.2.840.113549.1.1.1": self = .rsa
-        case "1.2.840.113549.1.1.10": self = .rsaPSS
-        case "1.3.101.112": self = .ed25519
-        case "1.3.101.113": self = .other("Ed448")
-        case "1.2.840.10040.4.1": self = .other("DSA")
-        case "1.2.840.10045.2.1":
-            let parameters = try algorithm.child(1)
-            let curve = parameters.isConstructed ? "explicit parameters" : try parameters.objectID()
-            self = Self.curves.contains(curve) ? .ec : .other("EC with the curve \(curve)")
-        case let type: self = .other(type)
-        }
-    }
-
-    /// Returns the key type of a TLS signature scheme (RFC 8446, 4.2.3), or `nil` if BoringSSL
-    /// cannot sign with that scheme.
-    package init?(signatureScheme: UInt16) {
-        switch signatureScheme {
-        case 0x0203, 0x0403, 0x0503, 0x0603: self = .ec
-        case 0x0201, 0x0401, 0x0501, 0x0601, 0x0804...0x0806: self = .rsa
-        case 0x0807: self = .ed25519
-        default: return nil
-        }
-    }
-
-    /// The name of the algorithm if BoringSSL cannot use such a key in a handshake.
-    package var unsupportedName: String? {
-        switch self {
-        case .rsa, .ec, .ed25519: nil
-        case .rsaPSS: "RSASSA-PSS"
-        case .other(let name): name
-        }
-    }
-}
-
-/// A hash function in the parameters of a signature or of password-based encryption.
-package enum DigestAlgorithm: Sendable {
-    case md5, sha1, sha224, sha256, sha384, sha512
-
-    /// Reads the `AlgorithmIdentifier` of a hash function or of its HMAC.
-    ///
-    /// - Throws: `FormatError`.
-    init(algorithm: ASN1Value) throws {
-        switch try algorithm.child(0).objectID() {
-        case "1.3.14.3.2.26", "1.2.840.113549.2.7": self = .sha1
-        case "2.16.840.1.101.3.4.2.4", "1.2.840.113549.2.8": self = .sha224
-        case "2.16.840.1.101.3.4.2.1", "1.2.840.113549.2.9": self = .sha256
-        case "2.16.840.1.101.3.4.2.2", "1.2.840.113549.2.10": self = .sha384
-        case "2.16.840.1.101.3.4.2.3", "1.2.840.113549.2.11": self = .sha512
-        case let type: throw FormatError.unsupported("the hash or MAC algorithm \(type)")
-        }
-    }
-}
-
-/// The parameters of an RSASSA-PSS signature (RFC 4055, 3.1).
-package struct PSSParameters: Sendable {
-    package private(set) var digest = DigestAlgorithm.sha1
-    /// The hash function of MGF1.
-    package private(set) var maskDigest = DigestAlgorithm.sha1
-    package private(set) var saltLength = 20
-
-    /// Returns `nil` for another signature algorithm.
-    ///
-    /// - Throws: `FormatError`.
-    package init?(algorithm: ASN1Value) throws {
-        guard try algorithm.child(0).objectID() == "1.2.840.113549.1.1.10" else { return nil }
-        for field in try algorithm.child(1).children() {
-            let value = try field.child(0)
-            switch field.tag {
-            case 0xA0: digest = try DigestAlgorithm(algorithm: value)
-            case 0xA1 where try value.child(0).objectID() == "1.2.840.113549.1.1.8":
-                maskDigest = try DigestAlgorithm(algorithm: value.child(1))
-            case 0xA2: saltLength = try value.integer()
-            case 0xA3 where try value.integer() == 1: break
-            default: throw FormatError.malformed
-            }
         }
     }
 }

@@ -1,5 +1,10 @@
-import Glibc
 import NIOCore
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// A TCP socket that is bound to a port. It is closed when the last reference goes away.
 ///
@@ -24,12 +29,17 @@ package final class BoundSocket: Sendable {
     /// - Throws: `IOError` if the port is in use, or the error of resolving the host name.
     package init(host: String, port: Int) throws {
         let address = try SocketAddress.makeAddressResolvingHost(host, port: port)
-        let stream = Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue)
         let family: Int32 = address.protocol == .inet6 ? AF_INET6 : AF_INET
-        let descriptor = socket(family, stream, 0)
+        #if canImport(Glibc)
+            let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        #else
+            let descriptor = socket(family, SOCK_STREAM, 0)
+            // This cannot fail for an open descriptor.
+            if descriptor >= 0 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+        #endif
         guard descriptor >= 0 else { throw IOError(errnoCode: errno, reason: "socket") }
         do {
-            self.port = try Self.bind(descriptor, to: address)
+            self.port = try Self.assign(address, to: descriptor)
         } catch {
             close(descriptor)
             throw error
@@ -43,7 +53,7 @@ package final class BoundSocket: Sendable {
     ///
     /// - Throws: `IOError` if another socket listens on the port.
     package func listen() throws {
-        guard Glibc.listen(descriptor, SOMAXCONN) == 0 else {
+        guard startListening(descriptor) == 0 else {
             throw IOError(errnoCode: errno, reason: "listen")
         }
     }
@@ -55,11 +65,11 @@ package final class BoundSocket: Sendable {
         return copy
     }
 
-    private static func bind(_ descriptor: Int32, to address: SocketAddress) throws -> Int {
+    private static func assign(_ address: SocketAddress, to descriptor: Int32) throws -> Int {
         var on: Int32 = 1
         let size = socklen_t(MemoryLayout<Int32>.size)
         guard setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, size) == 0,
-            address.withSockAddr({ Glibc.bind(descriptor, $0, socklen_t($1)) }) == 0
+            address.withSockAddr({ bind(descriptor, $0, socklen_t($1)) }) == 0
         else { throw IOError(errnoCode: errno, reason: "bind") }
         var bound = sockaddr_storage()
         var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
@@ -74,3 +84,6 @@ package final class BoundSocket: Sendable {
         return Int(UInt16(bigEndian: number))
     }
 }
+
+/// Calls the C library's `listen`, which the method of that name hides.
+private func startListening(_ descriptor: Int32) -> Int32 { listen(descriptor, SOMAXCONN) }

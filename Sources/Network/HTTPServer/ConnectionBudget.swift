@@ -1,6 +1,11 @@
-import Glibc
 import NIOCore
 import Synchronization
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// Limits the accepted connections of all listeners, so that file descriptors remain for log files
 /// and for outgoing connections.
@@ -48,7 +53,12 @@ package final class ConnectionBudget: Sendable {
 
     /// Counts this process's open file descriptors. Returns 0 if `/proc` is not mounted.
     private static func countOpenDescriptors() -> Int {
-        guard let directory = opendir("/proc/self/fd") else { return 0 }
+        #if canImport(Glibc)
+            let path = "/proc/self/fd"
+        #else
+            let path = "/dev/fd"
+        #endif
+        guard let directory = opendir(path) else { return 0 }
         defer { closedir(directory) }
         var count = 0
         while readdir(directory) != nil { count += 1 }

@@ -1,6 +1,5 @@
 package import Hummingbird
 import HummingbirdCore
-import KafkaTLS
 package import Logging
 import NIOCore
 package import NIOPosix
@@ -71,7 +70,7 @@ package final class HTTPListener: Sendable {
                     if let tls {
                         do {
                             try channel.pipeline.syncOperations.addHandler(
-                                tls().serverHandler())
+                                NIOSSLServerHandler(context: tls()))
                         } catch { return channel.eventLoop.makeFailedFuture(error) }
                     }
                     return http.setup(channel: channel, logger: logger).map { connection in

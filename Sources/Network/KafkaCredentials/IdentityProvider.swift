@@ -17,7 +17,7 @@ package struct IdentityProvider: Sendable {
     package var timeout = TimeAmount.seconds(10)
     private let properties: JavaSystemProperties
     /// `nil` for the system's certificate authorities.
-    private let tls: NIOSSLContext?
+    private let tls: ClientTLS?
 
     /// Loads the stores.
     ///
@@ -45,7 +45,7 @@ package struct IdentityProvider: Sendable {
     /// `ssl.endpoint.identification.algorithm` is.
     private static func context(
         _ options: UTF8Dictionary<Secret>, _ properties: JavaSystemProperties
-    ) throws -> NIOSSLContext {
+    ) throws -> ClientTLS {
         func text(_ name: String) -> String? {
             options["ssl." + name].map(\.text.javaTrimmed).flatMap { $0.isEmpty ? nil : $0 }
         }
@@ -72,8 +72,9 @@ package struct IdentityProvider: Sendable {
         }
         let policy = try TLSPolicy(
             protocols: ["TLSv1.2", "TLSv1.3"], suites: [], contextProtocol: text("protocol"))
-        return try policy.forClients.makeContext(
-            .client(identity: identity, trusted: trusted), identity: identity)
+        return try ClientTLS(
+            .client(identity: identity, trusted: trusted), identity: identity,
+            policy: policy.forClients)
     }
 
     /// Sends a request and returns the final response, whatever its status.

@@ -1,7 +1,12 @@
 import Dispatch
-import Glibc
 import KafkaSecurity
 import KafkaText
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// Starts Kerberos authentications with tickets from a ticket cache or a keytab.
 ///

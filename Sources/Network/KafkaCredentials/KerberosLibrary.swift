@@ -1,6 +1,11 @@
-import Glibc
 import KafkaSecurity
 import KafkaText
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// The system's Kerberos library (MIT GSS-API). It is not linked, but loaded at run time when a
 /// listener or a client uses GSSAPI.
@@ -103,7 +108,13 @@ package struct KerberosLibrary: @unchecked Sendable {
     private let freeContext: FreeContext
     private let getRealm: GetRealm
 
-    private static let file = "libgssapi_krb5.so.2"
+    #if canImport(Glibc)
+        private static let file = "libgssapi_krb5.so.2"
+        private static let packages = "libgssapi-krb5-2 (Debian) or krb5-libs (Fedora)"
+    #else
+        private static let file = "libgssapi_krb5.2.2.dylib"
+        private static let packages = "krb5 (Homebrew) and add it to DYLD_LIBRARY_PATH"
+    #endif
 
     /// Loads the library, and points it to the file in `java.security.krb5.conf` if that is set.
     ///
@@ -116,8 +127,8 @@ package struct KerberosLibrary: @unchecked Sendable {
         }
         guard let library = dlopen(Self.file, RTLD_NOW) else {
             throw DataError(
-                "GSSAPI requires \(Self.file), which cannot be loaded: install libgssapi-krb5-2 "
-                    + "(Debian) or krb5-libs (Fedora), or use another SASL mechanism")
+                "GSSAPI requires \(Self.file), which cannot be loaded: install "
+                    + "\(Self.packages), or use another SASL mechanism")
         }
         func symbol(_ name: String) throws(DataError) -> Handle {
             guard let symbol = dlsym(library, name) else {

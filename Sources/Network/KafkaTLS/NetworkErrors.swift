@@ -1,7 +1,12 @@
-import Glibc
 import NIOCore
 import NIOPosix
 import NIOSSL
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 extension Error {
     /// The error in words for a message, such as `Connection refused`.

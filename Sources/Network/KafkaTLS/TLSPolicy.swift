@@ -77,41 +77,11 @@ public struct TLSPolicy: Sendable {
         return choice
     }
 
-    /// Creates a context from `configuration` that negotiates only the allowed versions and suites,
-    /// and verifies certificates and selects keys as Java does.
-    ///
-    /// - Parameter identity: the key store from which the configuration's key was taken.
-    /// - Throws: NIOSSL's errors, or `StoreError`.
-    public func makeContext(
-        _ configuration: TLSConfiguration, identity: KeyStore? = nil
-    ) throws -> NIOSSLContext {
-        var configuration = configuration
-        configure(&configuration)
-        let context = try NIOSSLContext.make(configuration, identity: identity)
-        if allowsTLS13 && !tls13Suites.isEmpty { try context.restrictTLS13(to: tls13Suites) }
-        return context
-    }
+    /// The allowed TLS 1.3 suites in order of preference; empty if they need no restriction.
+    package var tls13Restriction: [TLS13CipherSuite] { allowsTLS13 ? tls13Suites : [] }
 
-    /// Applies the allowed TLS versions and cipher suites to a configuration from which another
-    /// library creates the context.
-    ///
-    /// A configuration cannot restrict TLS 1.3 suites, so a list that omits one selects TLS 1.2.
-    ///
-    /// - Throws: `StoreError` if such a list does not allow TLS 1.2.
-    public func apply(to configuration: inout TLSConfiguration) throws(StoreError) {
-        configure(&configuration)
-        guard allowsTLS13, (1..<TLS13CipherSuite.allCases.count).contains(tls13Suites.count) else {
-            return
-        }
-        guard allowsTLS12 else {
-            throw StoreError(
-                "ssl.cipher.suites cannot restrict TLS 1.3 for this HTTP client: list all three "
-                    + "TLS 1.3 suites, or allow a TLS 1.2 suite")
-        }
-        configuration.maximumTLSVersion = .tlsv12
-    }
-
-    private func configure(_ configuration: inout TLSConfiguration) {
+    /// Sets the allowed versions and TLS 1.2 suites. NIOSSL has no setting for `tls13Restriction`.
+    package func configure(_ configuration: inout TLSConfiguration) {
         configuration.minimumTLSVersion = allowsTLS12 ? .tlsv12 : .tlsv13
         configuration.maximumTLSVersion = allowsTLS13 ? .tlsv13 : .tlsv12
         if !tls12Suites.isEmpty { configuration.cipherSuites = tls12Suites.joined(separator: ":") }

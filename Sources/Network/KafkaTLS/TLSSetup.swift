@@ -15,11 +15,14 @@ extension TLSConfiguration {
         configuration.enableJavaAlgorithms()
         if !verifiesHostName { configuration.certificateVerification = .noHostnameVerification }
         if let trusted { configuration.trustRoots = .certificates(trusted.certificates) }
-        if let identity {
-            configuration.certificateChain = identity.chain.map { .certificate($0) }
-            configuration.privateKey = .privateKey(identity.privateKey)
-        }
+        configuration.use(identity?.identities[0])
         return configuration
+    }
+
+    /// Sets or removes the key and its certificates.
+    mutating func use(_ identity: KeyStore.Identity?) {
+        certificateChain = identity?.chain.map { .certificate($0) } ?? []
+        privateKey = identity.map { .privateKey($0.privateKey) }
     }
 
     /// Returns the configuration of a server.
@@ -53,32 +56,6 @@ extension TLSConfiguration {
             .rsaPssRsaeSha256, .rsaPssRsaeSha384, .rsaPssRsaeSha512, .rsaPkcs1Sha256,
             .rsaPkcs1Sha384, .rsaPkcs1Sha512, .rsaPkcs1Sha1,
         ]
-    }
-}
-
-extension NIOSSLContext {
-    /// Creates a context that verifies certificates and selects keys as Java does.
-    ///
-    /// - Parameter identity: the key store from which the configuration's key was taken.
-    /// - Throws: NIOSSL's errors, or `StoreError`.
-    package static func make(
-        _ configuration: TLSConfiguration, identity: KeyStore? = nil
-    ) throws -> NIOSSLContext {
-        var configuration = configuration
-        let verification = configuration.certificateVerification
-        let verifiesHostName = verification == .fullVerification
-        // `PeerVerifier` checks the host name instead. Unlike Java, NIOSSL would accept a
-        // certificate for the address to which the name resolves.
-        if verifiesHostName { configuration.certificateVerification = .noHostnameVerification }
-        let context = try NIOSSLContext(configuration: configuration)
-        if verification != CertificateVerification.none {
-            var trusted: [NIOSSLCertificate]?
-            if case .certificates(let all) = configuration.trustRoots { trusted = all }
-            try PeerVerifier(trusted: trusted, verifiesHostName: verifiesHostName)
-                .install(in: context)
-        }
-        if let identity { try KeySelector(identity).install(in: context) }
-        return context
     }
 }
 

@@ -53,8 +53,8 @@ package final class StreamingClient: Sendable {
         guard let endpoint = HTTPEndpoint(origin) else {
             throw ObjectStoreError(.invalidURL, url: origin)
         }
-        let tls: NIOSSLContext?
-        do { tls = endpoint.isEncrypted ? try NIOSSLContext.make(connections.tls) : nil } catch {
+        let tls: ClientTLS?
+        do { tls = endpoint.isEncrypted ? try ClientTLS(connections.tls) : nil } catch {
             throw ObjectStoreError(.rejected, "cannot set up TLS for \(origin): \(error)")
         }
         timeout = connections.timeout

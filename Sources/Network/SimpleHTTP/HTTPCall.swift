@@ -1,8 +1,8 @@
+import KafkaTLS
 import KafkaText
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import NIOSSL
 
 /// One HTTP/1.1 request with both bodies in memory. Redirects are not followed.
 package struct HTTPCall: Sendable {
@@ -17,7 +17,7 @@ package struct HTTPCall: Sendable {
     /// The maximum size of the response body; a larger response fails the call.
     package var maxResponseBytes = 1 << 20
     /// The context for an `https` URL; `nil` trusts the system's certificate authorities.
-    package var tls: NIOSSLContext?
+    package var tls: ClientTLS?
     /// Whether the call shares unencrypted connections with later calls. The request must be
     /// idempotent, because it is sent again if a reused connection turns out to be closed.
     package var keepsAlive = false

@@ -10,13 +10,13 @@ package struct HTTPRoute: Sendable {
     /// The server. Its path is not used.
     package let endpoint: HTTPEndpoint
     /// The context for an `https` URL; `nil` trusts the system's certificate authorities.
-    package let tls: NIOSSLContext?
+    package let tls: ClientTLS?
     private let proxy: HostPort?
     private let connectTimeout: TimeAmount
 
     /// - Parameter proxy: forwards the requests, or tunnels them for an `https` URL.
     package init(
-        to endpoint: HTTPEndpoint, tls: NIOSSLContext?, proxy: HostPort?, connectTimeout: TimeAmount
+        to endpoint: HTTPEndpoint, tls: ClientTLS?, proxy: HostPort?, connectTimeout: TimeAmount
     ) {
         self.endpoint = endpoint
         self.tls = tls
@@ -60,9 +60,8 @@ package struct HTTPRoute: Sendable {
 
     private func prepare(_ channel: any Channel) throws -> HTTPConnection {
         if endpoint.isEncrypted {
-            let context = try tls ?? NIOSSLContext(configuration: .client())
-            try channel.pipeline.syncOperations.addHandler(
-                context.clientHandler(host: endpoint.host))
+            let context = try tls ?? ClientTLS(.client())
+            try context.addHandlers(to: channel, host: endpoint.host)
         }
         return try addHandlers(to: channel)
     }

@@ -3,6 +3,7 @@ import CertificateFormats
 /// Fuzz targets for certificates, key stores and trust stores.
 let certificateTargets = [
     FuzzTarget("certificate", fuzzCertificate), FuzzTarget("key-store", fuzzKeyStore),
+    FuzzTarget("server-flight", fuzzServerFlight),
 ]
 
 private func fuzzCertificate(_ bytes: RawSpan) {
@@ -16,7 +17,24 @@ private func fuzzCertificate(_ bytes: RawSpan) {
     _ = (certificate.hasWeakKey, certificate.hasWeakSignature)
     _ = try? CertificatePath([certificate, certificate, certificate])
         .satisfiesNameConstraints(host: "broker-1.example.com") { _ in nil }
-    _ = try? PSSParameters(algorithm: certificate.signatureAlgorithm)
+    _ = try? CertificatePath([certificate, certificate, certificate]).satisfiesPathConstraints()
+    _ = (try? certificate.signatureScheme(), try? certificate.validity())
+}
+
+/// Reads the input at once and in two parts. Encrypted records are taken as their own plaintext.
+private func fuzzServerFlight(_ bytes: RawSpan) {
+    var input = FuzzInput(bytes)
+    let records = input.rest()
+    var (whole, split) = (ServerFlight(), ServerFlight())
+    whole.append(records)
+    split.append(Array(records.prefix(records.count / 2)))
+    split.append(Array(records.dropFirst(records.count / 2)))
+    require(whole.cipherSuite == split.cipherSuite, "the cipher suite depends on the reads")
+    let decrypt: ServerFlight.Decrypt = { record, _ in Array(record.dropFirst(5)) }
+    for decrypt in [nil, decrypt] {
+        let schemes = [whole, split].map { try? $0.certificateRequest(decrypt: decrypt).schemes }
+        require(schemes[0] == schemes[1], "the certificate request depends on the reads")
+    }
 }
 
 /// Parses the input in both store formats. Encrypted parts are taken as their own plaintext.

@@ -1,5 +1,6 @@
 import KafkaTLS
 import NIOSSL
+import ServerTLS
 import Testing
 
 /// The TLS versions that result from `ssl.enabled.protocols`, `ssl.cipher.suites` and
@@ -40,15 +41,6 @@ import Testing
         }
         #expect(throws: StoreError.self) {
             try TLSPolicy(protocols: [], suites: [], contextProtocol: "TLSv2")
-        }
-    }
-
-    @Test func plainConfigurationFallsBackToTLS12OrFails() throws {
-        var configuration = TLSConfiguration.makeClientConfiguration()
-        try TLSPolicy(protocols: [], suites: [Self.tls13, Self.tls12]).apply(to: &configuration)
-        #expect(configuration.maximumTLSVersion == .tlsv12)
-        #expect(throws: StoreError.self) {
-            try TLSPolicy(protocols: [], suites: [Self.tls13]).apply(to: &configuration)
         }
     }
 }

@@ -22,7 +22,8 @@ import Testing
 
     /// The targets that may call NIOSSL's BoringSSL (ADRs 34 and 50).
     private static let boringSSLUsers: Set<String> = [
-        "Sources/Network/KafkaTLS", "Sources/Network/TLSChannels", "Tests/Network/TLSChannelsTests",
+        "Sources/Network/ServerTLS", "Sources/Network/TLSChannels",
+        "Tests/Network/TLSChannelsTests",
         "Tests/Network/KafkaTLSTests",
     ]
 

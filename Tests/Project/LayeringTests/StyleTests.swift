@@ -56,14 +56,15 @@ import Testing
         }
     }
 
-    /// Only the handlers of `KafkaTLS` confirm that the peer was verified (ADR 34).
+    /// Only the contexts and client handlers of these targets use `PeerVerifier` (ADR 34).
     /// `CertificateQuery` rejects every handshake.
-    @Test func tlsHandlersComeFromKafkaTLS() {
+    @Test func tlsContextsComeFromTheTLSTargets() {
         let files = SourceTree.sources.filter {
-            $0.imports.contains("NIOSSL") && $0.target != "KafkaTLS"
+            $0.imports.contains("NIOSSL") && !["KafkaTLS", "ServerTLS"].contains($0.target)
                 && $0.name != "CertificateQuery.swift"
         }
-        expectNone(/NIOSSL(?:ClientHandler|ServerHandler|ClientTLSProvider)\(/, in: files)
+        expectNone(
+            /NIOSSL(?:ClientHandler|Context|ClientTLSProvider)\(|erificationCallback/, in: files)
     }
 
     @Test func nothingIsLeftForLater() {

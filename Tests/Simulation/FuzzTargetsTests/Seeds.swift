@@ -26,6 +26,7 @@ enum Seeds {
             .map { Array($0.utf8) }
         all["quorum-member"] = memberSeeds
         all["client-metrics"] = metricsSeeds
+        all["server-flight"] = try Corpus.inputs(of: "server-flight")
         all["peer-connection"] = peerSeeds
         all["tls-records"] = tlsRecords
         all["amqp-frames"] = amqpFrames

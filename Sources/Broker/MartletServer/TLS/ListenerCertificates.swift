@@ -3,6 +3,7 @@ import BrokerMetrics
 import KafkaTLS
 import NIOCore
 import NIOSSL
+import ServerTLS
 import Synchronization
 import TLSChannels
 

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 import NIOTLS
+import ServerTLS
 
 /// Apache Kafka's checks of a request to replace a listener's key store or trust store.
 struct StoreRotation {

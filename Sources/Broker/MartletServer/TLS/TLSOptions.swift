@@ -2,6 +2,7 @@ import BrokerCore
 import KafkaConfig
 import KafkaTLS
 import NIOSSL
+import ServerTLS
 
 /// The TLS settings of a listener, which also apply to this node's connections to that listener on
 /// other nodes: `ssl.*`, or `listener.name.NAME.ssl.*` for one listener.

@@ -1,30 +1,12 @@
 package import ClientCore
 import KafkaTLS
-import NIOCore
-package import NIOSSL
-
-/// Adds TLS to a client's connections.
-struct TLSConnector {
-    private let context: NIOSSLContext
-
-    /// Loads the key and certificate files named in `settings`.
-    ///
-    /// - Throws: `invalidSetting` if a key or certificate cannot be read.
-    init(_ settings: TLSSettings) throws(ClientError) {
-        context = try settings.makeContext()
-    }
-
-    /// Returns the TLS handler for a connection to `host`. It must be first in the pipeline.
-    func handler(for host: String) throws -> NIOSSLClientHandler {
-        try context.clientHandler(host: host)
-    }
-}
+import NIOSSL
 
 extension TLSSettings {
     /// Reads the stores and creates a context for outgoing connections.
     ///
     /// - Throws: `invalidSetting` for unreadable stores and for unusable versions or suites.
-    package func makeContext() throws(ClientError) -> NIOSSLContext {
+    package func makeContext() throws(ClientError) -> ClientTLS {
         for (key, value) in javaProperties.sorted(by: { $0.key < $1.key }) {
             do throws(StoreError) { try JavaTLSPlugIns.check { $0 == key ? value : nil } } catch {
                 throw .invalidSetting(key: key, value: value, reason: error.description)
@@ -34,7 +16,7 @@ extension TLSSettings {
         let configuration = TLSConfiguration.client(
             identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
         let choice = try choice()
-        do { return try choice.makeContext(configuration, identity: identity) } catch {
+        do { return try ClientTLS(configuration, identity: identity, policy: choice) } catch {
             throw .invalidSetting(
                 key: "ssl.keystore", value: certificateChain?.label ?? "", reason: error.reason)
         }
@@ -108,6 +90,10 @@ extension SecurityFailure {
                 fault == .wrongHostName
                 ? .wrongHostName(remedy)
                 : .untrustedCertificate("it " + fault.text(trustStore: "ssl.truststore.location"))
+            return
+        }
+        if let error = error as? UnlistedCipherSuite, !error.isRetriable {
+            self = .tls(error.description)
             return
         }
         let text = "\(error)"

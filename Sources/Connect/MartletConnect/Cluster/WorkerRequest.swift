@@ -1,9 +1,9 @@
-import KafkaText
 import ClientCore
 import ConnectWorkerCore
+import KafkaTLS
+import KafkaText
 import MartletClient
 import NIOCore
-import NIOSSL
 import SimpleHTTP
 
 /// An HTTP request from one worker to another, sent over a new connection.

@@ -1,13 +1,14 @@
-import KafkaConfig
 import ConnectWorkerCore
 import Foundation
 import HTTPServer
+import KafkaConfig
 import KafkaTLS
 import KafkaText
 import Logging
 import MartletClient
 import NIOSSL
 import ProcessSignals
+import ServerTLS
 
 /// The startup steps common to standalone and distributed workers.
 enum WorkerStart {

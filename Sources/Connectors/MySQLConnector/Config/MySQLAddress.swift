@@ -50,7 +50,7 @@ struct MySQLAddress: Sendable {
     }
 
     /// Loads the stores and creates a TLS context.
-    func tls() throws -> NIOSSLContext {
+    func tls() throws -> ClientTLS {
         let identity = try KeyStore(
             path: keyStore.path, password: keyStore.password?.text, keyPassword: nil)
         let verifies = encryption == .verifyCA || encryption == .verifyIdentity
@@ -60,6 +60,6 @@ struct MySQLAddress: Sendable {
         var configuration = TLSConfiguration.client(
             identity: identity, trusted: trusted, verifiesHostName: encryption == .verifyIdentity)
         if !verifies { configuration.certificateVerification = .none }
-        return try .make(configuration, identity: identity)
+        return try ClientTLS(configuration, identity: identity)
     }
 }

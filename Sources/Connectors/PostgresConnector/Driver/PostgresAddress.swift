@@ -90,14 +90,14 @@ struct PostgresAddress: Sendable {
     }
 
     /// Creates the client's TLS context. Throws if a certificate or key cannot be loaded.
-    func tls() throws -> NIOSSLContext {
+    func tls() throws -> ClientTLS {
         var roots: TrustStore?
         if trust == .bySSLMode, verification != .none {
             roots = try TrustStore(path: rootFile, password: nil)
         }
         var configuration = TLSConfiguration.client(identity: try identity(), trusted: roots)
         configuration.certificateVerification = verification
-        return try .make(configuration)
+        return try ClientTLS(configuration)
     }
 
     private func identity() throws(StoreError) -> KeyStore? {

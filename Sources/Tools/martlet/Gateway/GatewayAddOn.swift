@@ -1,13 +1,14 @@
-import KafkaText
 import BrokerCore
 import CProcessCalls
 import HTTPServer
 import KafkaConfig
 import KafkaTLS
+import KafkaText
 import Logging
 import MartletGateway
-import RESTCore
 import MartletServer
+import RESTCore
+import ServerTLS
 import Supervision
 import ToolSupport
 

@@ -3,6 +3,7 @@ import KafkaText
 import Logging
 import MartletGateway
 import RESTCore
+import ServerTLS
 import Supervision
 import ToolSupport
 

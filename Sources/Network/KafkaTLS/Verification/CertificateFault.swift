@@ -1,10 +1,8 @@
-internal import CNIOBoringSSL
-
 /// The reason why a peer's certificate is rejected.
 package enum CertificateFault: UInt32, Error, Sendable {
     case untrusted = 1
     case expired, notYetValid, wrongUsage, weakAlgorithm, issuerNotAuthority, invalidPath
-    case malformed, chainTooLong, wrongHostName, nameNotPermitted, notVerified
+    case malformed, chainTooLong, wrongHostName, nameNotPermitted
 
     /// Returns the predicate of a sentence whose subject is the certificate.
     ///
@@ -24,46 +22,12 @@ package enum CertificateFault: UInt32, Error, Sendable {
         case .chainTooLong: "has a chain of more than \(PeerVerifier.maxChainLength) certificates"
         case .wrongHostName: "does not match its host name"
         case .nameNotPermitted: "is for a name that the name constraints of its CA do not permit"
-        case .notVerified:
-            "was not verified, because NIOSSL skipped Martlet's checks: build on Linux with the "
-                + "NIOSSL version that Martlet's Package.swift names"
         }
     }
 
-    /// Classifies an `X509_V_ERR_*` code.
-    init(verifyError code: Int32) {
-        switch code {
-        case X509_V_ERR_CERT_HAS_EXPIRED: self = .expired
-        case X509_V_ERR_CERT_NOT_YET_VALID: self = .notYetValid
-        case X509_V_ERR_INVALID_PURPOSE: self = .wrongUsage
-        case X509_V_ERR_INVALID_CA: self = .issuerNotAuthority
-        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
-            X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT, X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN,
-            X509_V_ERR_CERT_SIGNATURE_FAILURE, X509_V_ERR_UNABLE_TO_DECODE_ISSUER_PUBLIC_KEY:
-            self = .untrusted
-        default: self = .invalidPath
-        }
-    }
-
-    /// The `X509_V_ERR_*` code, from which BoringSSL selects the alert for the peer.
-    var verifyError: Int32 {
-        switch self {
-        case .untrusted: X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY
-        case .expired: X509_V_ERR_CERT_HAS_EXPIRED
-        default: X509_V_ERR_CERT_REJECTED
-        }
-    }
-
-    // NIOSSL passes on nothing about a failed handshake but BoringSSL's error queue. The fault is
-    // stored there as the line number of an entry with this file name.
-    private static let marker: StaticString = "CertificateFault"
-
-    /// Replaces the errors of the current handshake with this fault.
-    func report() {
-        ERR_clear_error()
-        let file = UnsafeRawPointer(Self.marker.utf8Start).assumingMemoryBound(to: CChar.self)
-        ERR_put_error(Int32(ERR_LIB_SSL), 0, SSL_R_CERTIFICATE_VERIFY_FAILED, file, rawValue)
-    }
+    /// The file name under which a server's context stores a fault in BoringSSL's error queue, with
+    /// the raw value as the line number. NIOSSL passes on nothing else about a failed handshake.
+    package static let marker: StaticString = "CertificateFault"
 
     /// Returns the fault that made a handshake fail with `error`, or `nil` for another cause.
     package init?(_ error: any Error) {

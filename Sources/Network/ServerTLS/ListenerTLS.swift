@@ -1,6 +1,6 @@
 import KafkaTLS
 package import Logging
-package import NIOSSL
+import NIOSSL
 import Synchronization
 
 /// The server identity and client authentication of an HTTPS listener, configured with Kafka's

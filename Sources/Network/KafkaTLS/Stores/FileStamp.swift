@@ -1,4 +1,8 @@
-import Glibc
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// A file's inode, size and modification time, used to detect changes.
 package struct FileStamp: Equatable, Sendable {
@@ -13,7 +17,12 @@ package struct FileStamp: Equatable, Sendable {
         guard stat(path, &status) == 0 else { return nil }
         inode = UInt(status.st_ino)
         size = Int(status.st_size)
-        seconds = status.st_mtim.tv_sec
-        nanoseconds = status.st_mtim.tv_nsec
+        #if canImport(Glibc)
+            let modified = status.st_mtim
+        #else
+            let modified = status.st_mtimespec
+        #endif
+        seconds = modified.tv_sec
+        nanoseconds = modified.tv_nsec
     }
 }

@@ -1,4 +1,5 @@
 internal import CNIOBoringSSL
+import KafkaTLS
 import NIOSSL
 
 // NIOSSL keeps its BoringSSL objects private, so they are found by reflection (ADR 34). A NIOSSL
@@ -29,18 +30,21 @@ extension NIOSSLHandler {
     }
 }
 
-extension NIOSSLCertificate {
-    /// Returns the `X509`.
-    func handle() throws(StoreError) -> OpaquePointer {
-        try pointer(Mirror(reflecting: self).descendant("_ref"), in: "NIOSSLCertificate")
-    }
-}
-
 extension NIOSSLPrivateKey {
     /// Returns the `EVP_PKEY`.
     func handle() throws(StoreError) -> OpaquePointer {
         let value = Mirror(reflecting: self).descendant("representation", "native")
         return try pointer(value, in: "NIOSSLPrivateKey")
+    }
+}
+
+/// Copies the elements of a `STACK_OF(CRYPTO_BUFFER)`.
+func contents(ofBuffers stack: OpaquePointer?) -> [[UInt8]] {
+    (0..<sk_CRYPTO_BUFFER_num(stack)).map { index in
+        let buffer = sk_CRYPTO_BUFFER_value(stack, index)
+        return Array(
+            UnsafeBufferPointer(start: CRYPTO_BUFFER_data(buffer), count: CRYPTO_BUFFER_len(buffer))
+        )
     }
 }
 
@@ -52,7 +56,7 @@ struct Attachment {
     static let verifier = Attachment(index: SSL_CTX_get_ex_new_index(0, nil, nil, nil, release))
     static let selector = Attachment(index: SSL_CTX_get_ex_new_index(0, nil, nil, nil, release))
     /// The slot of an `SSL`.
-    static let handshake = Attachment(index: SSL_get_ex_new_index(0, nil, nil, nil, release))
+    static let host = Attachment(index: SSL_get_ex_new_index(0, nil, nil, nil, release))
 
     private static var release:
         @convention(c) (

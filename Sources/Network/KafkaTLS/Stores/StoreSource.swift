@@ -1,6 +1,11 @@
 import CertificateFormats
-import Glibc
 import KafkaText
+
+#if canImport(Glibc)
+    import Glibc
+#else
+    import Darwin
+#endif
 
 /// Where keys and certificates are: in a file, or in the configuration itself (KIP-651).
 public enum StoreSource: Sendable, Equatable {
@@ -23,7 +28,7 @@ public enum StoreSource: Sendable, Equatable {
 public struct StoreError: Error, Equatable, CustomStringConvertible {
     public let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 
     /// Describes a `FormatError` or `WrongPassword` from reading the store `name`.
     init(_ error: any Error, reading name: String) {

@@ -21,6 +21,12 @@ struct PEM {
         }
     }
 
+    /// Encodes one block.
+    init(label: Substring, _ bytes: [UInt8], name: String) {
+        self.name = name
+        blocks = [(label, Base64.encode(bytes)[...])]
+    }
+
     /// The blocks with the line layout that BoringSSL requires.
     var text: String {
         var lines: [Substring] = []

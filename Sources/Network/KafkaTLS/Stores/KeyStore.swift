@@ -7,7 +7,7 @@ public struct KeyStore: Sendable {
     package struct Identity: Sendable {
         /// The certificate chain, starting with the key's own certificate.
         package let chain: [NIOSSLCertificate]
-        let privateKey: NIOSSLPrivateKey
+        package let privateKey: NIOSSLPrivateKey
         /// The parsed fields of the key's own certificate.
         package let leaf: X509Certificate
         /// The issuers of all certificates in the chain.

@@ -1,4 +1,3 @@
-internal import CNIOBoringSSL
 import CertificateFormats
 public import NIOSSL
 
@@ -18,16 +17,26 @@ public struct TrustStore: Sendable {
         guard !parsed.isEmpty else {
             throw StoreError("there is no valid certificate in \(source.name)")
         }
-        certificates = try NIOSSLCertificate.all(parsed, in: source.name)
-        nameListSize = parsed.reduce(0) { $0 + 2 + $1.subject.encodedSize }
-        // AsyncHTTPClient creates its own contexts, which have no `PeerVerifier`. This mark lets
-        // BoringSSL's own verification end at an intermediate CA.
-        for (certificate, fields) in zip(certificates, parsed)
-        where fields.isAuthority && fields.subject != fields.issuer {
-            guard
-                X509_add1_trust_object(try certificate.handle(), OBJ_nid2obj(NID_server_auth)) == 1
-            else { throw StoreError("a certificate in \(source.name) cannot be marked as trusted") }
+        let loaded = try NIOSSLCertificate.all(parsed, in: source.name)
+        certificates = try zip(loaded, parsed).map { certificate, fields throws(StoreError) in
+            guard fields.isAuthority, fields.subject != fields.issuer else { return certificate }
+            return try Self.markedAsTrusted(fields, in: source.name)
         }
+        nameListSize = parsed.reduce(0) { $0 + 2 + $1.subject.encodedSize }
+    }
+
+    /// Loads an intermediate CA in the format of `openssl x509 -addtrust serverAuth`.
+    ///
+    /// AsyncHTTPClient keeps NIOSSL's own verification, which otherwise ends only at a root.
+    private static func markedAsTrusted(
+        _ certificate: X509Certificate, in name: String
+    ) throws(StoreError) -> NIOSSLCertificate {
+        let mark: [UInt8] = [0x30, 12, 0x30, 10, 6, 8, 0x2B, 6, 1, 5, 5, 7, 3, 1]
+        let pem = PEM(label: "TRUSTED CERTIFICATE", certificate.encoded + mark, name: name)
+        guard let marked = try? NIOSSLCertificate.fromPEMBytes(Array(pem.text.utf8)).first else {
+            throw StoreError("a certificate in \(name) cannot be marked as trusted")
+        }
+        return marked
     }
 }
 

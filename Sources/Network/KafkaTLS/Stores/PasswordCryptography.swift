@@ -1,37 +1,8 @@
-internal import CNIOBoringSSL
 import CertificateFormats
+import CryptoExtras
 
 /// The error of a failed decryption or integrity check.
 struct WrongPassword: Error {}
-
-extension DigestAlgorithm {
-    /// BoringSSL's `EVP_MD`.
-    var handle: OpaquePointer {
-        switch self {
-        case .md5: EVP_md5()
-        case .sha1: EVP_sha1()
-        case .sha224: EVP_sha224()
-        case .sha256: EVP_sha256()
-        case .sha384: EVP_sha384()
-        case .sha512: EVP_sha512()
-        }
-    }
-
-    /// Returns the digest of `bytes`, hashed again until there have been `iterations` rounds.
-    func hash(_ bytes: [UInt8], iterations: Int = 1) -> [UInt8] {
-        let function = handle
-        var digest = [UInt8](repeating: 0, count: EVP_MD_size(function))
-        digest.withUnsafeMutableBufferPointer { digest in
-            var result = EVP_Digest(bytes, bytes.count, digest.baseAddress, nil, function, nil)
-            for _ in 1..<iterations {
-                let address = digest.baseAddress
-                result &= EVP_Digest(address, digest.count, address, nil, function, nil)
-            }
-            precondition(result == 1, "BoringSSL cannot compute a digest")
-        }
-        return digest
-    }
-}
 
 /// The password of a store or of a private key.
 struct StorePassword {
@@ -55,15 +26,11 @@ struct StorePassword {
     /// Returns whether the store's MAC is valid, or absent.
     func verifies(_ store: PKCS12Store) -> Bool {
         guard let mac = store.mac else { return true }
-        let size = EVP_MD_size(mac.digest.handle)
         return pkcs12Encodings.contains { password in
             let derivation = PKCS12Derivation(
                 digest: mac.digest, password: password, salt: mac.salt, iterations: mac.iterations)
-            let key = derivation.bytes(.macKey, count: size)
-            var value = [UInt8](repeating: 0, count: size)
-            let contents = store.contents
-            HMAC(mac.digest.handle, key, key.count, contents, contents.count, &value, nil)
-            return value == mac.value
+            let key = derivation.bytes(.macKey, count: mac.digest.size)
+            return mac.digest.authenticationCode(of: store.contents, key: key) == mac.value
         }
     }
 
@@ -100,7 +67,7 @@ struct StorePassword {
     ///
     /// - Throws: `WrongPassword`.
     func decrypt(_ encrypted: PasswordEncrypted) throws -> [UInt8] {
-        for secret in secrets(for: encrypted) {
+        for secret in try secrets(for: encrypted) {
             // The padding alone accepts one wrong password in 256, and RC4 has none.
             if let plain = encrypted.cipher.decrypt(encrypted.data, secret: secret),
                 let value = try? ASN1Value(plain), value.tag == 0x30,
@@ -113,12 +80,12 @@ struct StorePassword {
     }
 
     /// Returns the candidates for the key followed by the initialization vector.
-    private func secrets(for encrypted: PasswordEncrypted) -> [[UInt8]] {
+    private func secrets(for encrypted: PasswordEncrypted) throws -> [[UInt8]] {
         let (salt, iterations) = (encrypted.salt, encrypted.iterations)
         let keySize = encrypted.cipher.keySize
         switch encrypted.derivation {
         case .pkcs12:
-            let vectorSize = Int(EVP_CIPHER_iv_length(encrypted.cipher.handle))
+            let vectorSize = encrypted.cipher.vectorSize
             return pkcs12Encodings.map {
                 let derivation = PKCS12Derivation(
                     digest: .sha1, password: $0, salt: salt, iterations: iterations)
@@ -128,11 +95,10 @@ struct StorePassword {
         case .pbkdf1:
             return [DigestAlgorithm.md5.hash(Array(text.utf8) + salt, iterations: iterations)]
         case .pbkdf2(let digest, let vector):
-            var key = [UInt8](repeating: 0, count: keySize)
-            let result = PKCS5_PBKDF2_HMAC(
-                text, text.utf8.count, salt, salt.count, UInt32(iterations), digest.handle,
-                keySize, &key)
-            return result == 1 ? [key + vector] : []
+            let key = try KDF.Insecure.PBKDF2.deriveKey(
+                from: Array(text.utf8), salt: salt, using: digest.forPBKDF2,
+                outputByteCount: keySize, unsafeUncheckedRounds: iterations)
+            return [key.withUnsafeBytes { Array($0) } + vector]
         case .jceks:
             let password = Array(text.utf8)
             var halves = [Array(salt.prefix(4)), Array(salt.dropFirst(4))]
@@ -157,7 +123,7 @@ private struct PKCS12Derivation {
     let iterations: Int
 
     func bytes(_ purpose: Purpose, count: Int) -> [UInt8] {
-        let blockSize = EVP_MD_block_size(digest.handle)
+        let blockSize = digest.function.blockByteCount
         func filled(_ bytes: [UInt8]) -> [UInt8] {
             let size = (bytes.count + blockSize - 1) / blockSize * blockSize
             return (0..<size).map { bytes[$0 % bytes.count] }
@@ -183,44 +149,15 @@ private struct PKCS12Derivation {
     }
 }
 
-extension PasswordEncrypted.Cipher {
-    /// BoringSSL's `EVP_CIPHER`.
-    fileprivate var handle: OpaquePointer {
+extension DigestAlgorithm {
+    fileprivate var forPBKDF2: KDF.Insecure.PBKDF2.HashFunction {
         switch self {
-        case .aes128: EVP_aes_128_cbc()
-        case .aes192: EVP_aes_192_cbc()
-        case .aes256: EVP_aes_256_cbc()
-        case .des: EVP_des_cbc()
-        case .tripleDES: EVP_des_ede3_cbc()
-        case .twoKeyTripleDES: EVP_des_ede_cbc()
-        case .rc2With40Bits: EVP_rc2_40_cbc()
-        case .rc2With128Bits: EVP_rc2_cbc()
-        case .rc4With40Bits, .rc4With128Bits: EVP_rc4()
+        case .md5: .insecureMD5
+        case .sha1: .insecureSHA1
+        case .sha224: .insecureSHA224
+        case .sha256: .sha256
+        case .sha384: .sha384
+        case .sha512: .sha512
         }
-    }
-
-    fileprivate var keySize: Int { self == .rc4With40Bits ? 5 : Int(EVP_CIPHER_key_length(handle)) }
-
-    /// Returns `nil` if the padding is invalid.
-    ///
-    /// - Parameter secret: the key followed by the initialization vector.
-    fileprivate func decrypt(_ data: [UInt8], secret: [UInt8]) -> [UInt8]? {
-        let (key, vector) = (Array(secret.prefix(keySize)), Array(secret.dropFirst(keySize)))
-        guard vector.count == EVP_CIPHER_iv_length(handle), let context = EVP_CIPHER_CTX_new()
-        else { return nil }
-        defer {
-            EVP_CIPHER_CTX_free(context)
-            ERR_clear_error()
-        }
-        var body = [UInt8](repeating: 0, count: data.count + Int(EVP_MAX_BLOCK_LENGTH))
-        var tail = [UInt8](repeating: 0, count: Int(EVP_MAX_BLOCK_LENGTH))
-        var (bodySize, tailSize): (Int32, Int32) = (0, 0)
-        guard EVP_DecryptInit_ex(context, handle, nil, nil, nil) == 1,
-            EVP_CIPHER_CTX_set_key_length(context, UInt32(key.count)) == 1,
-            EVP_DecryptInit_ex(context, nil, nil, key, vector) == 1,
-            EVP_DecryptUpdate(context, &body, &bodySize, data, Int32(data.count)) == 1,
-            EVP_DecryptFinal_ex(context, &tail, &tailSize) == 1
-        else { return nil }
-        return Array(body.prefix(Int(bodySize)) + tail.prefix(Int(tailSize)))
     }
 }
