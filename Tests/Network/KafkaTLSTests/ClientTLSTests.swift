@@ -19,7 +19,9 @@ import Testing
         // The client sends no key share for this curve, which causes a HelloRetryRequest.
         configuration.curves = [.secp384r1]
         let server = try configuration.nodeContext(suites: [suite])
-        for (own, subject) in [(chain, "CN=localhost"), (try RecordedChain.named("no constraints"), String?.none)] {
+        for (own, subject) in [
+            (chain, "CN=localhost"), (try RecordedChain.named("no constraints"), String?.none),
+        ] {
             let keys = try own.identity()
             let client = try ClientTLS(
                 .client(identity: keys, trusted: chain.trusted()), identity: keys)
