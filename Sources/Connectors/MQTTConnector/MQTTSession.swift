@@ -1,5 +1,6 @@
 import ConnectorNetwork
 import KafkaTLS
+import MQTTWire
 import MartletConnect
 import Synchronization
 

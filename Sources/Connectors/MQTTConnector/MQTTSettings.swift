@@ -1,4 +1,5 @@
 import ConnectorNetwork
+import MQTTWire
 import MartletConnect
 
 /// The configuration keys of the MQTT source.

@@ -1,4 +1,5 @@
 import Logging
+import MQTTWire
 import MartletClient
 import MartletConnect
 import Synchronization

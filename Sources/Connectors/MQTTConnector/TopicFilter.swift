@@ -1,3 +1,5 @@
+import MQTTWire
+
 /// Validates topic filters, because many servers just close the connection on an invalid one.
 enum TopicFilter {
     static let sharedPrefix = "$share/"

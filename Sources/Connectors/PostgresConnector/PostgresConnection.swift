@@ -179,7 +179,11 @@ final class PostgresConnection: Sendable {
                 switch message.kind {
                 case .rowDescription:
                     columns = try ResultColumn.columns(rowDescription: message.body)
-                case .dataRow: rows.append(try RowText(dataRow: message.body))
+                case .dataRow:
+                    rows.append(try RowText(dataRow: message.body))
+                    if rows.last?.count != columns.count {
+                        failure = .malformed("a row does not have the columns of its result")
+                    }
                 case .errorResponse: failure = error(in: message)
                 case .readyForQuery:
                     if let failure { throw failure }

@@ -22,8 +22,9 @@ public struct RowText: Sendable {
 
     public var count: Int { fields.count }
 
+    /// Returns the value of a column, or null if the server sent fewer columns.
     public subscript(index: Int) -> Value {
-        switch fields[index] {
+        switch index < count ? fields[index] : .null {
         case .null: .null
         case .unchanged: .unchanged
         case .text(let range): .text(bytes[range])

@@ -8,22 +8,13 @@ let amqpTargets = [
 /// Checks that parsing is independent of fragmentation, and that frames survive a round trip.
 private func fuzzFrames(_ bytes: RawSpan) {
     let bytes = bytes.toArray()
-    func pieces(_ size: Int, _ bytes: [UInt8]) -> [AMQPParser.Piece] {
-        var parser = AMQPParser()
-        var found: [AMQPParser.Piece] = []
-        for start in stride(from: 0, to: bytes.count, by: size) {
-            parser.append(Array(bytes[start..<min(bytes.count, start + size)]))
-            do { while let piece = try parser.next() { found.append(piece) } } catch {
-                return found
-            }
-        }
-        return found
-    }
-    let whole = encoded(pieces(max(1, bytes.count), bytes))
+    let parser = AMQPParser()
+    let whole = encoded(parser.parse(bytes))
     require(
-        whole == encoded(pieces(3, bytes)), "the decoded frames depend on how the input was split")
+        whole == encoded(parser.parse(bytes, pieceSize: 3)),
+        "the decoded frames depend on how the input was split")
     for frame in whole where frame.count <= AMQPParser.frameLimit {
-        require(encoded(pieces(frame.count, frame)) == [frame], "a frame changed in a round trip")
+        require(encoded(parser.parse(frame)) == [frame], "a frame changed in a round trip")
     }
 }
 
@@ -39,3 +30,5 @@ private func fuzzMessage(_ bytes: RawSpan) {
     guard let written = try? AMQPMessage(bytes.toArray()).encoded else { return }
     require((try? AMQPMessage(written))?.encoded == written, "a message changed in a round trip")
 }
+
+extension AMQPParser: StreamParser {}

@@ -20,15 +20,14 @@ public struct FuzzTarget: Sendable {
         public static let all = schemaTargets
     #else
         /// All targets, in the order of the layers that they test.
-        public static let all =
-            messageTargets + recordTargets + codecTargets + fileTargets + logTargets
-            + catalogTargets + cacheTargets + followerTargets + manifestTargets + objectStoreTargets
-            + mysqlTargets
-            + clusterBackupTargets + tierTextTargets
-            + quorumTargets + quorumMemberTargets + peerTargets + coordinatorTargets + textTargets
-            + securityTargets + clientTargets + metricsTargets + connectTargets
-            + certificateTargets + restTargets + schemaTargets + amqpTargets + streamsTargets
-            + tlsTargets
+        public static let all: [FuzzTarget] = [
+            messageTargets, recordTargets, codecTargets, fileTargets, logTargets, catalogTargets,
+            cacheTargets, followerTargets, manifestTargets, objectStoreTargets, mysqlTargets,
+            postgresTargets, parquetTargets, messagingTargets, javaTargets, clusterBackupTargets,
+            tierTextTargets, quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
+            textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
+            certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets, tlsTargets,
+        ].flatMap { $0 }
     #endif
 
     /// Returns the target with this name, if any.

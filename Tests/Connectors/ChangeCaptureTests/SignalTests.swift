@@ -53,6 +53,11 @@ import Testing
         047371007e000500000000000000027071007e0007
         """
 
+    @Test(arguments: [65_535, 65_536]) func longKeysSurviveARoundTrip(length: Int) throws {
+        let values: [JavaValue] = [.text(String(repeating: "k", count: length)), .long(1)]
+        #expect(try JavaArray.values(JavaArray.bytes(values)) == values)
+    }
+
     @Test func keysAreReadAndWrittenAsInJava() throws {
         let bytes = try #require(Hex.decode(java.utf8))
         let values: [JavaValue] = [

@@ -1,4 +1,5 @@
 import MartletConnect
+import StompWire
 import Testing
 
 @testable import JMSConnector

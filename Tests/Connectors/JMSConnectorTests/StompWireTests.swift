@@ -1,6 +1,6 @@
 import Testing
 
-@testable import JMSConnector
+@testable import StompWire
 
 @Suite struct StompWireTests {
     private let message = StompFrame(
@@ -61,8 +61,17 @@ import Testing
         }
         for head in ["MESSAGE\n\n", "MESSAGE\ncontent-length:9\n\n"] {
             var parser = StompParser(bodyLimit: 8)
-            parser.append(Array((head + "123456789").utf8))
+            parser.append(Array((head + "123456789\0").utf8))
             #expect(throws: StompError.self) { try parser.next() }
         }
+        var parser = StompParser(bodyLimit: 8)
+        parser.append(Array("MESSAGE\n\n123456789".utf8))
+        #expect(throws: StompError.self) { try parser.next() }
+    }
+
+    @Test(arguments: [1000, 1 << 20]) func enforcesHeadSizeLimit(pieces: Int) throws {
+        let frame = StompFrame(String(repeating: "A", count: StompParser.headLimit - 2), [:])
+        #expect(try frames(frame.encoded, pieces: pieces) == [frame])
+        #expect(throws: StompError.self) { try frames([65] + frame.encoded, pieces: pieces) }
     }
 }

@@ -2,6 +2,7 @@ import MartletConnect
 import Testing
 
 @testable import MQTTConnector
+@testable import MQTTWire
 
 @Suite struct AcknowledgementTests {
     private func message(_ id: UInt16, qos: UInt8) -> MQTTMessage {

@@ -43,6 +43,40 @@ import Testing
         #expect(rows == (0..<400).map { .group(values($0)) })
     }
 
+    /// Writes a file with one column, and returns the sizes of the batches in which it is read.
+    private func batches(
+        _ type: ParquetType, _ values: [ParquetValue], memoryLimit: Int = 1 << 20
+    ) throws -> [Int] {
+        let layout = try ParquetLayout(name: "n", fields: [.init("n", type)])
+        var writer = writer(layout, groupSize: 1 << 20)
+        var file = ParquetWriter.magic
+        for value in values { file += try writer.append(ParquetRow([value], layout)) }
+        file += try writer.end()
+        var reader = ParquetReader(size: file.count, memoryLimit: memoryLimit)
+        var sizes: [Int] = []
+        while case let step = try reader.next(), step != .end {
+            if case .rows(let rows) = step { sizes.append(rows.count) }
+            if case .read(let range) = step { try reader.receive(Array(file[range])) }
+        }
+        return sizes
+    }
+
+    @Test func limitsTheNestingOfLists() throws {
+        let deepest = (1..<64).reduce(ParquetType.int32) { type, _ in .list(type) }
+        #expect(try batches(deepest, [.list([])]) == [1])
+        let error = #expect(throws: DataError.self) { try batches(.list(deepest), [.list([])]) }
+        #expect(error?.description == "the Parquet schema is nested too deeply")
+    }
+
+    @Test func limitsDecodedMemory() throws {
+        // A page with three values of 8 bytes, and one record with one field.
+        let needed = 3 * 8 + (3 + 2) * DecodingBudget.valueBytes
+        let values: [ParquetValue] = [.integer(1), .integer(2), .integer(3)]
+        #expect(try batches(.int64, values) == [3])
+        #expect(try batches(.int64, values, memoryLimit: needed) == [1, 1, 1])
+        #expect(throws: DataError.self) { try batches(.int64, values, memoryLimit: needed - 1) }
+    }
+
     @Test func levelsDistinguishNullListsEmptyListsAndNullElements() throws {
         let layout = try ParquetLayout(name: "Order", fields: Self.fields)
         let levels = try (0..<3).map { number in

@@ -37,7 +37,10 @@ enum Seeds {
         for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {
             all[name] = try Corpus.inputs(of: name)
         }
-        for name in ["cluster-backup", "remote-catalog", "tier-text"] {
+        for name in ["cluster-backup", "remote-catalog", "tier-text", "java-serialization"] {
+            all[name] = try Corpus.inputs(of: name)
+        }
+        for name in ["parquet", "postgres-messages", "postgres-text", "mqtt", "stomp"] {
             all[name] = try Corpus.inputs(of: name)
         }
         all["log"] = try logs()

@@ -1,3 +1,5 @@
+import StompWire
+
 extension JMSMessage {
     /// Headers of STOMP and of JMS; all others are properties of the message.
     private static let known: Set<String> = [

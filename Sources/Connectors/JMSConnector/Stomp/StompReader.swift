@@ -1,4 +1,5 @@
 import MartletConnect
+import StompWire
 
 /// Reads a queue or a topic. Messages are acknowledged one by one.
 final class StompReader: JMSReader {

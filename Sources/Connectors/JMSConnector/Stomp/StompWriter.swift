@@ -1,4 +1,5 @@
 import MartletConnect
+import StompWire
 import Synchronization
 
 /// Writes to a queue or a topic. Each write is one server transaction, so a failed write leaves no

@@ -158,7 +158,7 @@ struct PolledType {
     // MARK: Times
 
     private static func ofDay(_ time: Int64) -> ConnectValue {
-        let day = TimeText.microsecondsPerDay
+        let day = ISOTime.microsecondsPerDay
         return .date(((time % day + day) % day) / 1000)
     }
 
@@ -173,7 +173,7 @@ struct PolledType {
             guard calendar == .legacy else { return parse(text) }
             let day = Int64(ColumnType.days(text))
             let shift = calendar.day(namedLike: day) - day
-            return parse(text) &+ shift &* TimeText.microsecondsPerDay
+            return parse(text) &+ shift &* ISOTime.microsecondsPerDay
         }
         func iso(_ zeros: String) -> PolledType {
             PolledType(.string) { text in

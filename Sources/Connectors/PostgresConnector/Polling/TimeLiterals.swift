@@ -14,7 +14,7 @@ extension TimeZoneOffsets {
 
     /// Formats a local time.
     static func text(_ local: Int64, separator: String, digits: Int) -> String {
-        let day = TimeText.microsecondsPerDay
+        let day = ISOTime.microsecondsPerDay
         let rest = (local % day + day) % day
         let date = ISOTime.text(epochDay: (local - rest) / day)
         return date + separator + ISOTime.text(ofDay: rest, digits: digits)

@@ -7,7 +7,7 @@ struct TimeFormat: Sendable {
     var zone: TimeZoneOffsets?
     var calendar = DateCalendar.proleptic
 
-    private static let day = TimeText.microsecondsPerDay
+    private static let day = ISOTime.microsecondsPerDay
 
     /// Returns the date of an instant.
     func date(_ instant: Int64) -> [UInt8] {

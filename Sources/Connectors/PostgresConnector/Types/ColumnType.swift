@@ -1,6 +1,7 @@
 import ChangeCapture
 import ConnectCore
 import KafkaText
+import PostgresWire
 
 /// Maps a column's values to Connect values, with the same types, schema names and formats as
 /// Debezium's connector.
@@ -173,11 +174,11 @@ struct ColumnType: Sendable {
                 ColumnType(SemanticTypes.data("Json"), zero: "{}") {
                     .string(
                         String(
-                            decoding: PlainJSON.bytes(.map(ColumnText.hstore($0))), as: UTF8.self))
+                            decoding: PlainJSON.bytes(.map(ConnectMap(hstore: $0))), as: UTF8.self))
                 }
             case .map:
                 ColumnType(SchemaBuilder(map: .string, .optionalString), zero: .map([:])) {
-                    .map(ColumnText.hstore($0))
+                    .map(ConnectMap(hstore: $0))
                 }
             }
         type.isHStore = true
@@ -223,5 +224,15 @@ struct ColumnType: Sendable {
             let hasReferenceSystem = word(at: 1) & 0x2000_0000 != 0
             return (wkb, hasReferenceSystem ? Int32(bitPattern: word(at: 5)) : nil)
         }
+    }
+}
+
+extension ConnectMap {
+    /// Parses an hstore. Its entries are in the order of the JDBC driver's hash map.
+    fileprivate init(hstore text: ArraySlice<UInt8>) {
+        let entries = ColumnText.hstore(text).map {
+            Entry(.string($0.key), $0.value.map(ConnectValue.string) ?? .null)
+        }
+        self = JavaHashOrder.filled(entries)
     }
 }

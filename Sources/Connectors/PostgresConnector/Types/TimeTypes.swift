@@ -1,5 +1,6 @@
 import ChangeCapture
 import ConnectCore
+import PostgresWire
 
 /// The types of dates, times and intervals.
 extension ColumnType {
@@ -22,7 +23,7 @@ extension ColumnType {
             return ColumnType(SemanticTypes.time("ZonedTime", .string), zero: "00:00:00Z") {
                 var reader = TimeText($0)
                 let time = reader.time() - reader.zone()
-                let day = TimeText.microsecondsPerDay
+                let day = ISOTime.microsecondsPerDay
                 return .string(ISOTime.text(ofDay: (time % day + day) % day, digits: nil) + "Z")
             }
         case "timestamptz":
@@ -74,7 +75,7 @@ extension ColumnType {
         }
         var reader = TimeText(text)
         let days = reader.epochDay()
-        return days &* TimeText.microsecondsPerDay &+ reader.time()
+        return days &* ISOTime.microsecondsPerDay &+ reader.time()
     }
 
     private static func zoned(_ text: ArraySlice<UInt8>, _ digits: Int) -> String {
@@ -84,3 +85,6 @@ extension ColumnType {
         return ISOTime.text(epochDay: day, ofDay: reader.time(), digits: digits > 0 ? digits : nil)
     }
 }
+
+/// The formatter for dates and times, which the JDBC connectors use too.
+typealias ISOTime = ChangeCapture.ISOTime

@@ -9,8 +9,10 @@ struct PageValues {
     /// - Parameters:
     ///   - encoding: the encoding's number in the file format.
     ///   - dictionary: the values that a dictionary-encoded page refers to.
+    ///   - budget: is charged for the bytes of strings that the page does not contain itself.
     func read(
-        _ cursor: inout ByteCursor, count: Int, encoding: Int, dictionary: [ParquetValue]?
+        _ cursor: inout ByteCursor, count: Int, encoding: Int, dictionary: [ParquetValue]?,
+        _ budget: inout DecodingBudget
     ) throws(DataError) -> [ParquetValue] {
         guard count > 0 else { return [] }
         switch (encoding, type.storage) {
@@ -22,7 +24,7 @@ struct PageValues {
             return bits.map { .boolean($0 == 1) }
         case (5, .int32), (5, .int64): return try numbers(RLEBitPacking.deltas(&cursor, count))
         case (6, .bytes): return try texts(&cursor, count: count).map { type.value($0) }
-        case (7, .bytes), (7, .fixedBytes): return try frontCoded(&cursor, count: count)
+        case (7, .bytes), (7, .fixedBytes): return try frontCoded(&cursor, count: count, &budget)
         case (9, _): return try split(&cursor, count: count)
         default: throw cursor.corrupt("the value encoding \(encoding) is not supported")
         }
@@ -106,7 +108,7 @@ struct PageValues {
     /// Decodes DELTA_BYTE_ARRAY: the lengths of the prefixes shared with the previous value, then
     /// the suffixes.
     private func frontCoded(
-        _ cursor: inout ByteCursor, count: Int
+        _ cursor: inout ByteCursor, count: Int, _ budget: inout DecodingBudget
     ) throws(DataError) -> [ParquetValue] {
         let shared = try RLEBitPacking.deltas(&cursor, count)
         var values: [ParquetValue] = []
@@ -115,6 +117,7 @@ struct PageValues {
             guard length >= 0, length <= last.count else {
                 throw cursor.corrupt("a string's shared prefix is longer than the previous string")
             }
+            try budget.spend(Int(length))
             last = Array(last.prefix(Int(length))) + rest
             size += last.count
             guard size <= Self.textLimit else {

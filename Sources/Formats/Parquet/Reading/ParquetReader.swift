@@ -30,6 +30,7 @@ package struct ParquetReader {
     }
 
     private let size: Int
+    private let memoryLimit: Int
     /// The offset from which to read the end of the file, in order to get the whole footer.
     private var tailStart: Int
     private var schema: ParquetSchema?
@@ -43,8 +44,12 @@ package struct ParquetReader {
     private static let footerLimit = 1 << 26
     private static let groupLimit = 1 << 30
 
-    /// - Parameter size: the file size in bytes.
-    package init(size: Int) { (self.size, tailStart) = (size, max(0, size - 1 << 16)) }
+    /// - Parameters:
+    ///   - size: the file size in bytes.
+    ///   - memoryLimit: the maximum estimated size in bytes of the decoded pages and records.
+    package init(size: Int, memoryLimit: Int = 4 << 30) {
+        (self.size, self.memoryLimit, tailStart) = (size, memoryLimit, max(0, size - 1 << 16))
+    }
 
     /// The type of the records, a group; nil until the footer has been read.
     package var type: ParquetType? { schema?.record.type }
@@ -67,10 +72,8 @@ package struct ParquetReader {
             }
             return .read(bytes)
         }
-        let count = min(rowsLeft, Self.batchSize)
-        rowsLeft -= count
-        var records: [ParquetValue] = []
-        for _ in 0..<count { if let record = try rows?.next() { records.append(record) } }
+        let records = try rows?.next(upTo: min(rowsLeft, Self.batchSize)) ?? []
+        rowsLeft -= records.count
         return .rows(records)
     }
 
@@ -88,7 +91,7 @@ package struct ParquetReader {
             return ColumnReader(
                 column, codec: chunk.codec, count: chunk.count, pages: ByteCursor(whole, part))
         }
-        rows = RowReader(schema.record, columns)
+        rows = RowReader(schema.record, columns, memoryLimit: memoryLimit)
         rowsLeft = group.rowCount
     }
 

@@ -70,9 +70,6 @@ struct ParquetSchema {
         mutating func children(
             of group: ThriftValue, path: [String], definition: Int, repetition: Int, depth: Int
         ) throws(DataError) -> [Field] {
-            guard depth < depthLimit else {
-                throw DataError("the Parquet schema is nested too deeply")
-            }
             var fields: [Field] = []
             for _ in 0..<max(0, group.number(5) ?? 0) {
                 let child = try element()
@@ -112,6 +109,9 @@ struct ParquetSchema {
             _ element: ThriftValue, _ path: [String], _ definition: Int, _ repetition: Int,
             _ depth: Int
         ) throws(DataError) -> ParquetNode {
+            guard depth <= depthLimit else {
+                throw DataError("the Parquet schema is nested too deeply")
+            }
             let level = Level(definition: definition, repetition: repetition)
             guard (element.number(5) ?? 0) > 0 else {
                 let type = try ColumnType(element)

@@ -1,10 +1,10 @@
 /// Parses frames from an arbitrarily fragmented byte stream. Line breaks between frames are
 /// heartbeats and are skipped.
-struct StompParser {
+package struct StompParser: Sendable {
     /// The maximum size of a frame's command and headers, in bytes.
     static let headLimit = 256 << 10
     /// The maximum body size in bytes; ActiveMQ and RabbitMQ accept no more by default.
-    static let bodyLimit = 128 << 20
+    package static let bodyLimit = 128 << 20
 
     private let bodyLimit: Int
     private var bytes: [UInt8] = []
@@ -15,9 +15,9 @@ struct StompParser {
     /// The frame whose body is still incomplete.
     private var open: (frame: StompFrame, length: Int?)?
 
-    init(bodyLimit: Int = StompParser.bodyLimit) { self.bodyLimit = bodyLimit }
+    package init(bodyLimit: Int = StompParser.bodyLimit) { self.bodyLimit = bodyLimit }
 
-    mutating func append(_ more: [UInt8]) {
+    package mutating func append(_ more: [UInt8]) {
         if start > 0 {
             bytes.removeFirst(start)
             searched -= start
@@ -27,7 +27,7 @@ struct StompParser {
     }
 
     /// Returns the next complete frame, or nil if more bytes are needed.
-    mutating func next() throws(StompError) -> StompFrame? {
+    package mutating func next() throws(StompError) -> StompFrame? {
         if open == nil {
             guard let head = try takeHead() else { return nil }
             let frame = try Self.frame(head)
@@ -60,7 +60,7 @@ struct StompParser {
             start += 1
         }
         searched = max(searched, start)
-        while searched < bytes.count {
+        while searched < min(bytes.count, start + Self.headLimit) {
             defer { searched += 1 }
             guard bytes[searched] == lineFeed else { continue }
             let previous = bytes[start..<searched].last == carriageReturn ? searched - 1 : searched
@@ -85,10 +85,10 @@ struct StompParser {
             }
             return start + length
         }
-        if let end = bytes[searched...].firstIndex(of: 0) { return end }
-        searched = bytes.count
-        guard bytes.count - start <= bodyLimit else { throw tooLong }
-        return nil
+        let end = bytes[searched...].firstIndex(of: 0)
+        searched = end ?? bytes.count
+        guard searched - start <= bodyLimit else { throw tooLong }
+        return end
     }
 
     private static func frame(_ head: ArraySlice<UInt8>) throws(StompError) -> StompFrame {

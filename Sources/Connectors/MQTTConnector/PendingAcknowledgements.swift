@@ -1,3 +1,5 @@
+import MQTTWire
+
 /// Tracks the pending acknowledgements of QoS 1 and 2 messages.
 ///
 /// A message is acknowledged once it is in Kafka, in arrival order, as the protocol requires. A QoS

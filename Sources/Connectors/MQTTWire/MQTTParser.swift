@@ -1,7 +1,7 @@
 /// Parses packets from an arbitrarily fragmented byte stream.
-struct MQTTParser {
+package struct MQTTParser: Sendable {
     /// The maximum packet size in bytes. The protocol allows twice as much.
-    static let packetLimit = 128 << 20
+    package static let packetLimit = 128 << 20
 
     /// The types of the packets that a server sends to a subscriber.
     private static let types: Set<UInt8> = [2, 3, 6, 9, 13]
@@ -11,9 +11,9 @@ struct MQTTParser {
     /// The index of the first unparsed byte.
     private var start = 0
 
-    init(limit: Int = MQTTParser.packetLimit) { self.limit = limit }
+    package init(limit: Int = MQTTParser.packetLimit) { self.limit = limit }
 
-    mutating func append(_ more: [UInt8]) {
+    package mutating func append(_ more: [UInt8]) {
         if start > 0 {
             bytes.removeFirst(start)
             start = 0
@@ -22,7 +22,7 @@ struct MQTTParser {
     }
 
     /// Returns the next complete packet, or nil if more bytes are needed.
-    mutating func next() throws(MQTTError) -> ServerPacket? {
+    package mutating func next() throws(MQTTError) -> ServerPacket? {
         if start < bytes.count, !Self.types.contains(bytes[start] >> 4) {
             throw MQTTError("the server's response is not a valid MQTT packet")
         }

@@ -1,19 +1,19 @@
 /// An MQTT message that the server has published to the connector.
-struct MQTTMessage: Sendable, Equatable {
-    let topic: String
-    let payload: [UInt8]
+package struct MQTTMessage: Sendable, Equatable {
+    package let topic: String
+    package let payload: [UInt8]
     /// The quality of service: 0 for at most once, 1 for at least once, 2 for exactly once.
-    let qos: UInt8
+    package let qos: UInt8
     /// The packet id; 0 with QoS 0.
-    let id: UInt16
+    package let id: UInt16
     /// Whether the server retained the message for new subscribers.
-    let isRetained: Bool
+    package let isRetained: Bool
     /// Whether this is a redelivery.
-    let isDuplicate: Bool
+    package let isDuplicate: Bool
 }
 
 /// A packet that a server sends to a subscriber (MQTT 3.1.1, chapter 3).
-enum ServerPacket: Sendable, Equatable {
+package enum ServerPacket: Sendable, Equatable {
     /// CONNACK. The code is 0 if the connection was accepted.
     case connectAck(hasSession: Bool, code: UInt8)
     /// SUBACK, with a code for each topic filter: the granted QoS, or 128 if it was rejected.
@@ -25,7 +25,7 @@ enum ServerPacket: Sendable, Equatable {
 }
 
 /// A packet that a subscriber sends.
-enum ClientPacket {
+package enum ClientPacket {
     case connect(ConnectRequest)
     case subscribe(id: UInt16, filters: [String], qos: UInt8)
     /// PUBACK: acknowledges a QoS 1 message.
@@ -37,16 +37,27 @@ enum ClientPacket {
     case ping
     case disconnect
 
-    struct ConnectRequest {
+    package struct ConnectRequest {
         let clientID: String
         let isCleanSession: Bool
         /// The keep-alive interval in seconds.
         let keepAlive: UInt16
         let username: String
         let password: String
+
+        package init(
+            clientID: String, isCleanSession: Bool, keepAlive: UInt16, username: String,
+            password: String
+        ) {
+            self.clientID = clientID
+            self.isCleanSession = isCleanSession
+            self.keepAlive = keepAlive
+            self.username = username
+            self.password = password
+        }
     }
 
-    var encoded: [UInt8] {
+    package var encoded: [UInt8] {
         switch self {
         case .connect(let login): return Self.packet(0x10, login.encoded)
         case .subscribe(let id, let filters, let qos):
@@ -90,7 +101,7 @@ extension UInt16 {
 
 extension String {
     /// The maximum length of an MQTT string, in UTF-8 bytes.
-    static let mqttLimit = Int(UInt16.max)
+    package static let mqttLimit = Int(UInt16.max)
 
     /// The string's UTF-8 bytes with a length prefix.
     fileprivate var mqttBytes: [UInt8] {
@@ -101,8 +112,8 @@ extension String {
 }
 
 /// The input is not valid MQTT or exceeds a limit.
-struct MQTTError: Error, Equatable, CustomStringConvertible {
-    let description: String
+package struct MQTTError: Error, Equatable, CustomStringConvertible {
+    package let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }

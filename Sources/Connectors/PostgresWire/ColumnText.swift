@@ -1,11 +1,10 @@
-import ConnectCore
 import KafkaText
 
 /// Parses the text format of PostgreSQL's compound values.
-enum ColumnText {
+package enum ColumnText {
     /// Returns the elements of an array, with nil for NULL. Nested arrays are returned as text in
     /// braces.
-    static func elements(_ text: ArraySlice<UInt8>) -> [(isArray: Bool, text: [UInt8])?] {
+    package static func elements(_ text: ArraySlice<UInt8>) -> [(isArray: Bool, text: [UInt8])?] {
         // Skip the optional bounds prefix, as in [0:2]={1,2,3}.
         guard let open = text.firstIndex(of: UInt8(ascii: "{")) else { return [] }
         var rest = text[(open + 1)...].dropLast()
@@ -57,29 +56,29 @@ enum ColumnText {
         return text
     }
 
-    /// Parses an hstore. Its entries are in the order of the JDBC driver's hash map.
-    static func hstore(_ text: ArraySlice<UInt8>) -> ConnectMap {
+    /// Returns the entries of an hstore, with nil for NULL.
+    package static func hstore(_ text: ArraySlice<UInt8>) -> [(key: String, value: String?)] {
         var rest = text
-        var entries: [ConnectMap.Entry] = []
+        var entries: [(key: String, value: String?)] = []
         while let quote = rest.firstIndex(of: UInt8(ascii: "\"")) {
             rest = rest[quote...]
             let key = String(decoding: quoted(&rest), as: UTF8.self)
             rest = rest.dropFirst(2)
-            let value: ConnectValue =
+            let value =
                 rest.first == UInt8(ascii: "\"")
-                ? .string(String(decoding: quoted(&rest), as: UTF8.self)) : .null
-            entries.append(.init(.string(key), value))
+                ? String(decoding: quoted(&rest), as: UTF8.self) : nil
+            entries.append((key, value))
         }
-        return JavaHashOrder.filled(entries)
+        return entries
     }
 
     /// Decodes a `bytea` in hex format, such as `\x00ff`.
-    static func bytes(_ text: ArraySlice<UInt8>) -> [UInt8] {
+    package static func bytes(_ text: ArraySlice<UInt8>) -> [UInt8] {
         Hex.decode(text.dropFirst(2)) ?? []
     }
 
     /// Decodes a bit string such as `1011` to little-endian bytes, without trailing zero bytes.
-    static func bits(_ text: ArraySlice<UInt8>) -> [UInt8] {
+    package static func bits(_ text: ArraySlice<UInt8>) -> [UInt8] {
         var bytes: [UInt8] = []
         for (place, bit) in text.reversed().enumerated() where bit == UInt8(ascii: "1") {
             while bytes.count <= place / 8 { bytes.append(0) }

@@ -1,13 +1,10 @@
-import ChangeCapture
 import KafkaText
 
 /// Parses dates and times as PostgreSQL formats them in a session with ISO dates and UTC.
-struct TimeText {
+package struct TimeText {
     private var rest: ArraySlice<UInt8>
 
-    static let microsecondsPerDay = ISOTime.microsecondsPerDay
-
-    init(_ text: ArraySlice<UInt8>) { rest = text }
+    package init(_ text: ArraySlice<UInt8>) { rest = text }
 
     private mutating func skip(_ character: Unicode.Scalar) -> Bool {
         guard rest.first == UInt8(ascii: character) else { return false }
@@ -24,6 +21,10 @@ struct TimeText {
         return value
     }
 
+    /// Parses a field of a date or time. The bound exceeds PostgreSQL's highest year, 5874897, and
+    /// prevents overflow.
+    private mutating func field() -> Int64 { min(number(), 9_999_999) }
+
     /// Parses an optional fractional part, in millionths.
     private mutating func fraction() -> Int64 {
         guard skip(".") else { return 0 }
@@ -39,39 +40,39 @@ struct TimeText {
 
     /// Parses a date to days since 1970-01-01. The BC suffix is at the very end of the input, after
     /// any time.
-    mutating func epochDay() -> Int64 {
-        let year = number()
+    package mutating func epochDay() -> Int64 {
+        let year = field()
         _ = skip("-")
-        let month = number()
+        let month = field()
         _ = skip("-")
-        let day = number()
+        let day = field()
         let isBeforeChrist = rest.suffix(3).elementsEqual(" BC".utf8)
         return Int64(CalendarDate.days(Int(isBeforeChrist ? 1 - year : year), Int(month), Int(day)))
     }
 
     /// Parses a time of day, in µs.
-    mutating func time() -> Int64 {
+    package mutating func time() -> Int64 {
         _ = skip(" ")
-        let hours = number()
+        let hours = field()
         _ = skip(":")
-        let minutes = number()
+        let minutes = field()
         _ = skip(":")
-        let seconds = number()
+        let seconds = field()
         return ((hours * 60 + minutes) * 60 + seconds) * 1_000_000 + fraction()
     }
 
     /// Parses the UTC offset that follows a time, in µs.
-    mutating func zone() -> Int64 {
+    package mutating func zone() -> Int64 {
         let sign: Int64 = rest.first == UInt8(ascii: "-") ? -1 : 1
         rest = rest.dropFirst()
-        var seconds = number() * 3600
-        if skip(":") { seconds += number() * 60 }
-        if skip(":") { seconds += number() }
+        var seconds = field() * 3600
+        if skip(":") { seconds += field() * 60 }
+        if skip(":") { seconds += field() }
         return sign * seconds * 1_000_000
     }
 
     /// Returns an ISO 8601 interval with all of its components written out.
-    mutating func intervalText() -> String {
+    package mutating func intervalText() -> String {
         var parts = ["Y": "0", "M": "0", "D": "0", "H": "0", "m": "0", "S": "0"]
         var isTime = false
         var number = ""
@@ -90,7 +91,7 @@ struct TimeText {
     }
 
     /// Parses an ISO 8601 interval to µs. A month counts as one twelfth of 365.25 days.
-    mutating func interval() -> Int64 {
+    package mutating func interval() -> Int64 {
         _ = skip("P")
         var isTime = false
         var total: Int64 = 0
@@ -115,6 +116,3 @@ struct TimeText {
         return total
     }
 }
-
-/// The formatter for dates and times, which the JDBC connectors use too.
-typealias ISOTime = ChangeCapture.ISOTime

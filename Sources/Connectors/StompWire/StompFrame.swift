@@ -1,34 +1,34 @@
 /// A frame of STOMP 1.2, as on https://stomp.github.io/stomp-specification-1.2.html.
-struct StompFrame: Sendable, Equatable {
-    struct Header: Sendable, Equatable {
-        let name: String
-        let value: String
+package struct StompFrame: Sendable, Equatable {
+    package struct Header: Sendable, Equatable {
+        package let name: String
+        package let value: String
 
-        init(_ name: String, _ value: String) {
+        package init(_ name: String, _ value: String) {
             self.name = name
             self.value = value
         }
     }
 
-    let command: String
+    package let command: String
     /// The headers. If a name is repeated, the first occurrence wins.
-    var headers: [Header]
-    var body: [UInt8] = []
+    package var headers: [Header]
+    package var body: [UInt8] = []
 
-    init(_ command: String, _ headers: [Header], body: [UInt8] = []) {
+    package init(_ command: String, _ headers: [Header], body: [UInt8] = []) {
         self.command = command
         self.headers = headers
         self.body = body
     }
 
-    init(_ command: String, _ headers: KeyValuePairs<String, String>, body: [UInt8] = []) {
+    package init(_ command: String, _ headers: KeyValuePairs<String, String>, body: [UInt8] = []) {
         self.init(command, headers.map { Header($0.key, $0.value) }, body: body)
     }
 
-    subscript(name: String) -> String? { headers.first { $0.name == name }?.value }
+    package subscript(name: String) -> String? { headers.first { $0.name == name }?.value }
 
     /// The frame's wire encoding.
-    var encoded: [UInt8] {
+    package var encoded: [UInt8] {
         var bytes = Array(command.utf8)
         bytes.append(UInt8(ascii: "\n"))
         for header in headers {
@@ -67,8 +67,8 @@ struct StompFrame: Sendable, Equatable {
 }
 
 /// The input is not valid STOMP or exceeds a limit.
-struct StompError: Error, Equatable, CustomStringConvertible {
-    let description: String
+package struct StompError: Error, Equatable, CustomStringConvertible {
+    package let description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }

@@ -19,7 +19,7 @@ package enum JavaValue: Sendable, Hashable {
 /// Java serialization of object arrays, the format in which Debezium's connector stores keys.
 ///
 /// Source: Java Object Serialization Specification, chapter 6.
-enum JavaArray {
+package enum JavaArray {
     fileprivate static let magic: [UInt8] = [0xac, 0xed, 0, 5]
     fileprivate enum Token {
         static let null: UInt8 = 0x70
@@ -29,11 +29,12 @@ enum JavaArray {
         static let string: UInt8 = 0x74
         static let array: UInt8 = 0x75
         static let endOfBlock: UInt8 = 0x78
+        static let longString: UInt8 = 0x7c
     }
     fileprivate static let firstHandle: UInt32 = 0x7e_0000
 
     /// Serializes the values; nil becomes a null array.
-    static func bytes(_ values: [JavaValue]?) -> [UInt8] {
+    package static func bytes(_ values: [JavaValue]?) -> [UInt8] {
         guard let values else { return magic + [Token.null] }
         var writer = Writer()
         writer.write(values)
@@ -43,12 +44,12 @@ enum JavaArray {
     /// Deserializes an array written by `bytes` or by Java.
     ///
     /// - Throws: `Unreadable` for values other than integers and strings.
-    static func values(_ bytes: [UInt8]) throws(Unreadable) -> [JavaValue]? {
+    package static func values(_ bytes: [UInt8]) throws(Unreadable) -> [JavaValue]? {
         var reader = Reader(rest: bytes[...])
         return try reader.array()
     }
 
-    struct Unreadable: Error {}
+    package struct Unreadable: Error {}
 }
 
 extension JavaArray {
@@ -79,6 +80,10 @@ extension JavaArray {
                 bytes.append(Token.object)
                 describe("java.lang.Long", 0x3b8b_e490_cc8f_23df, field: "J")
                 add(UInt64(bitPattern: number))
+            case .text(let text) where text.utf8.count > UInt16.max:
+                bytes.append(Token.longString)
+                add(UInt64(text.utf8.count))
+                bytes += text.utf8
             case .text(let text):
                 bytes.append(Token.string)
                 add(text)
@@ -120,7 +125,7 @@ extension JavaArray {
         }
 
         private mutating func add(_ text: String) {
-            add(UInt16(truncatingIfNeeded: text.utf8.count))
+            add(UInt16(text.utf8.count))
             bytes += text.utf8
         }
     }
@@ -155,8 +160,8 @@ extension JavaArray {
             case Token.reference:
                 guard case .value(let value) = try reference() else { throw Unreadable() }
                 return value
-            case Token.string:
-                let value = JavaValue.text(try text())
+            case let token where token == Token.string || token == Token.longString:
+                let value = JavaValue.text(try text(isLong: token == Token.longString))
                 known.append(.value(value))
                 return value
             case Token.object:
@@ -212,9 +217,9 @@ extension JavaArray {
             return known[Int(handle - firstHandle)]
         }
 
-        private mutating func text() throws(Unreadable) -> String {
-            let count: UInt16 = try number()
-            return String(decoding: try take(Int(count)), as: UTF8.self)
+        private mutating func text(isLong: Bool = false) throws(Unreadable) -> String {
+            let count: UInt64 = try isLong ? number() : UInt64(number() as UInt16)
+            return String(decoding: try take(Int(clamping: count)), as: UTF8.self)
         }
 
         private mutating func number<Value: FixedWidthInteger>() throws(Unreadable) -> Value {

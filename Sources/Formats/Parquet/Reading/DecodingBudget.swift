@@ -1,0 +1,23 @@
+import KafkaText
+
+/// Limits the estimated memory of decoded pages and records. A page of a few bytes can encode
+/// millions of values, and a record can span any number of pages and columns.
+struct DecodingBudget {
+    /// The estimated size of a value and its levels, without the contents of a string.
+    static let valueBytes = 32
+
+    let limit: Int
+    private(set) var used: Int
+
+    init(limit: Int, used: Int) { (self.limit, self.used) = (limit, used) }
+
+    /// Accounts for memory that is about to be allocated.
+    mutating func spend(_ bytes: Int) throws(DataError) {
+        guard bytes <= limit - used else {
+            throw DataError(
+                "a record and its pages exceed the limit of \(limit) bytes when decoded; write the "
+                    + "file with smaller pages")
+        }
+        used += bytes
+    }
+}
