@@ -5,7 +5,6 @@ import KafkaTLS
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
-import TLSChannels
 
 /// The address that a listener binds to.
 public struct Binding: Sendable, Equatable {
@@ -141,20 +140,16 @@ final class Acceptor: @unchecked Sendable {
             preconditionFailure("a connection was accepted before the node was ready")
         }
         let tls = certificates.serverHandler(of: binding.name)
-        let socket = try DirectSocket(channel)
         let handler = ConnectionHandler(
             id: ConnectionID(takeID()), listener: binding.name, serves: binding.serves, loop: loop,
-            socket: tls == nil ? socket : nil, frameLimit: frameLimit,
+            socket: tls == nil ? try DirectSocket(channel) : nil, frameLimit: frameLimit,
             firstFrameLimit: logins.frameBytes[binding.name])
         let pipeline = channel.pipeline.syncOperations
         if let tls {
-            let identity = ClientIdentity(binding.name, certificates.rules(of: binding.name), log)
-            let files = FileRegionReader()
-            let handover = RecordHandover(from: tls, companions: [files], socket: socket) {
-                identity.isAccepted ? handler : nil
-            }
             try pipeline.addHandlers([
-                handover, tls, TLSFailureReport(binding.name, log), identity, files,
+                tls, TLSFailureReport(binding.name, log),
+                ClientIdentity(binding.name, certificates.rules(of: binding.name), log),
+                FileRegionReader(),
             ])
         }
         try pipeline.addHandler(handler)

@@ -4,11 +4,10 @@ import KafkaTLS
 import KafkaWire
 import LogStorage
 import NIOCore
-import TLSChannels
 
 /// Handles the I/O of one client connection: splits incoming bytes into frames, and writes
 /// responses as bytes and file regions. It contains no broker logic.
-final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, PlaintextReceiver {
+final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
     typealias OutboundOut = IOData
@@ -107,54 +106,26 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler, Pl
     /// Receives the bytes of a plaintext connection, or those that NIOSSL has decrypted.
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         // After a failed write, NIO reads the rest of the socket and closes it, even during a read.
-        guard !isReading else { return }
+        guard !isReading, !isClosing else { return }
         let bytes = unwrapInboundIn(data)
-        readBegan()
-        bytes.withUnsafeReadableBytes {
-            // The read buffer is not used after this call, so it is safe to mutate in place.
-            receive(UnsafeMutableRawBufferPointer(mutating: $0), isFollowed: false)
-        }
+        loop.recordActivity(from: self)
+        usedSinceSweep = true
+        if hasAuthenticated { buffer.limit = frameLimit }
+        isReading = true
+        // The read buffer is not used after this call, so it is safe to mutate in place.
+        bytes.withUnsafeReadableBytes { receive(UnsafeMutableRawBufferPointer(mutating: $0)) }
         // A read that filled its buffer probably left more data in the socket, so read more of the
         // incomplete frame directly from the socket.
         if let socket, bytes.writableBytes == 0, pauses.isEmpty, !isClosing {
             do { try buffer.complete(by: socket.read) { take(&$0, $1) } } catch { reject(error) }
         }
-        readEnded()
-    }
-
-    func readBegan() {
-        guard !isClosing else { return }
-        loop.recordActivity(from: self)
-        usedSinceSweep = true
-        if hasAuthenticated { buffer.limit = frameLimit }
-        isReading = true
-    }
-
-    func receive(_ bytes: UnsafeMutableRawBufferPointer, isFollowed: Bool) {
-        guard !isClosing else { return }
-        do { try buffer.add(bytes, isFollowed: isFollowed) { take(&$0, $1) } } catch {
-            reject(error)
-        }
-    }
-
-    func receive(
-        upTo count: Int, isFollowed: Bool, by decrypt: (UnsafeMutableRawBufferPointer) -> Int
-    ) -> Bool {
-        guard !isClosing, buffer.hasSpace(forRecordOf: count) else { return false }
-        do {
-            try buffer.add(recordOf: count, isFollowed: isFollowed, by: decrypt) { take(&$0, $1) }
-        } catch {
-            reject(error)
-        }
-        return true
-    }
-
-    var missingBytes: Int { pauses.isEmpty && !isClosing ? buffer.fittingBytes : 0 }
-
-    func readEnded() {
         isReading = false
         reportMemory()
         if buffer.capacity > 0, !isClosing { awaitSweep() }
+    }
+
+    private func receive(_ bytes: UnsafeMutableRawBufferPointer) {
+        do { try buffer.add(bytes) { take(&$0, $1) } } catch { reject(error) }
     }
 
     private func reject(_ fault: FrameBuffer.Fault) {

@@ -1,12 +1,11 @@
 import Glibc
 import NIOCore
-import TLSChannels
 
-/// Direct access to the socket of a channel, for I/O that is too costly through the pipeline (ADRs
-/// 21 and 50).
+/// Direct access to the socket of a channel, for I/O that is too costly through the pipeline (ADR
+/// 21).
 ///
 /// An error is treated as zero bytes transferred; the channel detects it on its own next call.
-struct DirectSocket: DirectTransport {
+struct DirectSocket {
     private let channel: any Channel
     /// The socket's file descriptor. It is valid while the channel is active, which changes only on
     /// the channel's event loop.

@@ -43,24 +43,19 @@ struct FrameBuffer: ~Copyable {
     typealias FrameConsumer = (inout MutableRawSpan, _ isFollowed: Bool) -> Bool
 
     /// Calls `body` with every frame that `bytes` contains or completes.
-    ///
-    /// - Parameter isFollowed: whether more bytes have arrived after `bytes`.
-    mutating func add(
-        _ bytes: UnsafeMutableRawBufferPointer, isFollowed: Bool = false, _ body: FrameConsumer
-    ) throws(Fault) {
+    mutating func add(_ bytes: UnsafeMutableRawBufferPointer, _ body: FrameConsumer) throws(Fault) {
         var rest = bytes
         while !rest.isEmpty {
             if used == 0, rest.count >= 4, case let size = try size(of: rest), size <= rest.count {
                 var frame = UnsafeMutableRawBufferPointer(rebasing: rest[4..<size]).mutableBytes
-                guard body(&frame, isFollowed || size < rest.count) else { return }
+                guard body(&frame, size < rest.count) else { return }
                 rest = UnsafeMutableRawBufferPointer(rebasing: rest[size...])
                 continue
             }
             let count = min(rest.count, try missing)
             reserve(count)
             room(count).copyMemory(from: UnsafeRawBufferPointer(rebasing: rest[..<count]))
-            let hasMore = isFollowed || count < rest.count
-            guard try didRead(count, isFollowed: hasMore, body) else { return }
+            guard try didRead(count, isFollowed: count < rest.count, body) else { return }
             rest = UnsafeMutableRawBufferPointer(rebasing: rest[count...])
         }
     }
@@ -70,30 +65,10 @@ struct FrameBuffer: ~Copyable {
     mutating func complete(
         by read: (UnsafeMutableRawBufferPointer) -> Int, _ body: FrameConsumer
     ) throws(Fault) {
-        let count = fittingBytes
+        let count = min(try missing, memory.count - used)
         guard count >= Self.minDirectReadBytes else { return }
         _ = try didRead(read(room(count)), isFollowed: false, body)
     }
-
-    /// The number of bytes that the incomplete frame lacks, as far as they fit without growing.
-    var fittingBytes: Int { used < 4 ? 0 : min(frameBytes, memory.count) - used }
-
-    /// Returns whether a TLS record that decrypts to `count` bytes belongs entirely to the
-    /// incomplete frame. Its last byte is never data.
-    func hasSpace(forRecordOf count: Int) -> Bool { used >= 4 && used + count - 1 <= frameBytes }
-
-    /// Calls `decrypt` to write a TLS record for which `hasSpace` is true directly into the buffer,
-    /// which saves a copy. `decrypt` returns the number of bytes that are data.
-    mutating func add(
-        recordOf count: Int, isFollowed: Bool, by decrypt: (UnsafeMutableRawBufferPointer) -> Int,
-        _ body: FrameConsumer
-    ) throws(Fault) {
-        reserve(count)
-        _ = try didRead(decrypt(room(count)), isFollowed: isFollowed, body)
-    }
-
-    /// The size of the incomplete frame, including its length prefix, which must have arrived.
-    private var frameBytes: Int { 4 + Int(Int32(bigEndian: memory.loadUnaligned(as: Int32.self))) }
 
     /// Returns the size of the frame at the start of `bytes`, including the length prefix.
     private func size(of bytes: UnsafeMutableRawBufferPointer) throws(Fault) -> Int {
@@ -136,8 +111,9 @@ struct FrameBuffer: ~Copyable {
         let needed = used + count
         guard needed > memory.count else { return }
         // Do not grow beyond the current frame's size, because the capacity counts against the
-        // memory budget. One more byte holds the content type of the frame's last TLS record.
-        let whole = used >= 4 ? frameBytes + 1 : limit
+        // memory budget.
+        let whole =
+            used >= 4 ? 4 + Int(Int32(bigEndian: memory.loadUnaligned(as: Int32.self))) : limit
         let size = max(needed, min(memory.count * 2, whole), 16_384)
         let larger = UnsafeMutableRawBufferPointer.allocate(byteCount: size, alignment: 16)
         if used > 0 { larger.copyMemory(from: UnsafeRawBufferPointer(rebasing: memory[..<used])) }

@@ -5,7 +5,7 @@ import KafkaSecurity
 import KafkaTLS
 import NIOCore
 import NIOPosix
-import TLSChannels
+import NIOSSL
 
 /// Performs the socket I/O for a set of connections to other nodes: those of one event loop, or
 /// those of the controller. It runs on one event loop and contains no protocol logic.
@@ -95,8 +95,6 @@ final class PeerShell: @unchecked Sendable {
         drain()
     }
 
-    fileprivate func missingBytes(on id: PeerConnectionID) -> Int { core.missingBytes(on: id) }
-
     fileprivate func receive(
         on id: PeerConnectionID, ifMissing count: Int,
         by write: (UnsafeMutableRawBufferPointer) -> Int
@@ -171,13 +169,10 @@ final class PeerShell: @unchecked Sendable {
         throws
     {
         let tls = try certificates.clientHandler(for: endpoint)
-        let socket = try DirectSocket(channel)
-        let handler = PeerHandler(id, self, socket: tls == nil ? socket : nil)
+        let socket = tls == nil ? try DirectSocket(channel) : nil
         let pipeline = channel.pipeline.syncOperations
-        if let tls {
-            try pipeline.addHandlers([RecordHandover(from: tls, socket: socket) { handler }, tls])
-        }
-        try pipeline.addHandler(handler)
+        if let tls { try pipeline.addHandler(tls) }
+        try pipeline.addHandler(PeerHandler(id, self, socket: socket))
     }
 
     /// Returns whether connecting failed with `ECONNREFUSED` on every address of the host.
@@ -206,7 +201,7 @@ final class PeerShell: @unchecked Sendable {
 }
 
 /// One connection to another node.
-private final class PeerHandler: ChannelInboundHandler, PlaintextReceiver {
+private final class PeerHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let id: PeerConnectionID
@@ -240,28 +235,14 @@ private final class PeerHandler: ChannelInboundHandler, PlaintextReceiver {
         if hasRead { shell.received(UnsafeRawBufferPointer(start: nil, count: 0).bytes, on: id) }
     }
 
-    func readBegan() {}
-    func readEnded() {}
-    var missingBytes: Int { shell.missingBytes(on: id) }
-
-    func receive(_ bytes: UnsafeMutableRawBufferPointer, isFollowed: Bool) {
-        shell.received(UnsafeRawBufferPointer(bytes).bytes, on: id)
-    }
-
-    /// Such a record never completes the response, because it has fewer than `count` bytes of data.
-    func receive(
-        upTo count: Int, isFollowed: Bool, by decrypt: (UnsafeMutableRawBufferPointer) -> Int
-    ) -> Bool {
-        shell.receive(on: id, ifMissing: count, by: decrypt)
-    }
-
     func channelInactive(context: ChannelHandlerContext) {
         // If the connection never became active, the connect attempt reports the failure.
         if wasActive { shell.closed(id, reason) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        reason = error.reason
+        // NIOSSL reports a missing `close_notify` after any other cause.
+        if error as? NIOSSLError != .uncleanShutdown { reason = error.reason }
         context.close(promise: nil)
     }
 }

@@ -26,7 +26,7 @@ public struct FuzzTarget: Sendable {
             postgresTargets, parquetTargets, messagingTargets, javaTargets, clusterBackupTargets,
             tierTextTargets, quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
-            certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets, tlsTargets,
+            certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,
         ].flatMap { $0 }
     #endif
 

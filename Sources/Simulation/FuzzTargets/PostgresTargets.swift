@@ -1,5 +1,4 @@
 import KafkaSecurity
-import KafkaText
 import PostgresWire
 
 /// Fuzz targets for the parsers of the PostgreSQL connectors.
@@ -56,7 +55,9 @@ private func fuzzText(_ bytes: RawSpan) {
     let text = ([0] + bytes.toArray()).dropFirst()
     require(ColumnText.elements(text).count <= text.count, "an array has more elements than bytes")
     require(ColumnText.bits(text).last != 0, "a bit string has a trailing zero byte")
-    _ = (ColumnText.hstore(text), ColumnText.bytes(text), LSN(Array(text).utf8String))
+    _ = (
+        ColumnText.hstore(text), ColumnText.bytes(text), LSN(String(decoding: text, as: UTF8.self))
+    )
     var (timestamp, time, interval) = (TimeText(text), TimeText(text), TimeText(text))
     _ = (timestamp.epochDay(), timestamp.time(), time.time() - time.zone())
     _ = (interval.intervalText(), interval.interval())

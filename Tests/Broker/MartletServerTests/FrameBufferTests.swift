@@ -49,35 +49,6 @@ import Testing
         #expect(found.readInPlace > 0)
     }
 
-    @Test(arguments: [1, 3, 7, 16_384]) func recordsAreDecryptedIntoTheirFrame(size: Int) throws {
-        let given = [5, 40, 3, size * 5].map { count in (0..<count).map { UInt8($0 % 251) } }
-        var buffer = FrameBuffer(limit: 100_000)
-        var (frames, direct) = ([[UInt8]](), 0)
-        func take(_ frame: RawSpan) -> Bool {
-            frames.append(frame.withUnsafeBytes { Array($0) })
-            return true
-        }
-        let stream = given.flatMap(framed)
-        for start in stride(from: 0, to: stream.count, by: size) {
-            var record = Array(stream[start...].prefix(size))
-            guard buffer.hasSpace(forRecordOf: record.count + 1) else {
-                try record.withUnsafeMutableBytes { bytes in
-                    try buffer.add(bytes) { frame, _ in take(frame.bytes) }
-                }
-                continue
-            }
-            direct += 1
-            try buffer.add(
-                recordOf: record.count + 1, isFollowed: false,
-                by: { space in
-                    space.copyBytes(from: record + [23])
-                    return record.count
-                }, { frame, _ in take(frame.bytes) })
-        }
-        #expect(frames == given)
-        #expect(direct >= 4)
-    }
-
     @Test func recognizesTLSHandshake() {
         let handshake = FrameBuffer.Fault.badLength(0x1603_0105, limit: 100)
         #expect(handshake.description.contains("looks like a TLS handshake"))

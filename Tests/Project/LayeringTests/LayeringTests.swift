@@ -20,11 +20,9 @@ import Testing
         "Histogram",
     ]
 
-    /// The targets that may call NIOSSL's BoringSSL (ADRs 34 and 50).
+    /// The targets that may call NIOSSL's BoringSSL (ADR 34).
     private static let boringSSLUsers: Set<String> = [
-        "Sources/Network/ServerTLS", "Sources/Network/TLSChannels",
-        "Tests/Network/TLSChannelsTests",
-        "Tests/Network/KafkaTLSTests",
+        "Sources/Network/ServerTLS", "Tests/Network/KafkaTLSTests",
     ]
 
     private let targets: [DeclaredTarget]

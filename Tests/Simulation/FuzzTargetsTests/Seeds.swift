@@ -28,7 +28,6 @@ enum Seeds {
         all["client-metrics"] = metricsSeeds
         all["server-flight"] = try Corpus.inputs(of: "server-flight")
         all["peer-connection"] = peerSeeds
-        all["tls-records"] = tlsRecords
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages
         for name in ["certificate", "key-store", "segment-manifest", "remote-segment"] {

@@ -126,18 +126,13 @@ struct PeerConnectionCore {
         }
     }
 
-    /// See `PeerConnections.missingBytes`.
-    func missingBytes(on id: PeerConnectionID) -> Int {
-        id == self.id ? reader.missingBodyBytes : 0
-    }
-
     /// See `PeerConnections.receive`.
     mutating func receive(
         on id: PeerConnectionID, ifMissing count: Int,
         by write: (UnsafeMutableRawBufferPointer) -> Int
     ) -> Int? {
-        let missing = missingBytes(on: id)
-        guard missing >= max(count, 1) else { return nil }
+        let missing = reader.missingBodyBytes
+        guard id == self.id, missing >= max(count, 1) else { return nil }
         unsafe reader.fill(by: write)
         return missing - reader.missingBodyBytes
     }

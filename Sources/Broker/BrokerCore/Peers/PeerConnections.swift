@@ -100,11 +100,6 @@ public struct PeerConnections {
         with(id.slot) { $0.received(bytes, on: id, now: now) }
     }
 
-    /// Returns the number of bytes that the body of a connection's incoming response lacks.
-    public func missingBytes(on id: PeerConnectionID) -> Int {
-        cores[id.slot]?.core.missingBytes(on: id) ?? 0
-    }
-
     /// Lets the shell receive bytes directly into the body of a response, which saves a copy. If
     /// they complete it, the next call of `received` handles it, even one without bytes.
     ///

@@ -19,8 +19,6 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
     private let rules: PrincipalRules
     private let log: EventLog
     private var isRejected = false
-    /// Whether the handshake has completed, and the client may send requests.
-    private(set) var isAccepted = false
 
     init(_ listener: String, _ rules: PrincipalRules, _ log: EventLog) {
         self.listener = listener
@@ -44,8 +42,7 @@ final class ClientIdentity: ChannelInboundHandler, RemovableChannelHandler {
             } catch {
                 reject("cannot parse the client's certificate", context)
             }
-            isAccepted = !isRejected
-            if isAccepted { context.fireUserInboundEventTriggered(HandshakeOutcome.succeeded) }
+            if !isRejected { context.fireUserInboundEventTriggered(HandshakeOutcome.succeeded) }
         }
         context.fireUserInboundEventTriggered(event)
     }

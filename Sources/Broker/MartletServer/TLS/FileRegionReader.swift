@@ -1,10 +1,10 @@
 import Glibc
 import NIOCore
 
-/// Converts file regions to buffers for NIOSSL, which encrypts the connections that use TLS 1.2. It
-/// reads one chunk at a time as the client accepts data, so that a single response neither exhausts
-/// memory nor monopolizes an event loop.
-final class FileRegionReader: ChannelDuplexHandler, RemovableChannelHandler {
+/// Converts file regions to buffers, because TLS cannot use `sendfile`. It reads one chunk at a
+/// time as the client accepts data, so that a single response neither exhausts memory nor
+/// monopolizes an event loop.
+final class FileRegionReader: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = IOData
     typealias OutboundOut = ByteBuffer

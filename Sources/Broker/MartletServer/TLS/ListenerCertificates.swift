@@ -5,7 +5,6 @@ import NIOCore
 import NIOSSL
 import ServerTLS
 import Synchronization
-import TLSChannels
 
 /// A snapshot of one listener's key store and trust store.
 struct LoadedStores: Sendable {
@@ -27,8 +26,6 @@ struct LoadedStores: Sendable {
         contents = try options.contents()
         server = isServed ? try options.serverContext(contents) : nil
         client = try options.clientContext(contents)
-        server?.enableRecordHandover()
-        client.enableRecordHandover()
     }
 }
 

@@ -3,7 +3,6 @@ import BrokerMetrics
 import KafkaTLS
 import NIOCore
 import NIOTLS
-import TLSChannels
 
 /// The user event that reports whether a client's TLS authentication succeeded, for the metrics.
 enum HandshakeOutcome {
@@ -38,13 +37,6 @@ final class TLSFailureReport: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // A log file that cannot be sent is not a failure of the client's TLS.
-        switch error as? FileRegionError {
-        case .truncated: return context.fireErrorCaught(LogTruncatedError())
-        case .unreadable(let code):
-            return context.fireErrorCaught(IOError(errnoCode: code, reason: "preadv"))
-        case nil: break
-        }
         // Port probes disconnect before the handshake ends, which Kafka does not count either.
         let isDisconnect = TLSFailure.name(of: error).contains("EOF during handshake")
         if !isDisconnect, let reason = TLSFailure.reason(ofClient: error) {

@@ -147,6 +147,9 @@ public struct TLSOptions: Sendable {
     private func context(
         _ configuration: TLSConfiguration, _ choice: TLSPolicy, _ identity: KeyStore?
     ) throws(NodeError) -> NIOSSLContext {
+        var configuration = configuration
+        // As in Kafka, closing a connection does not wait for the peer's `close_notify`.
+        configuration.shutdownTimeout = .zero
         do { return try choice.makeContext(configuration, identity: identity) } catch {
             throw NodeError(
                 "cannot set up TLS with the ssl.* configs of the listener \(listener): "
