@@ -75,11 +75,11 @@ final class ActiveController {
         self.quorum = quorum
         self.random = random
         report = environment.report
-        learnKRaftVersion()
+        refreshKRaftVersion()
     }
 
     /// Copies the level of `kraft.version` from the quorum, which owns it.
-    func learnKRaftVersion() { decider.settings.kraftVersion = quorum.kraftVersion }
+    func refreshKRaftVersion() { decider.settings.kraftVersion = quorum.kraftVersion }
 
     var image: MetadataImage { decider.image }
     /// The metadata log's end offset, including uncommitted records.

@@ -9,7 +9,7 @@ extension ActiveController {
     private static let maxFencingPauseMs: Int64 = 100
 
     /// Renews the session of a broker that made contact at `now` (monotonic ms).
-    func heard(from broker: Int32, epoch: Int64, metadataOffset: Int64, now: Int64) {
+    func recordHeartbeat(from broker: Int32, epoch: Int64, metadataOffset: Int64, now: Int64) {
         suspects.remove(broker)
         sessions.touch(broker, epoch: epoch, metadataOffset: metadataOffset, now: now)
     }
@@ -19,7 +19,7 @@ extension ActiveController {
     func collectHeartbeats() {
         for contact in inbox.takeContacts()
         where image.brokers[contact.broker]?.epoch == contact.epoch {
-            heard(
+            recordHeartbeat(
                 from: contact.broker, epoch: contact.epoch, metadataOffset: contact.metadataOffset,
                 now: contact.receivedMs)
         }

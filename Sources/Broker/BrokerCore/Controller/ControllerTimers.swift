@@ -78,20 +78,20 @@ struct ControllerTimers {
         if let quietMs { nextNoOp = max(nextNoOp, lastWrite + quietMs) }
     }
 
-    mutating func takesRebalance(_ now: Int64) -> Bool {
+    mutating func startRebalanceIfDue(_ now: Int64) -> Bool {
         guard let rebalanceMs, now >= nextRebalance else { return false }
         nextRebalance = now + rebalanceMs
         return true
     }
 
     /// Returns whether a check for expired tokens is due, and if so schedules the next one.
-    mutating func takesTokenCheck(_ now: Int64) -> Bool {
+    mutating func startTokenCheckIfDue(_ now: Int64) -> Bool {
         guard let tokenCheckMs, now >= nextTokenCheck else { return false }
         nextTokenCheck = now + tokenCheckMs
         return true
     }
 
-    mutating func takesUnclean(_ now: Int64) -> Bool {
+    mutating func startUncleanElectionsIfDue(_ now: Int64) -> Bool {
         guard now >= nextUnclean else { return false }
         nextUnclean = now + uncleanMs
         return true
@@ -126,13 +126,13 @@ extension ActiveController {
         let now = clock().monotonicMs
         if now >= fencingDue { fenceUnresponsiveBrokers(now: now) }
         let soon = now + ControllerTimers.electionPauseMs
-        if timers.takesRebalance(now), elect(decider.balanceLeaders()) {
+        if timers.startRebalanceIfDue(now), elect(decider.balanceLeaders()) {
             timers.nextRebalance = soon
         }
-        if timers.takesUnclean(now), elect(decider.electUncleanLeaders()) {
+        if timers.startUncleanElectionsIfDue(now), elect(decider.electUncleanLeaders()) {
             timers.nextUnclean = soon
         }
-        if timers.takesTokenCheck(now) {
+        if timers.startTokenCheckIfDue(now) {
             write(decider.removeExpiredTokens(now: clock().wallMs))
         }
         if now >= nextNoOp, mayBackOffNoOps { timers.backOffNoOp() }

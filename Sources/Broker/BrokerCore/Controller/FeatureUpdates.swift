@@ -21,7 +21,7 @@ extension ActiveController {
             report(.controller(.metadataNotWritten(what: "kraft.version", reason: "\(error)")))
             return request.errorResponse(.notController)
         }
-        learnKRaftVersion()
+        refreshKRaftVersion()
         return response
     }
 }

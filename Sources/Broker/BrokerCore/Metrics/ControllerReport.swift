@@ -45,7 +45,7 @@ struct ControllerCounts: Sendable {
 
     /// Updates the ISR counters from the partitions of `node` that a metadata change modified.
     /// Returns the events for the ISR changes of those that it leads, in partition order.
-    mutating func note(
+    mutating func countISRChanges(
         _ local: [(topic: TopicImage, partitions: [Int32])], before: MetadataImage,
         after: MetadataImage, node: Int32
     ) -> [ReplicationEvent] {
@@ -86,15 +86,5 @@ struct ControllerCounts: Sendable {
             if !was.isr.isEmpty { events.append(.isrExpanded(name, from: was.isr, to: now.isr)) }
         }
         return events
-    }
-}
-
-extension NodeController {
-    /// Returns the current report.
-    public func report() -> ControllerReport {
-        let now = clock().monotonicMs
-        return ControllerReport(
-            isActive: active != nil, hasController: quorum.hasLeader(at: now),
-            quorum: quorum.measures(), counts: counts, createdMs: now)
     }
 }

@@ -43,7 +43,7 @@ struct MoveStep {
             case .replaced: return nil
             }
         } catch {
-            return give(up: error, &outcome)
+            return handle(error, &outcome)
         }
     }
 
@@ -93,7 +93,7 @@ struct MoveStep {
 
     private func recordProgress() {
         let copy = move.log.copy
-        moves.note(move) {
+        moves.update(move) {
             $0.size = copy.sizeInBytes
             $0.endOffset = copy.logEndOffset
             $0.recoveryPoint = copy.flushedOffset
@@ -104,7 +104,7 @@ struct MoveStep {
     /// Lowers the checkpointed recovery point, because data below it is trusted without validation
     /// at startup.
     private func lowerRecoveryPoint(to end: Offset) throws(Stop) {
-        moves.note(move) { $0.recoveryPoint = min($0.recoveryPoint, end) }
+        moves.update(move) { $0.recoveryPoint = min($0.recoveryPoint, end) }
         try writing { () throws(FileError) in
             try view.directories.checkpoint(.recoveryPoint, of: move.target)
         }
@@ -125,7 +125,7 @@ struct MoveStep {
         let highWatermark = try locked { replica throws(LogMoveError) in replica.highWatermark }
         let cleaned = view.directories.cleanedOffset(of: partition, in: move.source)
         recordProgress()
-        moves.note(move) {
+        moves.update(move) {
             $0.highWatermark = highWatermark
             $0.cleanedOffset = cleaned
         }
@@ -201,7 +201,7 @@ struct MoveStep {
 
     // MARK: Failures
 
-    private func give(up stop: Stop, _ outcome: inout NodeMaintenance.Outcome) -> Int? {
+    private func handle(_ stop: Stop, _ outcome: inout NodeMaintenance.Outcome) -> Int? {
         switch stop {
         case .ended: endQuietly(&outcome)
         case .target(let error): targetFailed(error, &outcome)

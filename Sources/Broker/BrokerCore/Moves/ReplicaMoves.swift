@@ -92,7 +92,7 @@ public final class ReplicaMoves: @unchecked Sendable {
     }
 
     /// Updates, under the lock, the future replica's offsets and size that other threads read.
-    func note(_ move: ReplicaMove, _ change: (inout ReplicaMove.State) -> Void) {
+    func update(_ move: ReplicaMove, _ change: (inout ReplicaMove.State) -> Void) {
         locked { change(&move.state) }
     }
 

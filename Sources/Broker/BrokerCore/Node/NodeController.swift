@@ -1,196 +1,198 @@
+import BrokerMetrics
 import ClusterController
-import Coordinators
-import DequeModule
-import KafkaConfig
+public import KafkaConfig
 import KafkaProtocol
 import KafkaRecords
-import KafkaSecurity
 import KafkaWire
 import LogStorage
 import MetadataQuorum
 import Replication
 
-/// A node's handling of the cluster metadata. The node takes part in the metadata quorum, makes
-/// decisions while it is the active controller and, as a broker, reconciles its partitions with the
-/// metadata.
+/// The core of the controller thread. It routes events between the parts that take part in the
+/// metadata quorum, make decisions while this node is the active controller and, on a broker,
+/// reconcile the partitions with the metadata (docs/internals/node.md).
 ///
-/// `controller` holds the committed metadata, which partitions and views follow. `active` also sees
-/// appended records that are not yet committed (ADR 8). The broker talks to the controller through
-/// ordinary requests (`sendRequest`), which are short-circuited when the active controller is in
-/// this process. Everything here runs on the controller thread, and each call returns once no work
-/// is left (`settle`).
+/// Each part keeps its state private and refers only to parts that were created before it. Each
+/// call returns once no work is left (`runUntilIdle`).
 public final class NodeController {
     /// The actions that the shell must perform after a call.
-    public struct Effects {
-        /// A new view to publish to the event loops.
-        public var view: BrokerView?
-        /// Delayed requests to wake.
-        public var wakes: [WaitTicket] = []
-        /// Logs of coordinators to replay on I/O threads.
-        public var loads: [CoordinatorLoad] = []
-        /// Coordinator tasks, to run on any event loop.
-        public var tasks: [CoordinatorTask] = []
-        /// Responses for delayed requests.
-        public var completions: [(ticket: WaitTicket, result: WaitResult)] = []
-        /// Jobs for the I/O threads; the results are delivered through `finished`.
-        public var jobs: [DiskJob] = []
-        /// Requests to other nodes; the outcomes are delivered through `peerResponded`.
-        public var peers: [PeerRequest] = []
-        /// The local metadata has caught up and the partitions are open, so clients may connect and
-        /// the broker requests unfencing. Reported once.
-        public var serves = false
-        /// The fatal error for which the node must be stopped. Reported once.
-        public var failure: String?
+    public typealias Effects = NodeEffects
+
+    private static let groupMs: Int64 = 20
+
+    private let context: NodeContext
+    let quorum: QuorumReplica
+    let metadata: CommittedMetadata
+    private let peers: NodePeers
+    private let driver: QuorumDriver
+    let snapshots: MetadataSnapshots
+    private let role: ControllerRole
+    private let history: HistoryTracker
+    private let channel: ControllerChannel
+    let logs: LocalLogs
+    private let coordinators: NodeCoordinators
+    private let views: ViewBuilder
+    private let producerIDs: ProducerIDBlock
+    private let isrProposals: IsrProposals
+    private let updates: ControllerUpdates
+    private let failures: NodeFailures
+    private let removals: ReplicaRemovals
+    private let partitions: LocalPartitions
+    private let registration: ControllerLifecycle
+    let lifecycle: BrokerLifecycle
+
+    private var counts = ControllerCounts()
+    /// When `sendDueRequest` last ran, in monotonic ms.
+    private var lastRequestCheck = Int64.min
+
+    /// - Parameter bootstrap: the initial records for an empty metadata log.
+    init(
+        _ context: NodeContext, settings: ControllerSettings, bootstrap: [MetadataRecord],
+        quorum: QuorumReplica, plans: [LogDirectoryPlan], tieredTopics: TieredTopics
+    ) {
+        self.context = context
+        self.quorum = quorum
+        metadata = CommittedMetadata(context, settings: settings)
+        peers = NodePeers(context)
+        driver = QuorumDriver(context, quorum: quorum, peers: peers)
+        snapshots = MetadataSnapshots(context, metadata: metadata, quorum: quorum)
+        role = ControllerRole(
+            context, metadata: metadata, quorum: quorum, peers: peers, bootstrap: bootstrap)
+        history = HistoryTracker(context, metadata: metadata, quorum: quorum, role: role)
+        channel = ControllerChannel(
+            context, metadata: metadata, quorum: quorum, role: role, peers: peers)
+        logs = LocalLogs(context, metadata: metadata)
+        let codec = metadata.controller.brokerConfigs.number("offsets.topic.compression.codec")
+        coordinators = NodeCoordinators(
+            environment: context.environment, seed: context.random.next(),
+            groupCompression: Int8(exactly: codec).flatMap(CompressionType.init) ?? .none)
+        views = ViewBuilder(
+            context, metadata: metadata, quorum: quorum, logs: logs, coordinators: coordinators)
+        producerIDs = ProducerIDBlock(context, channel: channel)
+        isrProposals = IsrProposals(context, table: logs.table, channel: channel)
+        updates = ControllerUpdates(
+            context, metadata: metadata, table: logs.table, channel: channel)
+        let reports = DirectoryReports(context.directories)
+        failures = NodeFailures(
+            context, logs: logs, directoryReports: reports, role: role, producerIDs: producerIDs)
+        removals = ReplicaRemovals(context, metadata: metadata, logs: logs, failures: failures)
+        let startup = PartitionStartup(
+            context, metadata: metadata, logs: logs, removals: removals, failures: failures,
+            plans: plans)
+        let reconciler = PartitionReconciler(
+            context, metadata: metadata, logs: logs, removals: removals, coordinators: coordinators,
+            updates: updates, directoryReports: reports, tieredTopics: tieredTopics)
+        partitions = LocalPartitions(
+            context, logs: logs, startup: startup, reconciler: reconciler, removals: removals,
+            failures: failures)
+        registration = ControllerLifecycle(context, metadata: metadata, channel: channel)
+        let heartbeats = BrokerHeartbeats(
+            context, metadata: metadata, quorum: quorum, channel: channel, directoryReports: reports
+        )
+        lifecycle = BrokerLifecycle(
+            context, metadata: metadata, quorum: quorum, channel: channel, heartbeats: heartbeats,
+            partitions: partitions, failures: failures)
     }
 
+    // MARK: State
+
     /// The committed metadata.
-    public internal(set) var controller: Controller
+    public var controller: Controller { metadata.controller }
     /// The end offset (exclusive) of the committed metadata records that this node has applied. It
     /// is ahead of the offset published to the event loops while the latest records change nothing
     /// that they use.
-    public internal(set) var committedEnd: Offset
-    /// The initial records for an empty metadata log.
-    let bootstrap: [MetadataRecord]
-    let options: NodeOptions
-    let environment: NodeEnvironment
-    let quorum: QuorumReplica
-    /// The quorum's effects that have not been processed yet.
-    var quorumEffects = Deque<QuorumEffect>()
-    /// Requests from other nodes that are waiting for the quorum's response.
-    var quorumTickets: [QuorumTicket: WaitTicket] = [:]
-    var nextQuorumTicket: UInt64 = 0
-    /// The most recent leader of the quorum.
-    var lastLeader: BrokerID?
-    /// The position that tiered storage compares with the remote store.
-    var history = HistoryPosition()
-    /// A metadata transaction whose end is not committed yet.
-    var openTransaction: MetadataRun?
-    /// The active controller; `nil` unless this node has that role.
-    var active: ActiveController?
-    let table: PartitionTable
-    private let expiryClock: ExpiryClock
-    /// The authorizer for the ACLs last published to the event loops; `nil` after the ACLs change.
-    var authorizer: Authorizer?
-    /// The clients' quota usage.
-    private let clientQuotas: ClientQuotas
-    private let shares: ShareRegistry
+    public var committedEnd: Offset { metadata.end }
     /// The log directories; safe to use from any thread.
-    public let directories: NodeDirectories
-    let tieredTopics: TieredTopics
-    let coordinators: NodeCoordinators
-    var lifecycle: BrokerLifecycle
-    var controllerUpdates = ControllerUpdates()
-    var registration: ControllerLifecycle
-    var producerIDs = ProducerIDBlock()
-    var isrProposals = IsrProposals()
-    var pendingDeletions = PendingDeletions()
-    var removals = ReplicaRemovals()
-    /// The queued operations on the partitions' files.
-    var logOperations = LogOperationQueue()
-    /// Whether the partitions on disk have been opened. No partition is created before that.
-    var hasOpenedPartitions = false
-    /// The time of the last snapshot, or of the node's start, in monotonic ms.
-    var lastSnapshotMs: Int64
-    /// No snapshot is written before this instant, in monotonic ms.
-    var snapshotRetryMs = Int64.min
-    var isWritingSnapshot = false
-    /// A snapshot of up to this many partitions is written synchronously (30 ms). A larger one is
-    /// written on an I/O thread, because elections and heartbeats cannot wait for seconds.
-    var promptSnapshotPartitions = 10_000
-    /// The level of `kraft.version` last published to the event loops.
-    var shownKRaftVersion: Int16 = 0
-    /// While log creations are still queued: when to next publish the partitions created so far to
-    /// the event loops, in monotonic ms.
-    var nextBulkView = Int64.min
-    /// The copies of replicas that were moving between log directories, kept until the replicas are
-    /// open.
-    var foundCopies: [PlannedOpen] = []
-    /// Whether startup has begun to open the logs found in the log directories. From then on,
-    /// metadata changes add and remove local partitions.
-    var holdsPartitions = false
-    /// A cache of the configs of topics whose logs are being created or opened. It is reset for
-    /// each image change and each job.
-    var knownConfigs: [String: LogConfig] = [:]
-    var random: SplitMix64
-    let clock: @Sendable () -> ClockReading
-    var effects = Effects()
-    var peerCalls = PeerCalls<(PeerOutcome) -> Void>()
-    /// The fatal error of this node, if any.
-    var failure: String?
-    /// Unprocessed responses from the active controller to this process.
-    var localResponses = Deque<() -> Void>()
-    var topicChanges: GroupTopicChanges
-    /// Recently fenced brokers that Metadata responses still list.
-    var lingering = LingeringBrokers()
-    /// The controller thread's counters for metrics.
-    var counts = ControllerCounts()
-    private var isSettling = false
-    /// When this node last checked for due requests to the controller, such as heartbeats and ISR
-    /// changes, in monotonic ms.
-    var settledAt = Int64.min
-    private var isViewOutdated = false
-    /// The cached settings for views; `nil` after configs or features change.
-    private var knownSettings: (broker: BrokerSettings, coordination: CoordinationSettings)?
-
+    public var directories: NodeDirectories { context.directories }
     /// The epoch of this broker's registration, -1 before it.
     public var brokerEpoch: Int64 { lifecycle.epoch }
+    /// When this broker last received a successful heartbeat response, in monotonic ms.
+    public var lastContactMs: Int64 { lifecycle.lastContactMs }
+    /// This node's Raft epoch, vote and leadership state, exposed for invariant checks.
+    package var quorumPromises: QuorumCommitments { quorum.promises }
+    /// The voters of the metadata quorum as this node's log has them, committed or not.
+    package var quorumVoters: VoterSet { quorum.voters }
+    /// The active controller; `nil` unless this node has that role.
+    var active: ActiveController? { role.active }
+    var environment: NodeEnvironment { context.environment }
 
-    init(
-        controller: Controller, bootstrap: [MetadataRecord], options: NodeOptions,
-        environment: NodeEnvironment,
-        quorum: QuorumReplica, directories: NodeDirectories, plans: [LogDirectoryPlan],
-        tieredTopics: TieredTopics, random: SplitMix64,
-        clock: @escaping @Sendable () -> ClockReading
-    ) {
-        self.tieredTopics = tieredTopics
-        self.controller = controller
-        self.committedEnd = .zero
-        self.bootstrap = bootstrap
-        self.options = options
-        self.environment = environment
-        self.quorum = quorum
-        self.directories = directories
-        var random = random
-        self.coordinators = NodeCoordinators(
-            environment: environment, seed: random.next(),
-            groupCompression: Int8(
-                exactly: controller.brokerConfigs.number("offsets.topic.compression.codec")
-            ).flatMap(CompressionType.init) ?? .none)
-        registration = ControllerLifecycle(incarnationID: KafkaUUID.random(using: &random))
-        lifecycle = BrokerLifecycle(
-            incarnationID: KafkaUUID.random(using: &random), plans: plans,
-            configuredDirectories: options.logDirectories.count, controller,
-            now: clock().monotonicMs)
-        self.random = random
-        self.clock = clock
-        lastSnapshotMs = clock().monotonicMs
-        topicChanges = GroupTopicChanges(since: -1)
-        let configs = controller.brokerConfigs
-        shares = ShareRegistry(configs, makeLock: environment.makeLock)
-        clientQuotas = ClientQuotas(
-            windows: max(1, configs.number("quota.window.num") - 1),
-            windowSeconds: configs.number("quota.window.size.seconds"),
-            makeLock: environment.makeLock)
-        expiryClock = ExpiryClock(environment, now: clock())
-        self.table = PartitionTable(
-            nodeID: options.nodeID, durability: options.durability,
-            fetchersPerLeader: Int32(
-                clamping: controller.brokerConfigs.number("num.replica.fetchers")),
-            environment: environment)
+    /// A new snapshot of the committed metadata, this node's settings and its partitions.
+    public var currentView: BrokerView {
+        views.makeView(
+            activeController: channel.location, heartbeats: active?.inbox,
+            brokerEpoch: brokerEpoch, history: history.position)
     }
 
-    /// This broker's registration in the image.
-    var ownRegistration: BrokerRegistration? {
-        controller.image.brokers[options.nodeID.rawValue]
+    /// The dynamic security configs at the end of the local metadata log, and that end offset.
+    ///
+    /// A restarted node of a cluster learns which records are committed only from the quorum, and
+    /// it needs its current certificates to reach the quorum. So these values include records that
+    /// are not yet known to be committed.
+    public var localSecurityConfigs: (configs: DynamicSecurityConfigs, endOffset: Offset) {
+        (metadata.securityConfigs(after: quorum.uncommitted.flatMap(\.records)), quorum.endOffset)
     }
 
-    // MARK: Events
+    /// Returns the current report.
+    public func report() -> ControllerReport {
+        let now = context.clock().monotonicMs
+        counts.failedISRUpdates = isrProposals.rejections
+        return ControllerReport(
+            isActive: active != nil, hasController: quorum.hasLeader(at: now),
+            quorum: quorum.measures(), counts: counts, createdMs: now)
+    }
+
+    /// Returns the effects accumulated since the last call.
+    public func takeEffects() -> Effects {
+        var effects = context.takeEffects { currentView }
+        let coordination = coordinators.takeEffects()
+        effects.loads += coordination.loads
+        effects.tasks += coordination.tasks
+        effects.completions += coordination.completions
+        return effects
+    }
+
+    // MARK: Start and stop
+
+    /// Joins the quorum. A single voter becomes leader immediately: when this returns, its broker
+    /// is registered and serving, with its partitions open. Other nodes must find their leader
+    /// first.
+    func start() throws {
+        try quorum.start(now: context.quorumTime)
+        runUntilIdle()
+        if let failure = context.failure { throw NodeError(failure) }
+    }
+
+    /// Requests a controlled shutdown, which moves this broker's leaderships, then resigns as the
+    /// controller. `hasLeft` becomes `true` when that is done.
+    public func leave() {
+        if lifecycle.leave() { runUntilIdle() }
+    }
+
+    /// Whether this broker leads nothing and another controller has been notified that it may take
+    /// over, or no node needs to be notified.
+    public var hasLeft: Bool { lifecycle.hasLeft || context.failure != nil }
+
+    /// Shuts down cleanly: leaves the cluster, closes the logs and releases the directories. No
+    /// event loop may use the node any more.
+    public func stop() {
+        leave()
+        partitions.finishOperations()
+        NodeStop(
+            context: context, logs: logs, quorum: quorum, brokerEpoch: brokerEpoch,
+            hasFalseClaim: lifecycle.hasFalseClaim, unopenedPlans: partitions.unopenedPlans
+        ).run { currentView }
+    }
+
+    /// Stops all work after a fatal error, and passes the reason to the shell.
+    func failNode(_ reason: String) { failures.failNode(reason) }
+
+    // MARK: Requests
 
     /// Handles a job from an event loop. The response appears in the effects of this call or a
     /// later one.
     public func submit(_ job: ControllerJob) {
-        start(job)
-        settle()
+        handle(job)
+        runUntilIdle()
     }
 
     /// Handles the jobs that `next` returns as a group, whose records are flushed together. The
@@ -200,202 +202,252 @@ public final class NodeController {
     @discardableResult
     public func submit(taking next: () -> ControllerJob?) -> Bool {
         guard let first = next() else { return false }
-        let end = clock().monotonicMs + Self.groupMs
+        let end = context.clock().monotonicMs + Self.groupMs
         quorum.beginGroup()
-        start(first)
-        while clock().monotonicMs < end, let job = next() { start(job) }
-        quorum.commitGroup(now: quorumTime)
-        settle()
+        handle(first)
+        while context.clock().monotonicMs < end, let job = next() { handle(job) }
+        quorum.commitGroup(now: context.quorumTime)
+        runUntilIdle()
         return true
     }
 
-    private static let groupMs: Int64 = 20
-
-    private func start(_ job: ControllerJob) {
+    private func handle(_ job: ControllerJob) {
         let ticket = job.ticket
         switch job.work {
-        case .decide(let request, let context, let isForwarded):
-            serve(request, context, for: isForwarded ? .forwarded(ticket) : .request(ticket))
+        case .decide(let request, let decision, let isForwarded):
+            role.serve(request, decision, for: isForwarded ? .forwarded(ticket) : .request(ticket))
         case .producerID(let convert):
-            producerIDs.waiters.append { [unowned self] in
-                effects.completions.append((ticket, convert($0)))
-            }
+            producerIDs.allocate { [unowned self] in context.complete(ticket, with: convert($0)) }
         case .createTopics(let request, let convert):
-            sendRequest(request) { [unowned self] result in
+            channel.send(request) { [unowned self] result in
                 let created: CreateTopicsResponse
                 switch result {
                 case .success(let response): created = response
                 case .failure(let error): created = request.errorResponse(error)
                 }
-                effects.completions.append((ticket, convert(created, controller)))
+                context.complete(ticket, with: convert(created, metadata.controller))
             }
         case .quorum(let message, let version):
-            receive(message, version: version, for: ticket)
+            driver.receive(message, version: version, for: ticket)
         }
     }
 
-    /// Runs the timers that are due.
-    public func timersDue() {
-        let now = clock().monotonicMs
-        if let due = quorum.nextDeadline, due <= now { quorum.tick(now: quorumTime) }
-        if let active, active.nextDeadline <= now {
-            // Renew the session of the broker in this process before expiring sessions. After a
-            // process pause it has missed its heartbeats, but it is evidently alive.
-            if lifecycle.stage == .serving {
-                active.heard(
-                    from: options.nodeID.rawValue, epoch: lifecycle.epoch,
-                    metadataOffset: committedEnd.rawValue - 1, now: now)
-            }
-            active.timersDue()
-        }
-        if lingering.expire(now: now) { publish() }
-        settle()
-    }
-
-    /// When `timersDue` must be called, in monotonic ms; `nil` if no timer is pending.
-    public var nextDeadline: Int64? {
-        guard failure == nil else { return nil }
-        // Ignore a deadline that had already passed at the last check: that action is waiting for
-        // an event, such as a controller election, and a timer for it would fire in a busy loop.
-        func own(_ instant: Int64) -> Int64 { instant > settledAt ? instant : .max }
-        let next = min(
-            quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, lingering.nextExpiry,
-            own(lifecycle.nextAction), own(controllerUpdates.nextAction),
-            own(isrProposals.nextAction),
-            own(registration.nextAction))
-        return next == .max ? nil : next
+    /// Delivers the outcome of a request to another node.
+    public func peerResponded(_ id: UInt64, _ outcome: PeerOutcome) {
+        peers.complete(id, outcome)
+        runUntilIdle()
     }
 
     /// Handles the loss of the connection over which a broker sent its heartbeats to this node.
     public func brokerDisconnected(_ broker: Int32, epoch: Int64) {
         active?.brokerDisconnected(broker, epoch: epoch)
-        settle()
+        runUntilIdle()
     }
 
-    // MARK: Settling
-
-    /// Processes all pending work until none is left: commits, responses, and this broker's updates
-    /// to the controller.
-    func settle() {
-        guard !isSettling else { return }
-        isSettling = true
-        defer { isSettling = false }
-        while failure == nil {
-            if let fault = active?.fault { metadataFailed("\(fault)") }
-            if followQuorum() { continue }
-            if !localResponses.isEmpty {
-                localResponses.removeFirst()()
-                continue
-            }
-            if active?.growInternalTopics() == true { continue }
-            guard sendControllerUpdates() else { break }
-        }
-        active?.inbox.setLease(until: quorum.leadershipLeaseEnd)
-    }
-
-    func complete(_ ticket: WaitTicket, _ message: any KafkaMessage) {
-        effects.completions.append((ticket, .response(message)))
-    }
-
-    func deliver(_ message: any KafkaMessage, to sink: ResponseSink) {
-        switch sink {
-        case .request(let ticket), .forwarded(let ticket): complete(ticket, message)
-        case .own(let then): localResponses.append { then(message) }
-        }
-    }
-
-    // MARK: Effects
-
-    func publish() {
-        directories.publish(table.topics)
-        isViewOutdated = true
-    }
-
-    /// Invalidates the cached settings after configs or features change.
-    func settingsChanged() { knownSettings = nil }
-
-    private func viewSettings() -> (broker: BrokerSettings, coordination: CoordinationSettings) {
-        var settings = knownSettings ?? (makeSettings(), CoordinationSettings(controller))
-        settings.broker.replication.brokerEpoch = brokerEpoch
-        settings.broker.kraftVersion = quorum.committedKRaftVersion
-        knownSettings = settings
-        return settings
-    }
-
-    func makeView() -> BrokerView {
-        let settings = viewSettings()
-        return BrokerView(
-            controller: controller, activeController: controllerLocation,
-            heartbeats: active?.inbox,
-            imageOffset: committedEnd + -1, settings: settings.broker,
-            directories: directories, logLevels: environment.logLevels, topics: table.topics,
-            idsByName: table.idsByName,
-            lingeringBrokers: lingering.ids,
-            hasOfflineDirectories: directories.all.contains { !$0.isOnline },
-            fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
-            expiryClock: expiryClock, clientQuotas: clientQuotas,
-            authorizer: currentAuthorizer(), audit: environment.audit,
-            coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
-            history: history, topicChanges: topicChanges,
-            metadataCache: MetadataCache(lock: environment.makeLock()),
-            coordination: settings.coordination)
-    }
-
-    /// Returns the authorizer for the committed ACLs, rebuilding it if they have changed.
-    private func currentAuthorizer() -> Authorizer? {
-        authorizer = authorizer ?? controller.makeAuthorizer()
-        return authorizer
-    }
-
-    private func makeSettings() -> BrokerSettings {
-        let configs = controller.brokerConfigs
-        func number(_ key: String) -> Int32 { Int32(clamping: configs.number(key)) }
-        var settings = BrokerSettings(
-            nodeID: options.nodeID, clusterID: controller.settings.clusterID,
-            durability: options.durability,
-            fetchMaxBytes: number("fetch.max.bytes"),
-            autoCreateTopics: configs.flag("auto.create.topics.enable"),
-            maxPartitionsPerResponse: number("max.request.partition.size.limit"),
-            replication: ReplicationSettings(controller, brokerEpoch: brokerEpoch),
-            supportedFeatures: supportedFeatures.map {
-                .init(name: $0.name, minimum: $0.min, maximum: $0.max)
-            })
-        settings.wantsClientMetrics = controller.image.configs.resources.contains {
-            $0.type == .clientMetrics
-        }
-        return settings
-    }
-
-    var supportedFeatures: [(name: String, min: Int16, max: Int16)] {
-        controller.settings.supportedFeatures.sorted { $0.key < $1.key }.map {
-            ($0.key, $0.value.min, $0.value.max)
-        }
-    }
-
-    /// The features in this node's registrations. Clients see only `supportedFeatures`.
-    var registeredFeatures: [(name: String, min: Int16, max: Int16)] {
-        var names = [SupportedFeatures.shareExtensions, SupportedFeatures.longPolls]
-        if environment.stores.own != nil { names.append(SupportedFeatures.tieredStorage) }
-        if environment.stores.source != nil { names.append(SupportedFeatures.remoteSource) }
-        return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
-    }
-
-    /// Returns the effects accumulated since the last call.
-    public func takeEffects() -> Effects {
-        defer { effects = Effects() }
-        if isViewOutdated { effects.view = makeView() }
-        isViewOutdated = false
-        let coordination = coordinators.takeEffects()
-        effects.loads += coordination.loads
-        effects.tasks += coordination.tasks
-        effects.completions += coordination.completions
-        return effects
+    /// Submits ISR changes to the controller. The results are passed to the partitions' leaders.
+    public func propose(_ proposals: [IsrProposal]) {
+        for proposal in proposals { isrProposals.add(proposal) }
+        runUntilIdle()
     }
 
     /// Reloads a coordinator after a failed write to its log, if this node still leads its
     /// partition.
     public func reloadCoordinator(_ cell: PartitionCell) { coordinators.update(cell) }
 
-    /// A new snapshot of the committed metadata, this node's settings and its partitions.
-    public var currentView: BrokerView { makeView() }
+    /// Appends records if this node is the active controller and the configs are still `expected`.
+    func commit(_ records: [MetadataRecord], ifStill expected: StoreConfigs) {
+        if history.commit(records, ifStill: expected) { runUntilIdle() }
+    }
+
+    /// Binds a read-only topic to its source, if this node is still the active controller.
+    func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int) {
+        guard let active = role.writable else { return }
+        if topic.bind(to: id, partitions: partitions, on: active, channel) { runUntilIdle() }
+    }
+
+    // MARK: Timers
+
+    /// Runs the timers that are due.
+    public func timersDue() {
+        let now = context.clock().monotonicMs
+        if let due = quorum.nextDeadline, due <= now { quorum.tick(now: context.quorumTime) }
+        if let active, active.nextDeadline <= now {
+            // Renew the session of the broker in this process before expiring sessions. After a
+            // process pause it has missed its heartbeats, but it is evidently alive.
+            if lifecycle.isServing {
+                active.recordHeartbeat(
+                    from: context.nodeID, epoch: lifecycle.epoch,
+                    metadataOffset: metadata.lastOffset.rawValue, now: now)
+            }
+            active.timersDue()
+        }
+        views.timersDue(now: now)
+        runUntilIdle()
+    }
+
+    /// When `timersDue` must be called, in monotonic ms; `nil` if no timer is pending.
+    public var nextDeadline: Int64? {
+        guard context.failure == nil else { return nil }
+        // Ignore a deadline that had already passed at the last check: that action is waiting for
+        // an event, such as a controller election, and a timer for it would fire in a busy loop.
+        func own(_ instant: Int64) -> Int64 { instant > lastRequestCheck ? instant : .max }
+        let next = min(
+            quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, views.nextDeadline,
+            own(lifecycle.nextAction), own(updates.nextAction), own(isrProposals.nextAction),
+            own(registration.nextAction))
+        return next == .max ? nil : next
+    }
+
+    // MARK: Disks
+
+    /// Applies the result of a disk job.
+    public func finished(_ result: DiskJobResult) {
+        switch result.outcome {
+        case .steps(let steps, let results): partitions.finished(steps, results)
+        case .removals(let error, let strays): removals.filesRemoved(error, kept: strays)
+        case .snapshot(let draft, let error): snapshots.finished(draft, error)
+        }
+        partitions.runOperations()
+        runUntilIdle()
+    }
+
+    /// Takes a directory offline after an I/O error. The node fails if it was the metadata log's
+    /// directory or the last log directory.
+    public func fail(directory: String, reason: String) {
+        failures.takeOffline(directory, reason: reason)
+        runUntilIdle()
+    }
+
+    /// Takes a directory offline after a failed file operation, unless the operation only lacked a
+    /// file descriptor and left every log usable: the client or the next round then retries it.
+    public func fail(directory: String, error: FileError) {
+        if failures.isTransient(error, in: directory) {
+            return environment.report(.directory(.outOfDescriptors(reason: error.description)))
+        }
+        fail(directory: directory, reason: error.description)
+    }
+
+    /// Schedules a metadata update for a replica that has moved to another directory.
+    public func replicaMoved(_ cell: PartitionCell) {
+        let partition = cell.topicPartition.partition
+        guard let topic = metadata.image.topics[cell.topicID], let image = topic[partition] else {
+            return
+        }
+        updates.collect(partition, of: topic, image)
+        runUntilIdle()
+    }
+
+    /// Schedules files for deletion, each after its delay in ms.
+    public func removeLater(_ files: [(path: String, delayMs: Int64)]) {
+        for (path, delay) in files {
+            removals.scheduleDeletion(of: path, afterMs: delay, isDirectory: false)
+        }
+    }
+
+    /// Schedules directories for recursive deletion, each after its delay in ms.
+    public func removeLater(directories: [(path: String, delayMs: Int64)]) {
+        for (path, delay) in directories {
+            removals.scheduleDeletion(of: path, afterMs: delay, isDirectory: true)
+        }
+    }
+
+    /// When `removeDueFiles` next has work, in milliseconds since 1970; `nil` if no file is waiting
+    /// for deletion.
+    public var nextFileRemoval: Int64? { removals.nextFileRemoval }
+
+    /// Starts a job that deletes the files whose delay has passed.
+    public func removeDueFiles() { removals.removeDueFiles() }
+
+    // MARK: Pending work
+
+    /// Processes all pending work until none is left: commits, responses, and this broker's
+    /// requests to the controller.
+    func runUntilIdle() {
+        while context.failure == nil {
+            if let fault = active?.fault { failures.metadataFailed("\(fault)") }
+            if followQuorum() || role.deliverCommittedResponse() { continue }
+            if role.runLocalResponse() || active?.growInternalTopics() == true { continue }
+            guard sendDueRequest() else { break }
+        }
+        active?.inbox.setLease(until: quorum.leadershipLeaseEnd)
+    }
+
+    /// Runs one step of the first part that has a request due. Returns `false` if none has.
+    private func sendDueRequest() -> Bool {
+        let now = context.clock().monotonicMs
+        lastRequestCheck = now
+        return registration.step(now: now) || lifecycle.step(now: now)
+            || role.probeSuspects(now: now) || producerIDs.step(brokerEpoch: brokerEpoch)
+            || isrProposals.step(brokerEpoch: brokerEpoch, now: now)
+            || (lifecycle.isServing && updates.step(brokerEpoch: brokerEpoch, now: now))
+    }
+
+    /// Processes one output of the metadata quorum. Returns `false` if there is none.
+    private func followQuorum() -> Bool {
+        guard let step = driver.step() else { return false }
+        do throws(NodeError) {
+            switch step {
+            case .sent: break
+            case .committed(let batches): try apply(batches)
+            case .installed(let contents, let end): try install(contents, upTo: end)
+            case .leadership(let leader, let epoch): try leadershipChanged(to: leader, epoch)
+            case .historyConflict(let reason): failures.failNode(reason)
+            case .logFailed(let reason): failures.metadataFailed(reason)
+            }
+        } catch {
+            failures.failNode(error.description)
+        }
+        return true
+    }
+
+    private func apply(_ batches: [MetadataBatch]) throws(NodeError) {
+        func prepare(_ batch: MetadataBatch) -> ActiveController.Change? {
+            removals.recordDeletions(in: batch.records)
+            history.apply(batch)
+            return active?.takeChange(endingAt: batch.lastOffset)
+        }
+        guard try metadata.apply(batches, prepare: prepare, observer: imageChanged) else { return }
+        removals.finishTopicDeletions()
+        snapshots.writeIfDue()
+    }
+
+    private func install(_ contents: SnapshotContents, upTo end: Offset) throws(NodeError) {
+        try metadata.install(contents, upTo: end) { delta, before in
+            history.install(upTo: end)
+            coordinators.resetTopicChanges(at: metadata.lastOffset.rawValue)
+            snapshots.recordInstallation()
+            imageChanged(delta, since: before)
+        }
+    }
+
+    private func imageChanged(_ delta: MetadataDelta, since before: MetadataImage) {
+        updateHistory()
+        views.apply(delta, since: before)
+        guard !delta.isEmpty else { return }
+        let (node, after) = (context.nodeID, metadata.image)
+        let local = delta.changedPartitions(on: node, before: before, after: after)
+        counts.uncleanElections += delta.uncleanElections
+        let isrChanges = counts.countISRChanges(local, before: before, after: after, node: node)
+        for change in isrChanges { environment.report(.replication(change)) }
+        partitions.apply(delta, local: local, since: before)
+        lifecycle.sendHeartbeatIfAwaited(after: delta)
+    }
+
+    private func leadershipChanged(to leader: BrokerID?, _ epoch: LeaderEpoch) throws(NodeError) {
+        let isActivated = try role.leadershipChanged(
+            to: leader, epoch, isBrokerRegistered: brokerEpoch >= 0
+        ) { history.closingTerm(after: $0, wasStopped: lifecycle.previousEpoch >= 0) }
+        if isActivated { updateHistory() }
+        let now = context.clock().monotonicMs
+        lifecycle.controllerChanged(now: now)
+        updates.controllerChanged(now: now)
+        registration.controllerChanged(now: now)
+        logs.publish()
+    }
+
+    private func updateHistory() {
+        if history.update(broker: lifecycle.incarnationID, controller: registration.incarnationID) {
+            logs.publish()
+        }
+    }
 }

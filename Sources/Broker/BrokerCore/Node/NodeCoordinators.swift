@@ -2,6 +2,7 @@ import ClusterController
 import Coordinators
 import KafkaProtocol
 import KafkaRecords
+import KafkaText
 import KafkaWire
 import Replication
 
@@ -11,6 +12,8 @@ import Replication
 /// Used only on the controller thread; event loops see the shards through the view.
 final class NodeCoordinators {
     private(set) var cells = CoordinatorCells()
+    /// The recent topic changes, which the group coordinators read from the view.
+    private(set) var topicChanges = GroupTopicChanges(since: -1)
     private let environment: NodeEnvironment
     private var random: SplitMix64
     private let groupCompression: CompressionType
@@ -129,4 +132,29 @@ public struct CoordinatorCells: Sendable {
     var transactions: [Int32: ShardCell<TransactionMachine>] = [:]
     var shares: [Int32: ShardCell<ShareMachine>] = [:]
     public init() {}
+}
+
+extension NodeCoordinators {
+    /// Empties the history of topic changes, so that the coordinators examine all subscribed topics.
+    func resetTopicChanges(at version: Int64) { topicChanges = GroupTopicChanges(since: version) }
+
+    /// Records the changed topics for the group coordinators. Assignments depend on the partitions
+    /// and the racks of their replicas, but not on leaders and ISRs.
+    func recordTopicChanges(
+        _ delta: MetadataDelta, from before: MetadataImage, to image: MetadataImage, version: Int64
+    ) {
+        let changesRacks = delta.brokers.contains { id in
+            let (old, new) = (before.brokers[id]?.rack, image.brokers[id]?.rack)
+            return !old.hasSameBytes(as: new)
+        }
+        guard !changesRacks else { return resetTopicChanges(at: version) }
+        for topic in delta.sortedDeletedTopics {
+            topicChanges.note(.init(topic: topic.name, version: version, isCreation: false))
+        }
+        for id in delta.reassignedTopics.sorted() {
+            guard let topic = image.topics[id] else { continue }
+            let isNew = delta.createdTopics.contains(id)
+            topicChanges.note(.init(topic: topic.name, version: version, isCreation: isNew))
+        }
+    }
 }

@@ -37,14 +37,16 @@ public enum NodeStart {
             if let found = quorum.setAside { environment.report(NodeEvent(found)) }
             var settings = settings(clusterID)
             settings.supportedFeatures = stored.admittingStoredLevels(settings.supportedFeatures)
+            let context = NodeContext(
+                options: options, environment: environment, directories: directories,
+                random: random, clock: clock)
             let node = NodeController(
-                controller: Controller(image: .empty, settings: settings),
+                context, settings: settings,
                 bootstrap: try stored.bootstrap ?? BootstrapRecords.records(at: .latestProduction),
-                options: options, environment: environment, quorum: quorum,
-                directories: directories, plans: try planLoads(directories, environment),
-                tieredTopics: tiered, random: random, clock: clock)
-            for replay in replays { node.table.damage.count(replay) }
-            try node.begin()
+                quorum: quorum, plans: try planLoads(directories, environment),
+                tieredTopics: tiered)
+            for replay in replays { node.logs.table.damage.count(replay) }
+            try node.start()
             return node
         } catch let error as NodeError {
             throw error
@@ -180,16 +182,5 @@ extension JournalReplay.Result {
         events += setAside.map { .setAside(path: $0.log, bytes: $0.bytes, kept: $0.directory) }
         guard let damage else { return events }
         return events + [.damaged(path: directory, frames: damage.frames, kept: damage.kept)]
-    }
-}
-
-extension NodeController {
-    /// Joins the quorum. A single voter becomes leader immediately: when this returns, its broker
-    /// is registered and serving, with its partitions open. Other nodes must find their leader
-    /// first.
-    fileprivate func begin() throws {
-        try quorum.start(now: quorumTime)
-        settle()
-        if let failure { throw NodeError(failure) }
     }
 }

@@ -1,17 +1,25 @@
 import KafkaWire
 import LogStorage
+import MetadataQuorum
 import Replication
 
-extension NodeController {
-    /// Shuts down cleanly: leaves the cluster, syncs and closes every log, writes the checkpoints
-    /// and the clean shutdown marker, and releases the directories.
-    ///
-    /// No event loop may use the node any more.
-    public func stop() {
-        leave()
-        finishLogOperations()
-        _ = directories.moves.suspend(durability: options.durability)
-        let maintenance = NodeMaintenance(view: makeView(), environment: environment)
+/// The disk work of a clean shutdown.
+struct NodeStop {
+    let context: NodeContext
+    let logs: LocalLogs
+    let quorum: QuorumReplica
+    /// The epoch of this broker's registration, -1 if it has none.
+    let brokerEpoch: Int64
+    /// Whether the registration claimed a clean shutdown, but a replica has lost records.
+    let hasFalseClaim: Bool
+    /// The contents of the log directories, if their logs were never opened.
+    let unopenedPlans: [LogDirectoryPlan]
+
+    /// Syncs and closes every log, writes the checkpoints and the clean shutdown marker, and
+    /// releases the directories.
+    func run(makeView: () -> BrokerView) {
+        _ = context.directories.moves.suspend(durability: context.options.durability)
+        let maintenance = NodeMaintenance(view: makeView(), environment: context.environment)
         var failed: Set<String> = []
         recordFailures(of: maintenance.flushAll(), in: &failed)
         closeLogs(&failed)
@@ -21,23 +29,24 @@ extension NodeController {
         do throws(LogError) {
             try quorum.close()
         } catch {
-            environment.report(.recovery(.metadataLogNotClosed(reason: "\(error)")))
-            failed.insert(options.metadataDirectory)
+            context.report(.recovery(.metadataLogNotClosed(reason: "\(error)")))
+            failed.insert(context.options.metadataDirectory)
         }
         markClean(except: failed)
-        directories.releaseLocks()
+        context.directories.releaseLocks()
     }
 
     private func recordFailures(of outcome: NodeMaintenance.Outcome, in failed: inout Set<String>) {
         for (directory, error) in outcome.failures {
-            environment.report(.directory(.notClosed(directory, reason: "\(error)")))
+            context.report(.directory(.notClosed(directory, reason: "\(error)")))
             failed.insert(directory)
         }
     }
 
     private func closeLogs(_ failed: inout Set<String>) {
-        for cell in table.cells
-        where !failed.contains(cell.logDirectory) && directories.isOnline(cell.logDirectory) {
+        for cell in logs.table.cells
+        where !failed.contains(cell.logDirectory) && context.directories.isOnline(cell.logDirectory)
+        {
             let error: LogError? = cell.locked { replica in
                 do throws(LogError) {
                     try replica.log.close()
@@ -47,7 +56,7 @@ extension NodeController {
                 }
             }
             if let error {
-                environment.report(
+                context.report(
                     .recovery(.logNotClosed(cell.topicPartition, reason: "\(error)")))
                 failed.insert(cell.logDirectory)
             }
@@ -55,16 +64,16 @@ extension NodeController {
     }
 
     private func markClean(except failed: Set<String>) {
-        guard holdsPartitions else { return markUntouched() }
+        guard logs.stage != .unopened else { return markUntouched() }
         // Logs that were not opened may still need recovery.
-        guard hasOpenedPartitions else { return }
-        for directory in directories.online where !failed.contains(directory.path) {
+        guard logs.stage == .open else { return }
+        for directory in context.directories.online where !failed.contains(directory.path) {
             do throws(FileError) {
-                try Journal.remove(in: directory.path, environment.fileSystem)
-                try directory.cleanShutdownFile(in: environment.fileSystem)
-                    .write(brokerEpoch: lifecycle.hasFalseClaim ? -1 : brokerEpoch)
+                try Journal.remove(in: directory.path, context.fileSystem)
+                try directory.cleanShutdownFile(in: context.fileSystem)
+                    .write(brokerEpoch: hasFalseClaim ? -1 : brokerEpoch)
             } catch {
-                environment.report(.directory(.notClosed(directory.path, reason: "\(error)")))
+                context.report(.directory(.notClosed(directory.path, reason: "\(error)")))
             }
         }
     }
@@ -73,12 +82,13 @@ extension NodeController {
     /// are therefore unchanged. If the node had already registered, the marker gets that epoch,
     /// which the controller will compare against (KIP-966).
     private func markUntouched() {
-        for plan in lifecycle.plans where plan.wasClean && directories.isOnline(plan.directory) {
+        for plan in unopenedPlans
+        where plan.wasClean && context.directories.isOnline(plan.directory) {
             do throws(FileError) {
-                try CleanShutdownFile(in: plan.directory, fileSystem: environment.fileSystem)
+                try CleanShutdownFile(in: plan.directory, fileSystem: context.fileSystem)
                     .write(brokerEpoch: max(brokerEpoch, plan.brokerEpoch ?? -1))
             } catch {
-                environment.report(.directory(.notClosed(plan.directory, reason: "\(error)")))
+                context.report(.directory(.notClosed(plan.directory, reason: "\(error)")))
             }
         }
     }

@@ -159,7 +159,7 @@ private final class Forwarding: Resumable {
                 guard attempt == attempts, target != nil else { return }
                 target = nil
                 if let check { loop.delayed.removeOperation(check) }
-                take(outcome, on: loop, now)
+                handle(outcome, on: loop, now)
             }
         }
     }
@@ -173,7 +173,7 @@ private final class Forwarding: Resumable {
         loop.delayed.resume(self, at: now.deadline(afterMs: Self.retryMs))
     }
 
-    private func take(_ outcome: PeerOutcome, on loop: BrokerLoop, _ now: ClockReading) {
+    private func handle(_ outcome: PeerOutcome, on loop: BrokerLoop, _ now: ClockReading) {
         guard loop.isSuspended(ticket) else { return }
         switch outcome.decoded(EnvelopeResponse.self) {
         case .failure(.refused), .failure(.unreachable), .failure(.closed): later(on: loop, now)

@@ -169,7 +169,7 @@ struct PeerConnectionCore {
         self.reader = reader
         for body in bodies {
             guard id == self.id, !dialogue.inFlight.isEmpty else { return }
-            take(body, for: dialogue.takeOldestInFlight(), now)
+            handle(body, for: dialogue.takeOldestInFlight(), now)
         }
         if let fault, id == self.id { failConnection(fault.reason, now) }
         if case .ready = state { sendWaiting(now) }
@@ -299,7 +299,7 @@ struct PeerConnectionCore {
         effects.append(.send(id, frame.toArray()))
     }
 
-    private mutating func take(
+    private mutating func handle(
         _ body: [UInt8], for sent: OutgoingConnection<PeerRequest>.InFlight, _ now: ClockReading
     ) {
         if let request = sent.purpose {

@@ -10,7 +10,7 @@ public struct QuorumTraffic: Sendable {
 
     public init() {}
 
-    fileprivate mutating func note(_ effect: PeerEffect) {
+    fileprivate mutating func record(_ effect: PeerEffect) {
         switch effect {
         case .send(_, let bytes):
             requests += 1
@@ -138,7 +138,7 @@ public struct PeerConnections {
         guard var entry = cores.removeValue(forKey: slot) else { return }
         body(&entry.core)
         let added = entry.core.takeEffects()
-        if entry.key.lane == .quorumFetch { for effect in added { quorumTraffic.note(effect) } }
+        if entry.key.lane == .quorumFetch { for effect in added { quorumTraffic.record(effect) } }
         effects += added
         deadlines[slot] = entry.core.nextDeadline
         if entry.core.isIdle {

@@ -18,7 +18,7 @@ import Testing
         }
         try cluster.run(ms: 1000) {
             cluster.nodes.values.allSatisfy {
-                $0.serves && $0.controller.ownRegistration?.isActive == true
+                $0.serves && $0.controller.metadata.ownRegistration?.isActive == true
             }
         }
     }

@@ -352,19 +352,19 @@ import Testing
     @Test func writesLargeSnapshotInBackground() throws {
         let cluster = try TestCluster { _, options in options.snapshotBytes = 1 }
         for node in cluster.nodes.values {
-            node.controller.promptSnapshotPartitions = -1
+            node.controller.snapshots.maxInlinePartitions = -1
             node.holdsJobs = true
         }
         try cluster.runUntilServing()
         let active = try #require(cluster.active)
         let node = cluster[active]
-        #expect(node.controller.quorum.latestSnapshot == nil && node.controller.isWritingSnapshot)
+        #expect(node.controller.quorum.latestSnapshot == nil && node.controller.snapshots.isWriting)
         let created = try cluster.ask(active, creation("t"), controller: true)
         #expect(created.topics.map(\.errorCode) == [0])
         let end = node.controller.committedEnd
         node.runJobs()
         let first = try #require(node.controller.quorum.latestSnapshot)
-        #expect(first.endOffset < end && !node.controller.isWritingSnapshot)
+        #expect(first.endOffset < end && !node.controller.snapshots.isWriting)
         let more = try cluster.ask(active, creation("u"), controller: true)
         #expect(more.topics.map(\.errorCode) == [0])
         node.runJobs()

@@ -22,7 +22,7 @@ import Testing
     /// - Parameter epoch: The broker epoch, or `nil` if the node does not register.
     private func startAndStop(registered epoch: Int64? = nil) throws {
         let node = try start()
-        if let epoch { node.controller.lifecycle.epoch = epoch }
+        if let epoch { node.controller.lifecycle.registered(epoch: epoch, now: 0) }
         node.controller.stop()
     }
 

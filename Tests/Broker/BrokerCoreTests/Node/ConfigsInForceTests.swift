@@ -198,7 +198,7 @@ import Testing
                 ConfigRecord(
                     resourceType: 4, resourceName: "1", name: "listeners", value: "PLAINTEXT://:1"))
         ])
-        node.controller.settle()
+        node.controller.runUntilIdle()
         #expect(
             node.reports.all.contains {
                 $0.contains("does not apply these dynamic broker configs: listeners.")

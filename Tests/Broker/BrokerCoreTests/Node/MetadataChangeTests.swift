@@ -11,7 +11,7 @@ import Testing
     private func commit(_ records: [MetadataRecord], on node: TestNode) throws -> BrokerView {
         let active = try #require(node.controller.active)
         #expect(active.write(records) == .none)
-        node.controller.settle()
+        node.controller.runUntilIdle()
         return node.controller.currentView
     }
 
@@ -113,7 +113,7 @@ import Testing
             let before = image
             let fence = MetadataRecord.fenceBrokerRecord(.init(id: id, epoch: 100))
             try image.replay([isFenced ? fence : .unfenceBrokerRecord(.init(id: id, epoch: 100))])
-            lingering.note([id], before: before, after: image, now: now)
+            lingering.update([id], before: before, after: image, now: now)
         }
         for (id, now): (Int32, Int64) in [(1, 0), (2, 10), (3, 500), (4, 1010), (5, 1011)] {
             try set(id, isFenced: true, at: now)

@@ -37,8 +37,8 @@ extension TestNode {
             controller: Controller(image: image, settings: view.controller.settings),
             activeController: view.activeController, imageOffset: view.imageOffset,
             settings: view.settings, directories: view.directories,
-            logLevels: view.logLevels, topics: controller.table.topics,
-            idsByName: controller.table.idsByName,
+            logLevels: view.logLevels, topics: controller.logs.table.topics,
+            idsByName: controller.logs.table.idsByName,
             coordinators: view.coordinators)
         for loop in loops { loop.published(changed) }
     }

@@ -10,7 +10,7 @@ extension TestNode {
     /// Appends metadata records without validation, as another implementation's controller would.
     func appendMetadata(_ records: [MetadataRecord]) throws {
         #expect(try #require(controller.active).write(records) == KafkaError.none)
-        controller.settle()
+        controller.runUntilIdle()
         maintain { _ in .init() }
     }
 

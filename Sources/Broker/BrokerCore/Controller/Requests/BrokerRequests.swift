@@ -45,7 +45,7 @@ extension BrokerHeartbeatRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
         active.collectHeartbeats()
         if active.image.brokers[brokerID]?.epoch == brokerEpoch {
-            active.heard(
+            active.recordHeartbeat(
                 from: brokerID, epoch: brokerEpoch, metadataOffset: currentMetadataOffset,
                 now: active.clock().monotonicMs)
             active.sessions.recordFailed(offlineLogDirs, of: brokerID)

@@ -92,7 +92,7 @@ public struct DiskJob: Sendable {
         switch work {
         case .steps(let steps):
             var results = run(steps)
-            settleDirectories(&results)
+            syncDirectories(&results)
             return DiskJobResult(outcome: .steps(steps, results))
         case .removals(var due):
             var strays: [String] = []
@@ -207,7 +207,7 @@ public struct DiskJob: Sendable {
     }
 
     /// Makes the renames durable, syncing each log directory once.
-    private func settleDirectories(_ results: inout [LogOperationResult]) {
+    private func syncDirectories(_ results: inout [LogOperationResult]) {
         var touched: [String: [Int]] = [:]
         for (index, result) in results.enumerated() {
             guard case .discarded(let plan) = result else { continue }

@@ -1,77 +1,70 @@
-import ClusterController
-import KafkaConfig
+import BrokerMetrics
 import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MetadataQuorum
 
-/// The node's handling of disk failures.
-extension NodeController {
-    /// Takes a directory offline after an I/O error. The node fails if it was the metadata log's
+/// Takes failed log directories out of service, and fails the node when it cannot continue.
+final class NodeFailures {
+    private let context: NodeContext
+    private let logs: LocalLogs
+    private let directoryReports: DirectoryReports
+    private let role: ControllerRole
+    private let producerIDs: ProducerIDBlock
+
+    init(
+        _ context: NodeContext, logs: LocalLogs, directoryReports: DirectoryReports,
+        role: ControllerRole, producerIDs: ProducerIDBlock
+    ) {
+        self.context = context
+        self.logs = logs
+        self.directoryReports = directoryReports
+        self.role = role
+        self.producerIDs = producerIDs
+    }
+
+    /// Returns whether a file operation only lacked a file descriptor and left every log usable.
+    func isTransient(_ error: FileError, in directory: String) -> Bool {
+        error.isOutOfDescriptors
+            && logs.table.cells(in: directory).allSatisfy { $0.locked { $0.log.failure == nil } }
+    }
+
+    /// Takes a log directory and its replicas offline. The node fails if it was the metadata log's
     /// directory or the last log directory.
-    public func fail(directory: String, reason: String) {
-        takeOffline(directory, reason: reason)
-        settle()
-    }
-
-    /// Takes a directory offline after a failed file operation, unless the operation only lacked a
-    /// file descriptor and left every log usable: the client or the next round then retries it.
-    public func fail(directory: String, error: FileError) {
-        if error.isOutOfDescriptors,
-            table.cells(in: directory).allSatisfy({ $0.locked { $0.log.failure == nil } })
-        {
-            return environment.report(.directory(.outOfDescriptors(reason: error.description)))
-        }
-        fail(directory: directory, reason: error.description)
-    }
-
-    /// Takes a log directory and its replicas offline from within another operation, which
-    /// afterwards processes the resulting work (`settle`).
     func takeOffline(_ directory: String, reason: String) {
-        let id = directories.all.first { $0.path == directory }?.id
-        guard directories.fail(directory, reason: reason) else { return }
+        let id = context.directories.all.first { $0.path == directory }?.id
+        guard context.directories.fail(directory, reason: reason) else { return }
         sometimes(.directoryFails)
-        environment.report(.directory(.failed(directory, reason: reason)))
-        effects.wakes += table.fail(directory: directory, reason: reason)
-        effects.wakes += directories.moves.directoryFailed(
-            directory, durability: options.durability)
-        publish()
-        if directory == options.metadataDirectory { return metadataFailed(reason) }
-        if directories.online.isEmpty {
-            return end("all log directories have failed; the last one was \(directory): \(reason)")
+        context.report(.directory(.failed(directory, reason: reason)))
+        context.wake(logs.table.fail(directory: directory, reason: reason))
+        context.wake(
+            context.directories.moves.directoryFailed(
+                directory, durability: context.options.durability))
+        logs.publish()
+        if directory == context.options.metadataDirectory { return metadataFailed(reason) }
+        if context.directories.online.isEmpty {
+            return failNode(
+                "all log directories have failed; the last one was \(directory): \(reason)")
         }
-        if let id { controllerUpdates.recordDirectoryLoss(of: id) }
+        if let id { directoryReports.recordLoss(of: id) }
     }
 
     /// Fails the node, which cannot continue without its metadata log.
     func metadataFailed(_ reason: String) {
         sometimes(.metadataDirectoryFails)
-        _ = directories.fail(options.metadataDirectory, reason: reason)
-        effects.wakes += table.fail(directory: options.metadataDirectory, reason: reason)
-        end("the metadata log directory \(options.metadataDirectory) failed: \(reason)")
+        let directory = context.options.metadataDirectory
+        _ = context.directories.fail(directory, reason: reason)
+        context.wake(logs.table.fail(directory: directory, reason: reason))
+        failNode("the metadata log directory \(directory) failed: \(reason)")
     }
 
     /// Marks the node as failed and fails all requests that are waiting for the controller.
-    func end(_ reason: String) {
-        guard failure == nil else { return }
-        failure = reason
-        effects.failure = reason
-        for (sink, message) in active?.resign(.kafkaStorageError) ?? [] {
-            deliver(message, to: sink)
-        }
-        active = nil
-        while !localResponses.isEmpty { localResponses.removeFirst()() }
-        failProducerIDRequests(.coordinatorNotAvailable)
-        publish()
-    }
-
-    /// Keeps new partitions out of the directories that `cordoned.log.dirs` names (KIP-1066).
-    func cordonDirectories() {
-        let paths = controller.brokerConfigs.list("cordoned.log.dirs")
-        let wanted = Set(paths.contains("*") ? directories.all.map(\.path) : paths)
-        guard Set(directories.all.filter(\.isCordoned).map(\.path)) != wanted else { return }
-        directories.cordon(wanted)
-        controllerUpdates.recordCordons()
+    func failNode(_ reason: String) {
+        guard context.failure == nil else { return }
+        context.recordFailure(reason)
+        role.abort()
+        producerIDs.failWaiters(.coordinatorNotAvailable)
+        logs.publish()
     }
 }
 

@@ -1,72 +1,92 @@
 import BrokerMetrics
 import ClusterController
-import Coordinators
 import KafkaWire
 import LogStorage
 import Replication
 
-extension NodeController {
-    /// Opens the logs found in the directories on I/O threads, and sets aside those that no longer
-    /// belong to a topic.
-    func openPartitions(_ plans: [LogDirectoryPlan]) {
-        holdsPartitions = true
-        cordonDirectories()
-        topicChanges = GroupTopicChanges(since: committedEnd.rawValue - 1)
+/// Decides which of the logs found at startup are opened, and detects replicas that lost records.
+final class PartitionStartup {
+    private let context: NodeContext
+    private let metadata: CommittedMetadata
+    private let logs: LocalLogs
+    private let removals: ReplicaRemovals
+    private let moves: MoveRecovery
+    /// The contents of the log directories, kept until they are opened.
+    private(set) var plans: [LogDirectoryPlan]
+    /// Whether a replica has lost committed records that another broker may have.
+    private(set) var hasLostRecords = false
+
+    init(
+        _ context: NodeContext, metadata: CommittedMetadata, logs: LocalLogs,
+        removals: ReplicaRemovals, failures: NodeFailures, plans: [LogDirectoryPlan]
+    ) {
+        self.context = context
+        self.metadata = metadata
+        self.logs = logs
+        self.removals = removals
+        self.plans = plans
+        moves = MoveRecovery(context, table: logs.table, removals: removals, failures: failures)
+    }
+
+    /// Returns the logs to open, and sets aside those that no longer belong to a topic.
+    func selectLogs() -> [PlannedOpen] {
+        defer { plans = [] }
         var opens: [PlannedOpen] = []
-        let unknown = "does not belong to any topic in this cluster"
-        reportMissingReplicas(plans)
+        reportMissingReplicas()
         for plan in plans {
-            for path in plan.stray { noteStray(path) }
-            for path in plan.deleted {
-                pendingDeletions.add(path, due: clock().wallMs, isDirectory: true)
-            }
+            for path in plan.stray { removals.recordStray(path) }
+            for path in plan.deleted { removals.scheduleDeletion(of: path, isDirectory: true) }
             for load in plan.future {
-                if let planned = planOpen(load, in: plan.directory) {
-                    foundCopies.append(planned)
-                } else {
-                    removeUnserved(load, in: plan.directory, unknown)
-                }
+                if let future = planOrRemove(load, in: plan.directory) { moves.add(future) }
             }
-            for load in plan.current {
-                if let planned = planOpen(load, in: plan.directory) {
-                    opens.append(planned)
-                } else {
-                    removeUnserved(load, in: plan.directory, unknown)
-                }
-            }
+            opens += plan.current.compactMap { planOrRemove($0, in: plan.directory) }
         }
-        unplaceCopies(&opens, &foundCopies)
+        moves.unplaceCopies(&opens)
         setAsideDuplicates(&opens)
-        adoptAbandonedCopies(&opens, &foundCopies)
-        for open in opens { logOperations.add(.open(open)) }
-        if opens.isEmpty { finishOpening() }
-        scheduleLogOperations()
+        moves.adoptAbandonedCopies(&opens)
+        return opens
     }
 
-    /// Finishes startup once the logs on disk are open. Catches up with the image, which may have
-    /// changed meanwhile; from now on, partitions follow it.
-    func finishOpening() {
-        hasOpenedPartitions = true
-        directories.partitionsAreOpen()
-        for cell in table.cells where !isAssignedHere(cell.topicID, cell.topicPartition.partition) {
-            removeReplica(cell)
+    /// Adds a log that has been opened to the table.
+    func adopt(_ opened: OpenedPartition, _ plan: PlannedOpen) {
+        logs.table.damage.opened(opened.log)
+        guard context.directories.isOnline(plan.directory) else { return }
+        if opened.log.logEndOffset < plan.load.highWatermark {
+            reportIncomplete(
+                opened.log.topicPartition, in: plan.directory, end: opened.log.logEndOffset,
+                highWatermark: plan.load.highWatermark)
         }
-        finishTopicDeletions()
-        resumeMoves(foundCopies)
-        foundCopies = []
-        adoptRoles()
-        publish()
+        opened.log.config = logs.config(of: plan.topic.name)
+        if opened.log.hasRemoteHead, metadata.controller.tieringMode(of: plan.topic.name) == nil {
+            opened.log.dropRemoteHead()
+        }
+        // The checkpoint is beyond the log end if the node crashed right after a truncation.
+        let cleaned = min(plan.load.cleanedOffset, opened.log.logEndOffset)
+        logs.table.adopt(opened, of: plan.topic)
+        if cleaned > .zero {
+            context.directories.recordCleaned(
+                opened.log.topicPartition, to: cleaned, in: plan.directory)
+        }
+        context.directories.countPartitions(1, in: plan.directory)
     }
 
-    /// Returns the plan for opening a log, or `nil` if its partition is not assigned to this node.
-    private func planOpen(_ load: LogDirectoryPlan.Load, in directory: String) -> PlannedOpen? {
+    /// Resumes the unfinished moves between log directories, once all logs are open.
+    func resumeMoves() { moves.resumeMoves() }
+
+    /// Returns the plan for opening a log. If its partition is not assigned to this node, deletes
+    /// the log or sets it aside, and returns `nil`.
+    private func planOrRemove(_ load: LogDirectoryPlan.Load, in directory: String) -> PlannedOpen? {
         let name = load.name.topicPartition
-        guard let topic = controller.image.topics[name.topic],
+        guard let topic = metadata.image.topics[name.topic],
             let partition = topic[name.partition],
-            partition.hasReplica(on: options.nodeID.rawValue)
-        else { return nil }
+            partition.hasReplica(on: context.nodeID)
+        else {
+            let reason = "does not belong to any topic in this cluster"
+            removals.removeUnserved(load, in: directory, reason)
+            return nil
+        }
         return PlannedOpen(
-            load: load, directory: directory, topic: topic, config: config(of: topic.name))
+            load: load, directory: directory, topic: topic, config: logs.config(of: topic.name))
     }
 
     /// Resolves partitions found in two directories: keeps the one that the image names, or else
@@ -79,17 +99,18 @@ extension NodeController {
                 chosen[name] = open
                 continue
             }
-            let named = open.topic[name.partition]?.directory(of: options.nodeID.rawValue)
-            let isNamed = directories.all.first { $0.path == open.directory }?.id == named
+            let named = open.topic[name.partition]?.directory(of: context.nodeID)
+            let isNamed = context.directories.all.first { $0.path == open.directory }?.id == named
             chosen[name] = isNamed ? open : other
             let double = isNamed ? other : open
-            setAsideStray(double.load, in: double.directory, "also exists in another log directory")
+            removals.setAsideStray(
+                double.load, in: double.directory, "also exists in another log directory")
         }
         opens.removeAll { chosen[$0.load.name.topicPartition]?.directory != $0.directory }
     }
 
     /// Reports the assigned replicas that had committed records and are in no log directory.
-    private func reportMissingReplicas(_ plans: [LogDirectoryPlan]) {
+    private func reportMissingReplicas() {
         let found = Set(plans.flatMap(\.current).map(\.name.topicPartition))
         for plan in plans {
             let missing = plan.highWatermarks.filter { $0.value > .zero && !found.contains($0.key) }
@@ -101,27 +122,28 @@ extension NodeController {
 
     /// Reports a replica that has lost committed records. If another broker may have them, this one
     /// withdraws its claim of a clean shutdown, so that the other is elected (KIP-966).
-    func reportIncomplete(
+    private func reportIncomplete(
         _ name: TopicPartition, in directory: String, end: Offset?, highWatermark: Offset
     ) {
-        guard let partition = controller.image.topics[name.topic]?[name.partition],
-            partition.hasReplica(on: options.nodeID.rawValue)
+        guard let partition = metadata.image.topics[name.topic]?[name.partition],
+            partition.hasReplica(on: context.nodeID)
         else { return }
-        environment.report(
+        context.report(
             .directory(
                 .replicaIncomplete(
                     path: "\(directory)/\(name)", end: end?.rawValue,
                     highWatermark: highWatermark.rawValue)))
-        if partition.replicas.count > 1 { lifecycle.recordDataLoss() }
+        if partition.replicas.count > 1 { hasLostRecords = true }
     }
+}
 
-    /// Creates the image's partitions that are not on disk, and assigns all partitions their roles.
-    private func adoptRoles() {
-        for topic in controller.image.topics.sorted {
-            for partition in topic.partitions
-            where partition.hasReplica(on: options.nodeID.rawValue) {
-                update(partition.id, of: topic, isNew: false)
-            }
-        }
+extension NodeEvent {
+    /// Creates the event that reports that log recovery truncated a log and moved the data after
+    /// its new end to a separate directory.
+    init(_ found: SetAside) {
+        self = .recovery(
+            .logEndSetAside(
+                path: found.log, end: found.logEndOffset,
+                files: found.files, bytes: found.bytes, kept: found.directory))
     }
 }

@@ -17,9 +17,3 @@ extension BrokerView {
         allCells.contains { $0.locked(condition) }
     }
 }
-
-extension NodeController {
-    /// When `removeDueFiles` next has work, in milliseconds since 1970; `nil` if no file is waiting
-    /// for deletion.
-    public var nextFileRemoval: Int64? { pendingDeletions.nextDue }
-}

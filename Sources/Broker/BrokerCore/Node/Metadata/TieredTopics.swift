@@ -1,4 +1,3 @@
-import BrokerMetrics
 import ClusterController
 import KafkaConfig
 import KafkaWire
@@ -52,62 +51,28 @@ struct TieredTopics {
             + "remote.log.delete.on.disable=true on these topics, which deletes their remote "
             + "records"
     }
-}
 
-extension NodeController {
     /// Returns whether `topic` needs a remote store that this node does not have.
-    func lacksStore(for topic: String, in image: MetadataImage) -> Bool {
+    func lacksStore(for topic: String, in image: MetadataImage, _ stores: RemoteStores) -> Bool {
         let configs = image.configs[.topic(topic)]
-        if configs["martlet.remote.source.topic"] != nil { return environment.stores.source == nil }
-        guard environment.stores.own == nil else { return false }
+        if configs["martlet.remote.source.topic"] != nil { return stores.source == nil }
+        guard stores.own == nil else { return false }
         // The controller sets the owner before any broker uploads a segment.
         if image.configs[.allBrokers]["martlet.remote.owner"] != nil {
-            return configs.value(TieredTopics.configKey) == .boolean(true)
+            return configs.value(Self.configKey) == .boolean(true)
         }
-        return tieredTopics.contains(topic) { image.configs[.topic($0)] }
+        return contains(topic) { image.configs[.topic($0)] }
     }
 
     /// Returns why this node must not open its logs according to the committed metadata, if at all.
-    func missingStoreFailure() -> String? {
+    func missingStoreFailure(_ controller: Controller, _ stores: RemoteStores) -> String? {
         let image = controller.image
         // A read-only topic has no records on this node that opening it could lose.
-        return TieredTopics.startFailure(
-            tieredTopics.traces.replicas.filter {
+        return Self.startFailure(
+            traces.replicas.filter {
                 let topic = $0.partition.topic
-                return lacksStore(for: topic, in: image)
-                    && controller.topicConfigs(of: topic).flag(TieredTopics.configKey)
+                return lacksStore(for: topic, in: image, stores)
+                    && controller.topicConfigs(of: topic).flag(Self.configKey)
             })
-    }
-
-    /// Takes this node's replica of a tiered partition offline, or leaves it uncreated, and reports
-    /// it as lost so that the controller moves leadership and shrinks the ISR.
-    func withholdTieredReplica(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
-        if let cell = table.topics[topic.id]?[partition] {
-            effects.wakes += table.takeOffline(cell, reason: "the topic uses tiered storage")
-        }
-        environment.report(.log(.tieredReplicaOffline(topic: topic.name)))
-        // Report the replica as lost unless it is the last member of the ISR. That member stays in
-        // the ISR, and so leads again once it has a store, or the topic no longer needs one.
-        if controller.image.metadataVersion.supportsDirectories,
-            image.isr.contains(where: { $0 != options.nodeID.rawValue }),
-            image.directory(of: options.nodeID.rawValue) != DirectoryID.lost
-        {
-            controllerUpdates.placed.append((topic.id, partition, DirectoryID.lost))
-        }
-    }
-
-    /// Updates the replicas of the topics that a config change made tiered, or local again.
-    func applyTieringChanges(_ delta: MetadataDelta, since before: MetadataImage) {
-        let names =
-            delta.configs.contains(.topic(TieredTopics.metadataTopic))
-            ? controller.image.topics.sorted.map(\.name)
-            : delta.sortedConfigs.filter { $0.type == .topic }.map(\.name)
-        for name in names {
-            guard lacksStore(for: name, in: before) != lacksStore(for: name, in: controller.image),
-                let topic = controller.image.topics[name],
-                !delta.createdTopics.contains(topic.id)
-            else { continue }
-            for partition in topic.partitions { update(partition.id, of: topic, isNew: false) }
-        }
     }
 }

@@ -4,6 +4,7 @@ import KafkaConnection
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import MetadataQuorum
 
 /// This broker's registration state with the controller.
 ///
@@ -12,129 +13,112 @@ import LogStorage
 /// controller approves the shutdown) `gone`. Heartbeats maintain the session from `registered` on
 /// and request unfencing from `serving` on. A broker whose id another process has taken registers
 /// again.
-struct BrokerLifecycle {
-    enum Stage { case unregistered, registered, serving, leaving, gone }
-
-    var stage = Stage.unregistered
-    /// The broker epoch of the registration; -1 before registering.
-    var epoch: Int64 = -1
-    private(set) var incarnationID: KafkaUUID
-    /// The contents of the log directories, kept until they are opened.
-    var plans: [LogDirectoryPlan]
-    /// The broker epoch in the clean shutdown markers of the previous process; `nil` if they do not
-    /// prove a clean shutdown.
-    private var provenEpoch: Int64?
-    /// Whether the registration claimed a clean shutdown, but a replica has lost records.
-    private(set) var hasFalseClaim = false
-    /// The previous broker epoch to send in BrokerRegistration, as proof that no data was lost
-    /// since: this process's epoch if it has registered, else that of the last clean shutdown, else
-    /// -1.
-    var previousEpoch: Int64 { epoch >= 0 ? epoch : provenEpoch ?? -1 }
-    /// Whether the broker has started accepting clients.
-    var hasServed = false
-    /// Whether a request to the active controller is in flight.
-    var isAsking = false
-    /// The destination of the heartbeat in flight, if any.
-    var heartbeatTarget: ControllerLocation?
-    /// The number of heartbeats sent. Only the outcome of the latest one counts.
-    var heartbeats = 0
-    /// Whether the next heartbeat must follow the one in flight immediately.
-    var isHeartbeatUrgent = false
-    /// The number of consecutive failed requests.
-    var failures = 0
-    /// When to send the next registration request or heartbeat, in monotonic ms.
-    var nextAttempt: Int64
-    /// The deadline for registration, after which the node fails.
-    var registrationDeadline: Int64
-    let registrationTimeoutMs: Int64
-    let heartbeatMs: Int64
-    /// The error of the last heartbeat, kept so that it is reported only once.
-    var refusal = KafkaError.none
+final class BrokerLifecycle {
+    private enum Stage { case unregistered, registered, serving, leaving, gone }
 
     /// The backoff after a failed request. For registrations and heartbeats it doubles with each
     /// further failure, up to `maxRetryMs`.
     static let retryMs: Int64 = 100
-    static let maxRetryMs: Int64 = 1000
+    private static let maxRetryMs: Int64 = 1000
 
-    /// Returns the heartbeat interval during controlled shutdown. It grows with the number of
-    /// brokers, as does the time until all of them know the new leaders.
-    static func leavingMs(brokers: Int) -> Int64 { min(max(50, Int64(brokers / 2)), 500) }
+    private let context: NodeContext
+    private let metadata: CommittedMetadata
+    private let quorum: QuorumReplica
+    private let channel: ControllerChannel
+    private let heartbeats: BrokerHeartbeats
+    private let partitions: LocalPartitions
+    private let failures: NodeFailures
+    private var stage = Stage.unregistered
+    /// The broker epoch of the registration; -1 before registering.
+    private(set) var epoch: Int64 = -1
+    private(set) var incarnationID: KafkaUUID
+    /// The broker epoch in the clean shutdown markers of the previous process; `nil` if they do not
+    /// prove a clean shutdown.
+    private var provenEpoch: Int64?
+    /// Whether the broker has started accepting clients.
+    private var hasServed = false
+    /// Whether a BrokerRegistration request is in flight.
+    private var isRegistering = false
+    /// The number of consecutive failed requests.
+    private var failedAttempts = 0
+    /// When to send the next registration request or heartbeat, in monotonic ms.
+    private var nextAttempt: Int64
+    /// The deadline for registration, after which the node fails.
+    private var registrationDeadline: Int64
+    private let registrationTimeoutMs: Int64
+    /// Until when registration waits for the check of the metadata history, in monotonic ms.
+    private var historyDeadline: Int64?
+    /// The error of the last heartbeat, kept so that it is reported only once.
+    private var lastRejection = KafkaError.none
 
     init(
-        incarnationID: KafkaUUID, plans: [LogDirectoryPlan], configuredDirectories: Int,
-        _ controller: Controller, now: Int64
+        _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica,
+        channel: ControllerChannel, heartbeats: BrokerHeartbeats, partitions: LocalPartitions,
+        failures: NodeFailures
     ) {
-        let configs = controller.brokerConfigs
-        self.incarnationID = incarnationID
-        self.plans = plans
+        self.context = context
+        self.metadata = metadata
+        self.quorum = quorum
+        self.channel = channel
+        self.heartbeats = heartbeats
+        self.partitions = partitions
+        self.failures = failures
+        incarnationID = context.randomUUID()
         provenEpoch = LogDirectoryScan.provenBrokerEpoch(
-            plans, configuredDirectories: configuredDirectories)
+            partitions.unopenedPlans, configuredDirectories: context.options.logDirectories.count)
+        let (configs, now) = (metadata.controller.brokerConfigs, context.clock().monotonicMs)
         nextAttempt = now
         registrationTimeoutMs = configs.number("initial.broker.registration.timeout.ms")
         registrationDeadline = now + registrationTimeoutMs
-        heartbeatMs = configs.number("broker.heartbeat.interval.ms")
     }
 
-    /// Until when registration waits for the check of the metadata history, in monotonic ms.
-    var historyDeadline: Int64?
+    /// Whether the broker is registered, has opened its partitions and is not shutting down.
+    var isServing: Bool { stage == .serving }
+    /// Whether the broker leads nothing any more, and this node has finished resigning.
+    var hasLeft: Bool { stage == .gone && !quorum.isResigning }
     /// When the last successful heartbeat response arrived, in monotonic ms.
-    var heardMs = Int64.min
+    var lastContactMs: Int64 { heartbeats.lastContactMs }
+    /// Whether the registration claimed a clean shutdown, but a replica has lost records.
+    var hasFalseClaim: Bool { provenEpoch != nil && partitions.hasLostRecords }
+    private var isInFlight: Bool { isRegistering || heartbeats.isInFlight }
+
+    /// The previous broker epoch to send in BrokerRegistration, as proof that no data was lost
+    /// since: this process's epoch if it has registered, else that of the last clean shutdown, else
+    /// -1.
+    var previousEpoch: Int64 { epoch >= 0 ? epoch : provenEpoch ?? -1 }
+
     /// When the next registration request or heartbeat is due, in monotonic ms; `.max` while one is
     /// in flight or after shutdown.
-    var nextAction: Int64 { isAsking || stage == .gone ? .max : nextAttempt }
+    var nextAction: Int64 { isInFlight || stage == .gone ? .max : nextAttempt }
 
-    /// Records that a replica lacks records that it had at the last shutdown.
-    mutating func recordDataLoss() { hasFalseClaim = provenEpoch != nil }
+    /// Ends the wait for the next request, so that a new controller is contacted immediately.
+    func controllerChanged(now: Int64) { nextAttempt = min(nextAttempt, now) }
 
-    /// Registers again as after an unclean shutdown, which takes a new incarnation. The controller
-    /// accepts it once the session of the first has expired.
-    mutating func withdrawClaim(as incarnationID: KafkaUUID, now: Int64) {
-        self.incarnationID = incarnationID
-        (stage, epoch, provenEpoch, hasFalseClaim) = (.unregistered, -1, nil, false)
-        registrationDeadline = now + registrationTimeoutMs
-        nextAttempt = now
-    }
-
-    /// Schedules the retry of a failed request.
-    mutating func backOff(now: Int64, using random: inout SplitMix64) {
-        failures += 1
-        let longest = min(max(heartbeatMs, Self.retryMs), Self.maxRetryMs)
-        let backoff = Backoff(first: Self.retryMs, longest: longest)
-        nextAttempt = now + backoff.pause(after: failures, using: &random)
-    }
-}
-
-extension NodeController {
-    /// Runs the next step of this broker's lifecycle, if one is due.
-    func stepLifecycle(now: Int64) -> Bool {
-        if let target = lifecycle.heartbeatTarget, knowsController, controllerLocation != target {
-            // Do not wait for a controller that has been replaced, because it may be hung.
-            lifecycle.heartbeats += 1
-            lifecycle.heartbeatTarget = nil
-            lifecycle.isAsking = false
-        }
-        guard options.isBroker, !lifecycle.isAsking else { return false }
-        switch lifecycle.stage {
+    /// Runs the next step of the lifecycle. Returns `false` if none is due.
+    func step(now: Int64) -> Bool {
+        if heartbeats.hasDirectoryChanges, stage == .serving { nextAttempt = .min }
+        heartbeats.abandonIfControllerChanged()
+        guard context.options.isBroker, !isInFlight else { return false }
+        switch stage {
         case .gone: return false
         case .registered where stepOpening(now: now): return true
         case .unregistered where !quorum.sharesHistory:
             awaitHistoryCheck(now: now)
             return false
-        case .unregistered, .registered, .serving, .leaving: lifecycle.historyDeadline = nil
+        case .unregistered, .registered, .serving, .leaving: historyDeadline = nil
         }
-        guard now >= lifecycle.nextAttempt, knowsController else { return false }
-        lifecycle.isAsking = true
-        if lifecycle.stage == .unregistered { register() } else { sendHeartbeat() }
+        guard now >= nextAttempt, channel.knowsController else { return false }
+        if stage == .unregistered { register() } else { sendHeartbeat() }
         return true
     }
 
     /// Ends the node if a known controller stays unreachable, as a failing registration does.
     private func awaitHistoryCheck(now: Int64) {
-        guard knowsController else { return lifecycle.historyDeadline = nil }
-        let deadline = lifecycle.historyDeadline ?? now + lifecycle.registrationTimeoutMs
-        lifecycle.historyDeadline = deadline
+        guard channel.knowsController else { return historyDeadline = nil }
+        let deadline = historyDeadline ?? now + registrationTimeoutMs
+        historyDeadline = deadline
         guard now >= deadline else { return }
-        end(
+        failures.failNode(
             "could not register the broker: the active controller did not serve its metadata log "
                 + "within initial.broker.registration.timeout.ms; check that the controllers are "
                 + "running and reachable")
@@ -142,28 +126,26 @@ extension NodeController {
 
     /// Opens the partitions once the metadata has caught up, and starts serving once they are open.
     private func stepOpening(now: Int64) -> Bool {
-        guard ownRegistration?.epoch == lifecycle.epoch else { return false }
-        if !holdsPartitions {
-            // The metadata checked at startup may have been behind the cluster's.
-            if let reason = missingStoreFailure() {
-                end(reason)
-                return true
-            }
-            let plans = lifecycle.plans
-            lifecycle.plans = []
-            openPartitions(plans)
+        guard metadata.ownRegistration?.epoch == epoch else { return false }
+        if partitions.beginOpening() { return true }
+        guard partitions.isReady else { return false }
+        if hasFalseClaim {
+            withdrawClaim(now: now)
             return true
         }
-        guard hasOpenedPartitions, logOperations.isEmpty else { return false }
-        if lifecycle.hasFalseClaim {
-            lifecycle.withdrawClaim(as: KafkaUUID.random(using: &random), now: now)
-            return true
-        }
-        lifecycle.stage = .serving
-        if !lifecycle.hasServed { effects.serves = true }
-        lifecycle.hasServed = true
-        lifecycle.nextAttempt = now
+        stage = .serving
+        if !hasServed { context.startServing() }
+        hasServed = true
+        nextAttempt = now
         return true
+    }
+
+    /// Schedules the retry of a failed request.
+    private func backOff(now: Int64) {
+        failedAttempts += 1
+        let longest = min(max(heartbeats.intervalMs, Self.retryMs), Self.maxRetryMs)
+        let backoff = Backoff(first: Self.retryMs, longest: longest)
+        nextAttempt = now + backoff.pause(after: failedAttempts, using: &context.random)
     }
 
     // MARK: Registration
@@ -171,33 +153,39 @@ extension NodeController {
     /// Registers this process as a broker, fenced; its epoch is the registration's offset.
     private func register() {
         var request = BrokerRegistrationRequest()
-        request.brokerID = options.nodeID.rawValue
-        request.clusterID = controller.settings.clusterID
-        request.incarnationID = lifecycle.incarnationID
-        request.listeners = options.listeners.map {
+        request.brokerID = context.nodeID
+        request.clusterID = metadata.controller.settings.clusterID
+        request.incarnationID = incarnationID
+        request.listeners = context.options.listeners.map {
             .init(
                 name: $0.name, host: $0.host, port: $0.port, securityProtocol: $0.securityProtocol)
         }
-        request.features = registeredFeatures.map {
+        request.features = metadata.registeredFeatures.map {
             .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
         }
-        request.rack = options.rack
-        request.logDirs = directories.online.compactMap(\.id).sorted()
-        request.previousBrokerEpoch = lifecycle.previousEpoch
-        sendRequest(request, lane: .heartbeat) { [unowned self] result in
-            lifecycle.isAsking = false
-            let now = clock().monotonicMs
+        request.rack = context.options.rack
+        request.logDirs = context.directories.online.compactMap(\.id).sorted()
+        request.previousBrokerEpoch = previousEpoch
+        isRegistering = true
+        channel.send(request, lane: .heartbeat) { [unowned self] result in
+            isRegistering = false
+            let now = context.clock().monotonicMs
             switch result {
             case .success(let response) where response.errorCode == 0:
-                lifecycle.epoch = response.brokerEpoch
-                lifecycle.stage = .registered
-                lifecycle.failures = 0
-                lifecycle.nextAttempt = now
+                registered(epoch: response.brokerEpoch, now: now)
             case .success(let response):
                 registrationFailed(KafkaError(code: response.errorCode), now)
             case .failure(let error): registrationFailed(error, now)
             }
         }
+    }
+
+    /// Records that the controller has accepted the registration.
+    func registered(epoch: Int64, now: Int64) {
+        self.epoch = epoch
+        stage = .registered
+        failedAttempts = 0
+        nextAttempt = now
     }
 
     private func registrationFailed(_ error: KafkaError, _ now: Int64) {
@@ -206,94 +194,26 @@ extension NodeController {
             case .inconsistentClusterID, .invalidRegistration, .unsupportedVersion,
                 .clusterAuthorizationFailed:
                 true
-            default: now >= lifecycle.registrationDeadline
+            default: now >= registrationDeadline
             }
         sometimes(.registrationRetried, when: !isFinal)
         if isFinal {
             let remedy =
                 error == .duplicateBrokerRegistration
-                ? ". Another running broker has node.id \(options.nodeID.rawValue); give each "
+                ? ". Another running broker has node.id \(context.nodeID); give each "
                     + "node a unique one" : ""
-            return end("could not register the broker: \(error.name)\(remedy)")
+            return failures.failNode("could not register the broker: \(error.name)\(remedy)")
         }
-        lifecycle.backOff(now: now, using: &random)
+        backOff(now: now)
     }
 
-    // MARK: Heartbeats
-
-    private func sendHeartbeat() {
-        var request = BrokerHeartbeatRequest()
-        request.brokerID = options.nodeID.rawValue
-        request.brokerEpoch = lifecycle.epoch
-        request.currentMetadataOffset = committedEnd.rawValue - 1
-        // Stay fenced until the controller has received this broker's failed and cordoned log
-        // directories, because unfencing may make the broker a leader.
-        let isFirstReport =
-            controllerUpdates.reportsDirectories && ownRegistration?.isFenced ?? true
-        request.wantFence = lifecycle.stage == .registered || isFirstReport
-        request.wantShutDown = lifecycle.stage == .leaving
-        request.offlineLogDirs = controllerUpdates.lostDirectories
-        if controllerUpdates.cordons {
-            request.cordonedLogDirs =
-                directories.all.filter(\.isCordoned).compactMap(\.id).sorted()
-        }
-        send(request, repeatsImmediately: isFirstReport)
-    }
-
-    private func send(_ request: BrokerHeartbeatRequest, repeatsImmediately: Bool) {
-        let reported = controllerUpdates.directoryChanges
-        let target = controllerLocation
-        lifecycle.heartbeats += 1
-        lifecycle.heartbeatTarget = target
-        lifecycle.isHeartbeatUrgent = repeatsImmediately
-        let number = lifecycle.heartbeats
-        quorum.brokerCount = controller.image.brokers.count
-        quorum.heartbeatSent(now: quorumTime)
-        sendRequest(request, lane: .heartbeat) { [unowned self] result in
-            guard number == lifecycle.heartbeats else { return }
-            lifecycle.isAsking = false
-            lifecycle.heartbeatTarget = nil
-            let now = clock().monotonicMs
-            switch result {
-            case .success(let response) where response.errorCode == 0:
-                controllerUpdates.reportedDirectoryChanges = reported
-                return heartbeatCompleted(response, by: target, now)
-            case .success(let response): heartbeatRefused(KafkaError(code: response.errorCode), now)
-            case .failure: lifecycle.backOff(now: now, using: &random)
-            }
-            quorum.heartbeatFailed(now: quorumTime)
-        }
-    }
-
-    private func heartbeatCompleted(
-        _ response: BrokerHeartbeatResponse, by target: ControllerLocation, _ now: Int64
-    ) {
-        lifecycle.refusal = .none
-        lifecycle.failures = 0
-        lifecycle.heardMs = now
-        if case .at(let leader, _) = target {
-            let isSupported = controller.image.supportsLongPolls(controller: leader.rawValue)
-            quorum.heartbeatAccepted(
-                by: leader, intervalMs: isSupported ? lifecycle.heartbeatMs : nil, now: quorumTime)
-        }
-        var interval = lifecycle.heartbeatMs
-        if lifecycle.stage == .leaving {
-            if response.shouldShutDown { return hasHandedOver() }
-            interval = BrokerLifecycle.leavingMs(brokers: controller.image.brokers.count)
-        }
-        lifecycle.nextAttempt = lifecycle.isHeartbeatUrgent ? now : now + interval
-    }
-
-    private func heartbeatRefused(_ error: KafkaError, _ now: Int64) {
-        if isReplaced { return registerAgain(now) }
-        if lifecycle.refusal != error {
-            environment.report(.controller(.heartbeatRefused(reason: error.name)))
-        }
-        sometimes(.heartbeatRefused)
-        lifecycle.refusal = error
-        // A newly elected leader becomes the active controller within a round trip.
-        if error == .notController { return lifecycle.backOff(now: now, using: &random) }
-        lifecycle.nextAttempt = now + lifecycle.heartbeatMs
+    /// Registers again as after an unclean shutdown, which takes a new incarnation. The controller
+    /// accepts it once the session of the first has expired.
+    private func withdrawClaim(now: Int64) {
+        incarnationID = context.randomUUID()
+        (stage, epoch, provenEpoch) = (.unregistered, -1, nil)
+        registrationDeadline = now + registrationTimeoutMs
+        nextAttempt = now
     }
 
     /// Whether the metadata contains a later registration from another process.
@@ -301,9 +221,8 @@ extension NodeController {
     /// The registration of a dead process can arrive after its successor's; that process never
     /// makes contact again. If the process is alive, it has the same `node.id`.
     private var isReplaced: Bool {
-        guard let ownRegistration else { return false }
-        return ownRegistration.epoch > lifecycle.epoch
-            && ownRegistration.incarnationID != lifecycle.incarnationID
+        guard let own = metadata.ownRegistration else { return false }
+        return own.epoch > epoch && own.incarnationID != incarnationID
     }
 
     /// Registers again, which succeeds once the other process's session has expired. The node fails
@@ -311,39 +230,49 @@ extension NodeController {
     private func registerAgain(_ now: Int64) {
         // During controlled shutdown, finish at once: the other process's registration has already
         // removed all of this broker's leaderships.
-        if lifecycle.stage == .leaving { return hasHandedOver() }
-        environment.report(.controller(.registrationReplaced(options.nodeID.rawValue)))
+        if stage == .leaving { return finishLeaving() }
+        context.report(.controller(.registrationReplaced(context.nodeID)))
         sometimes(.registeredAgain)
-        lifecycle.stage = .unregistered
-        lifecycle.registrationDeadline = now + lifecycle.registrationTimeoutMs
-        lifecycle.nextAttempt = now
+        stage = .unregistered
+        registrationDeadline = now + registrationTimeoutMs
+        nextAttempt = now
     }
 
-    // MARK: Shutdown
+    // MARK: Heartbeats
 
-    /// Requests a controlled shutdown, which moves this broker's leaderships, then resigns as the
-    /// controller. `hasLeft` becomes `true` when that is done.
-    public func leave() {
-        switch lifecycle.stage {
-        case .registered, .serving:
-            lifecycle.stage = .leaving
-            lifecycle.nextAttempt = clock().monotonicMs
-            settle()
-        case .unregistered:
-            hasHandedOver()
-            settle()
-        case .leaving, .gone: break
+    private func sendHeartbeat() {
+        heartbeats.send(
+            epoch: epoch, wantFence: stage == .registered, wantShutDown: stage == .leaving
+        ) { [unowned self] outcome, now in
+            switch outcome {
+            case .accepted(let shouldShutDown): heartbeatAccepted(shouldShutDown, now)
+            case .rejected(let error): heartbeatRejected(error, now)
+            case .failed: backOff(now: now)
+            }
         }
     }
 
-    /// When this broker last received a successful heartbeat response, in monotonic ms.
-    public var lastContactMs: Int64 { lifecycle.heardMs }
+    private func heartbeatAccepted(_ shouldShutDown: Bool, _ now: Int64) {
+        lastRejection = .none
+        failedAttempts = 0
+        var interval = heartbeats.intervalMs
+        if stage == .leaving {
+            if shouldShutDown { return finishLeaving() }
+            interval = Self.leavingMs(brokers: metadata.image.brokers.count)
+        }
+        nextAttempt = heartbeats.isNextUrgent ? now : now + interval
+    }
 
-    /// Marks the broker as gone once it leads nothing, and resigns so that another voter becomes
-    /// the controller.
-    private func hasHandedOver() {
-        lifecycle.stage = .gone
-        if quorum.voters.count > 1 { quorum.resign(now: quorumTime) }
+    private func heartbeatRejected(_ error: KafkaError, _ now: Int64) {
+        if isReplaced { return registerAgain(now) }
+        if lastRejection != error {
+            context.report(.controller(.heartbeatRefused(reason: error.name)))
+        }
+        sometimes(.heartbeatRefused)
+        lastRejection = error
+        // A newly elected leader becomes the active controller within a round trip.
+        if error == .notController { return backOff(now: now) }
+        nextAttempt = now + heartbeats.intervalMs
     }
 
     /// Sends a heartbeat immediately if the controller is waiting for one after a metadata change.
@@ -351,68 +280,39 @@ extension NodeController {
     /// A broker in controlled shutdown may stop only after all others have confirmed that they know
     /// it leads nothing. And this broker, if it has been fenced, is unfenced by its next heartbeat.
     func sendHeartbeatIfAwaited(after delta: MetadataDelta) {
-        guard lifecycle.stage == .serving else { return }
+        guard stage == .serving else { return }
         let isAwaited = delta.brokers.contains { id in
-            guard let broker = controller.image.brokers[id] else { return false }
-            let isOwn = id == options.nodeID.rawValue && broker.epoch == lifecycle.epoch
+            guard let broker = metadata.image.brokers[id] else { return false }
+            let isOwn = id == context.nodeID && broker.epoch == epoch
             return broker.isFenced ? isOwn : broker.inControlledShutdown
         }
         guard isAwaited else { return }
-        lifecycle.nextAttempt = clock().monotonicMs
-        lifecycle.isHeartbeatUrgent = true
+        nextAttempt = context.clock().monotonicMs
+        heartbeats.markNextUrgent()
     }
 
-    /// Whether this broker leads nothing and another controller has been notified that it may take
-    /// over, or no node needs to be notified.
-    public var hasLeft: Bool {
-        (lifecycle.stage == .gone && !quorum.isResigning) || failure != nil
-    }
-}
+    // MARK: Shutdown
 
-/// The registration of this process as a controller (KIP-919).
-struct ControllerLifecycle {
-    let incarnationID: KafkaUUID
-    /// Whether a request to the active controller is in flight.
-    var isAsking = false
-    /// The earliest time of the next request, in monotonic ms. The registration is not considered
-    /// missing before then.
-    var nextAttempt = Int64.min
-    /// Whether the last ControllerRegistration request failed and must be retried.
-    var isRetrying = false
-
-    init(incarnationID: KafkaUUID) { self.incarnationID = incarnationID }
-
-    var nextAction: Int64 { isRetrying && !isAsking ? nextAttempt : .max }
-}
-
-extension NodeController {
-    /// Registers this process as a controller if the metadata lacks its registration.
-    func stepControllerRegistration(now: Int64) -> Bool {
-        guard options.isController, !registration.isAsking, now >= registration.nextAttempt,
-            knowsController, controller.image.metadataVersion.supportsControllerRegistration,
-            controller.image.controllers[options.nodeID.rawValue]?.incarnationID
-                != registration.incarnationID
-        else { return false }
-        registration.isAsking = true
-        var request = ControllerRegistrationRequest()
-        request.controllerID = options.nodeID.rawValue
-        request.incarnationID = registration.incarnationID
-        let listener = options.controllerListener
-        request.listeners = [
-            .init(
-                name: listener.name, host: listener.host, port: listener.port,
-                securityProtocol: listener.securityProtocol)
-        ]
-        request.features = registeredFeatures.map {
-            .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
-        }
-        sendRequest(request) { [unowned self] result in
-            registration.isAsking = false
-            // Back off even after a success, to give the registration time to appear in the local
-            // metadata.
-            registration.nextAttempt = clock().monotonicMs + BrokerLifecycle.retryMs
-            registration.isRetrying = (try? result.get())?.errorCode != KafkaError.none.rawValue
+    /// Starts a controlled shutdown. Returns `false` if it has been started before.
+    func leave() -> Bool {
+        switch stage {
+        case .registered, .serving:
+            stage = .leaving
+            nextAttempt = context.clock().monotonicMs
+        case .unregistered: finishLeaving()
+        case .leaving, .gone: return false
         }
         return true
+    }
+
+    /// Returns the heartbeat interval during controlled shutdown. It grows with the number of
+    /// brokers, as does the time until all of them know the new leaders.
+    private static func leavingMs(brokers: Int) -> Int64 { min(max(50, Int64(brokers / 2)), 500) }
+
+    /// Marks the broker as gone once it leads nothing, and resigns so that another voter becomes
+    /// the controller.
+    private func finishLeaving() {
+        stage = .gone
+        if quorum.voters.count > 1 { quorum.resign(now: context.quorumTime) }
     }
 }

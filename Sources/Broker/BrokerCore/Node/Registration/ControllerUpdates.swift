@@ -4,157 +4,137 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 
-/// The updates that this broker must send to the controller. They are collected while metadata
-/// changes are applied and sent afterwards.
-struct ControllerUpdates {
-    typealias DirectoryAssignment = (topicID: KafkaUUID, partition: Int32, directory: KafkaUUID)
-    typealias Recovered = (topicID: KafkaUUID, partition: Int32)
-
-    /// The ids of failed directories. Every heartbeat lists all of them.
-    private(set) var lostDirectories: [KafkaUUID] = []
-    /// Whether `cordoned.log.dirs` was set, in which case heartbeats list those directories.
-    private(set) var cordons = false
-    /// The number of directory losses and cordon changes, and how many of them the controller has
-    /// received.
-    private(set) var directoryChanges = 0
-    var reportedDirectoryChanges = 0
-    /// The replicas to report in AssignReplicasToDirs, because their log directory differs from the
-    /// metadata, each with its actual directory id.
-    var placed: [DirectoryAssignment] = []
-    /// The partitions that this node leads after an unclean election and whose logs are recovered.
-    var recovered: [Recovered] = []
-    /// Whether an AssignReplicasToDirs request, or an AlterPartition request that reports leader
-    /// recovery, is in flight.
-    var isAssigningDirectories = false
-    var isRecovering = false
-    /// When to retry after a failed request, in monotonic ms.
-    var nextAttempt = Int64.min
-    /// The number of consecutive failed requests.
-    var failures = 0
-
+/// The directory assignments and leader recoveries that this broker must report to the controller.
+/// They are collected while metadata changes are applied and sent afterwards.
+final class ControllerUpdates {
     /// The maximum number of partitions per request, which keeps the batch of records small.
     static let maxPartitionsPerRequest = 2000
 
-    /// Whether a log directory has failed or the cordoned directories have changed since the
-    /// controller last acknowledged a heartbeat.
-    var reportsDirectories: Bool { directoryChanges != reportedDirectoryChanges }
+    private let context: NodeContext
+    private let metadata: CommittedMetadata
+    private let table: PartitionTable
+    private let channel: ControllerChannel
+    /// The replicas to report in AssignReplicasToDirs, because their log directory differs from the
+    /// metadata, each with its actual directory id.
+    private var assignments: [(topicID: KafkaUUID, partition: Int32, directory: KafkaUUID)] = []
+    /// The partitions that this node leads after an unclean election and whose logs are recovered.
+    private var recoveries: [(topicID: KafkaUUID, partition: Int32)] = []
+    /// Whether an AssignReplicasToDirs request, or an AlterPartition request that reports leader
+    /// recovery, is in flight.
+    private var isAssigningDirectories = false
+    private var isRecovering = false
+    /// When to retry after a failed request, in monotonic ms.
+    private var nextAttempt = Int64.min
+    /// The number of consecutive failed requests.
+    private var failures = 0
 
-    mutating func recordDirectoryLoss(of directory: KafkaUUID) {
-        lostDirectories.append(directory)
-        directoryChanges += 1
-    }
-    mutating func recordCordons() {
-        cordons = true
-        directoryChanges += 1
+    init(
+        _ context: NodeContext, metadata: CommittedMetadata, table: PartitionTable,
+        channel: ControllerChannel
+    ) {
+        self.context = context
+        self.metadata = metadata
+        self.table = table
+        self.channel = channel
     }
 
     /// When to retry a failed directory assignment or leader recovery request, in monotonic ms;
     /// `.max` if no retry is pending.
     var nextAction: Int64 {
         let isWaiting =
-            (!placed.isEmpty && !isAssigningDirectories) || (!recovered.isEmpty && !isRecovering)
+            (!assignments.isEmpty && !isAssigningDirectories)
+            || (!recoveries.isEmpty && !isRecovering)
         return isWaiting && nextAttempt > .min ? nextAttempt : .max
     }
 
-    mutating func take<Item>(_ list: WritableKeyPath<ControllerUpdates, [Item]>) -> [Item] {
-        let taken = Array(self[keyPath: list].prefix(Self.maxPartitionsPerRequest))
-        self[keyPath: list].removeFirst(taken.count)
-        return taken
-    }
-}
-
-extension NodeController {
-    /// Starts the next pending request to the controller. Returns `false` if nothing is pending or
-    /// due yet.
-    func sendControllerUpdates() -> Bool {
-        let now = clock().monotonicMs
-        settledAt = now
-        if stepControllerRegistration(now: now) { return true }
-        if controllerUpdates.reportsDirectories, lifecycle.stage == .serving {
-            lifecycle.nextAttempt = .min
-        }
-        if stepLifecycle(now: now) || probeSuspects(now: now) { return true }
-        if handOutProducerIDs() || sendIsrProposals(now: now) { return true }
-        guard lifecycle.stage == .serving, knowsController, now >= controllerUpdates.nextAttempt
-        else {
-            return false
-        }
-        return sendDirectoryAssignments() || sendLeaderRecoveries()
-    }
+    /// Ends the backoff, so that a new controller is contacted immediately.
+    func controllerChanged(now: Int64) { nextAttempt = min(nextAttempt, now) }
 
     /// Queues the updates that the controller needs for a partition that was just reconciled with
     /// the image.
-    func collectControllerUpdates(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage)
-    {
+    func collect(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
         guard let cell = table.topics[topic.id]?[partition],
-            let directory = directories.online.first(where: { $0.path == cell.logDirectory })
+            let directory = context.directories.online.first(where: { $0.path == cell.logDirectory }
+            )
         else { return }
-        if let id = directory.id, controller.image.metadataVersion.supportsDirectories,
-            image.directory(of: options.nodeID.rawValue) != id
+        if let id = directory.id, metadata.image.metadataVersion.supportsDirectories,
+            image.directory(of: context.nodeID) != id
         {
-            controllerUpdates.placed.append((topic.id, partition, id))
+            assignments.append((topic.id, partition, id))
         }
-        if image.isRecovering, image.leader == options.nodeID.rawValue {
-            controllerUpdates.recovered.append((topic.id, partition))
+        if image.isRecovering, image.leader == context.nodeID {
+            recoveries.append((topic.id, partition))
         }
     }
 
-    /// Returns when to resend an update after `failures` consecutive failures, in monotonic ms.
-    func nextUpdateAttempt(after failures: Int) -> Int64 {
-        let backoff = Backoff(first: 100, longest: 1000)
-        return clock().monotonicMs + backoff.pause(after: failures, using: &random)
+    /// Queues the report that this node cannot serve a replica.
+    func reportLost(_ partition: Int32, of topic: TopicImage) {
+        assignments.append((topic.id, partition, DirectoryID.lost))
+    }
+
+    /// Starts the next request. Returns `false` if none is due.
+    func step(brokerEpoch: Int64, now: Int64) -> Bool {
+        guard channel.knowsController, now >= nextAttempt else { return false }
+        return sendDirectoryAssignments(brokerEpoch) || sendLeaderRecoveries(brokerEpoch)
+    }
+
+    /// Removes and returns the items for one request.
+    private static func removeBatch<Item>(from items: inout [Item]) -> [Item] {
+        let batch = Array(items.prefix(maxPartitionsPerRequest))
+        items.removeFirst(batch.count)
+        return batch
     }
 
     /// Records the result of a request. Returns whether it succeeded.
-    private func controllerUpdateCompleted(errorCode: Int16?) -> Bool {
+    private func recordResult(errorCode: Int16?) -> Bool {
         guard errorCode != KafkaError.none.rawValue else {
-            controllerUpdates.failures = 0
+            failures = 0
             return true
         }
-        controllerUpdates.failures += 1
-        controllerUpdates.nextAttempt = nextUpdateAttempt(after: controllerUpdates.failures)
+        failures += 1
+        nextAttempt = context.nextUpdateAttempt(after: failures)
         return false
     }
 
-    private func sendDirectoryAssignments() -> Bool {
-        guard !controllerUpdates.placed.isEmpty, !controllerUpdates.isAssigningDirectories else {
+    private func sendDirectoryAssignments(_ brokerEpoch: Int64) -> Bool {
+        guard !assignments.isEmpty, !isAssigningDirectories else {
             return false
         }
-        controllerUpdates.isAssigningDirectories = true
-        let placed = controllerUpdates.take(\.placed)
+        isAssigningDirectories = true
+        let batch = Self.removeBatch(from: &assignments)
         var request = AssignReplicasToDirsRequest(
-            brokerID: options.nodeID.rawValue, brokerEpoch: brokerEpoch)
-        request.directories = placed.map {
+            brokerID: context.nodeID, brokerEpoch: brokerEpoch)
+        request.directories = batch.map {
             .init(
                 id: $0.directory,
                 topics: [
                     .init(topicID: $0.topicID, partitions: [.init(partitionIndex: $0.partition)])
                 ])
         }
-        sendRequest(request) { [unowned self] result in
-            controllerUpdates.isAssigningDirectories = false
-            if controllerUpdateCompleted(errorCode: (try? result.get())?.errorCode) { return }
+        channel.send(request) { [unowned self] result in
+            isAssigningDirectories = false
+            if recordResult(errorCode: (try? result.get())?.errorCode) { return }
             // Retry only the assignments that still differ from the image.
-            controllerUpdates.placed += placed.filter { item in
-                controller.image.topics[item.topicID]?[item.partition]?
-                    .directory(of: options.nodeID.rawValue).map { $0 != item.directory } ?? false
+            assignments += batch.filter { item in
+                metadata.image.topics[item.topicID]?[item.partition]?
+                    .directory(of: context.nodeID).map { $0 != item.directory } ?? false
             }
         }
         return true
     }
 
-    private func sendLeaderRecoveries() -> Bool {
+    private func sendLeaderRecoveries(_ brokerEpoch: Int64) -> Bool {
         // Report leader recovery only while this broker is unfenced and not shutting down;
         // otherwise the controller rejects an ISR that contains it.
-        guard !controllerUpdates.recovered.isEmpty, !controllerUpdates.isRecovering,
-            ownRegistration?.isActive == true
+        guard !recoveries.isEmpty, !isRecovering,
+            metadata.ownRegistration?.isActive == true
         else { return false }
-        let recovered = controllerUpdates.take(\.recovered)
+        let batch = Self.removeBatch(from: &recoveries)
         var request = AlterPartitionRequest(
-            brokerID: options.nodeID.rawValue, brokerEpoch: brokerEpoch)
-        for (topicID, index) in recovered {
-            guard let partition = controller.image.topics[topicID]?[index],
-                partition.isRecovering, partition.leader == options.nodeID.rawValue
+            brokerID: context.nodeID, brokerEpoch: brokerEpoch)
+        for (topicID, index) in batch {
+            guard let partition = metadata.image.topics[topicID]?[index],
+                partition.isRecovering, partition.leader == context.nodeID
             else { continue }
             request.topics.append(
                 .init(
@@ -167,12 +147,20 @@ extension NodeController {
                     ]))
         }
         guard !request.topics.isEmpty else { return true }
-        controllerUpdates.isRecovering = true
-        sendRequest(request) { [unowned self] result in
-            controllerUpdates.isRecovering = false
-            if controllerUpdateCompleted(errorCode: (try? result.get())?.errorCode) { return }
-            controllerUpdates.recovered += recovered
+        isRecovering = true
+        channel.send(request) { [unowned self] result in
+            isRecovering = false
+            if recordResult(errorCode: (try? result.get())?.errorCode) { return }
+            recoveries += batch
         }
         return true
+    }
+}
+
+extension NodeContext {
+    /// Returns when to resend an update after `failures` consecutive failures, in monotonic ms.
+    func nextUpdateAttempt(after failures: Int) -> Int64 {
+        let backoff = Backoff(first: 100, longest: 1000)
+        return clock().monotonicMs + backoff.pause(after: failures, using: &random)
     }
 }

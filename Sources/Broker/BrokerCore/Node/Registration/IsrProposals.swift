@@ -5,85 +5,66 @@ import Replication
 
 /// The ISR changes that this node's leaders propose to the controller. They are batched into
 /// AlterPartition requests, with one request in flight at a time.
-struct IsrProposals {
-    fileprivate private(set) var waiting: [Place: IsrProposal] = [:]
+final class IsrProposals {
+    private let context: NodeContext
+    private let table: PartitionTable
+    private let channel: ControllerChannel
+    private var waiting: [ReplicaKey: IsrProposal] = [:]
     /// Whether an AlterPartition request is in flight.
-    fileprivate var isAsking = false
+    private var isInFlight = false
     /// When to retry after a failed request, in monotonic ms.
-    fileprivate var nextAttempt = Int64.min
+    private var nextAttempt = Int64.min
     /// The number of consecutive failed requests.
-    fileprivate var failures = 0
+    private var failures = 0
+    /// The number of proposals that the controller has rejected.
+    private(set) var rejections = 0
 
-    fileprivate struct Place: Hashable, Comparable {
-        let topicID: KafkaUUID
-        let partition: Int32
-        static func < (a: Place, b: Place) -> Bool {
-            (a.topicID, a.partition) < (b.topicID, b.partition)
-        }
-    }
-
-    /// Adds a proposal, replacing any earlier one for the partition. A leader has one proposal at a
-    /// time unless its epoch changes.
-    fileprivate mutating func add(_ proposal: IsrProposal) {
-        waiting[Place(topicID: proposal.topicID, partition: proposal.partition)] = proposal
-    }
-
-    /// Removes and returns the proposals for the next request, ordered by topic and partition.
-    fileprivate mutating func take() -> [IsrProposal] {
-        let places = waiting.keys.sorted().prefix(ControllerUpdates.maxPartitionsPerRequest)
-        return places.compactMap { waiting.removeValue(forKey: $0) }
-    }
-
-    /// Requeues the proposals of a failed request, except where a newer proposal exists.
-    fileprivate mutating func putBack(_ proposals: [IsrProposal]) {
-        for proposal in proposals {
-            let place = Place(topicID: proposal.topicID, partition: proposal.partition)
-            if waiting[place] == nil { waiting[place] = proposal }
-        }
+    init(_ context: NodeContext, table: PartitionTable, channel: ControllerChannel) {
+        self.context = context
+        self.table = table
+        self.channel = channel
     }
 
     /// When to retry a failed AlterPartition request, in monotonic ms; `.max` if no retry is
     /// pending.
     var nextAction: Int64 {
-        waiting.isEmpty || isAsking || nextAttempt == .min ? .max : nextAttempt
+        waiting.isEmpty || isInFlight || nextAttempt == .min ? .max : nextAttempt
     }
-}
 
-extension NodeController {
-    /// Submits ISR changes to the controller. The results are passed to the partitions' leaders.
-    public func propose(_ proposals: [IsrProposal]) {
-        for proposal in proposals { isrProposals.add(proposal) }
-        settle()
+    /// Adds a proposal, replacing any earlier one for the partition. A leader has one proposal at a
+    /// time unless its epoch changes.
+    func add(_ proposal: IsrProposal) {
+        waiting[ReplicaKey(topicID: proposal.topicID, partition: proposal.partition)] = proposal
     }
 
     /// Sends the queued proposals. Returns whether a request was sent.
-    func sendIsrProposals(now: Int64) -> Bool {
-        guard !isrProposals.waiting.isEmpty, !isrProposals.isAsking, knowsController,
-            now >= isrProposals.nextAttempt
+    func step(brokerEpoch: Int64, now: Int64) -> Bool {
+        guard !waiting.isEmpty, !isInFlight, channel.knowsController,
+            now >= nextAttempt
         else { return false }
-        let proposals = isrProposals.take()
-        isrProposals.isAsking = true
+        let proposals = removeBatch()
+        isInFlight = true
         var request = AlterPartitionRequest(
-            brokerID: options.nodeID.rawValue, brokerEpoch: brokerEpoch)
+            brokerID: context.nodeID, brokerEpoch: brokerEpoch)
         for proposal in proposals {
             if request.topics.last?.topicID != proposal.topicID {
                 request.topics.append(.init(topicID: proposal.topicID))
             }
             request.topics[request.topics.count - 1].partitions.append(.init(proposal))
         }
-        sendRequest(request) { [unowned self] result in
-            isrProposals.isAsking = false
+        channel.send(request) { [unowned self] result in
+            isInFlight = false
             guard case .success(let response) = result, response.errorCode == 0 else {
                 // The partitions are waiting for a result, so retry. Proposals that are stale by
                 // then are rejected individually.
                 sometimes(.proposalsPutBack)
-                isrProposals.putBack(proposals)
-                isrProposals.failures += 1
-                isrProposals.nextAttempt = nextUpdateAttempt(after: isrProposals.failures)
+                requeue(proposals)
+                failures += 1
+                nextAttempt = context.nextUpdateAttempt(after: failures)
                 return
             }
-            isrProposals.nextAttempt = .min
-            isrProposals.failures = 0
+            nextAttempt = .min
+            failures = 0
             for (proposal, result) in zip(proposals, response.results(for: proposals)) {
                 report(result, of: proposal)
             }
@@ -91,12 +72,30 @@ extension NodeController {
         return true
     }
 
+    /// Removes and returns the proposals for the next request, ordered by topic and partition.
+    private func removeBatch() -> [IsrProposal] {
+        let ordered = waiting.keys.sorted {
+            ($0.topicID, $0.partition) < ($1.topicID, $1.partition)
+        }
+        let keys = ordered.prefix(ControllerUpdates.maxPartitionsPerRequest)
+        return keys.compactMap { waiting.removeValue(forKey: $0) }
+    }
+
+    /// Requeues the proposals of a failed request, except where a newer proposal exists.
+    private func requeue(_ proposals: [IsrProposal]) {
+        for proposal in proposals {
+            let key = ReplicaKey(topicID: proposal.topicID, partition: proposal.partition)
+            if waiting[key] == nil { waiting[key] = proposal }
+        }
+    }
+
     private func report(_ response: IsrProposalResult, of proposal: IsrProposal) {
         guard let cell = table.topics[proposal.topicID]?[proposal.partition] else { return }
-        if case .refused = response { counts.failedISRUpdates += 1 }
-        effects.wakes += cell.locked {
-            $0.isrProposalCompleted(proposal, response, durability: options.durability)
+        if case .refused = response { rejections += 1 }
+        let wakes = cell.locked {
+            $0.isrProposalCompleted(proposal, response, durability: context.options.durability)
         }
+        context.wake(wakes)
     }
 }
 

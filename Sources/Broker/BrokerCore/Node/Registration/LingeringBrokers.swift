@@ -28,7 +28,7 @@ struct LingeringBrokers {
     var nextExpiry: Int64 { groups.first?.until ?? .max }
 
     /// Adds the brokers that were just fenced and removes those that no longer are.
-    mutating func note(
+    mutating func update(
         _ changed: Set<Int32>, before: MetadataImage, after: MetadataImage, now: Int64
     ) {
         var fenced: [Int32] = []

@@ -251,7 +251,7 @@ final class StoreOwnership {
     /// As a leader, it would replace its partitions' logs with empty ones.
     private func stopUnrestoredNode(then: StoreClient.Then<Int64>) {
         let reason = OwnershipConflict.nodeNotRestored.message(location)
-        context.effects.controllerJobs.append { $0.end(reason) }
+        context.effects.controllerJobs.append { $0.failNode(reason) }
         then(.success(intervalMs))
     }
 

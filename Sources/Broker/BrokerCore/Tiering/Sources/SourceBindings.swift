@@ -124,38 +124,41 @@ final class SourceBindings {
     }
 }
 
-extension NodeController {
-    /// Adds the partitions that a read-only topic lacks, and records its source's id, if this node
-    /// is still the active controller.
-    fileprivate func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int) {
-        guard let active, failure == nil, let current = active.image.topics[topic.id],
-            let text = active.image.configs[.topic(topic.name)][SourceTopic.key]
-        else { return }
+extension ReadOnlyTopic {
+    /// Adds the partitions that this topic lacks, and records its source's id. Returns `false` if
+    /// it is no longer a read-only topic.
+    func bind(
+        to sourceID: KafkaUUID, partitions: Int, on active: ActiveController,
+        _ channel: ControllerChannel
+    ) -> Bool {
+        guard let current = active.image.topics[id],
+            let text = active.image.configs[.topic(name)][SourceTopic.key]
+        else { return false }
         if current.partitions.count < partitions {
             let request = CreatePartitionsRequest(topics: [
-                .init(name: topic.name, count: Int32(clamping: partitions), assignments: nil)
+                .init(name: name, count: Int32(clamping: partitions), assignments: nil)
             ])
-            sendRequest(request) { [report = environment.report] result in
+            channel.send(request) { [report = active.report] result in
                 guard case .success(let response) = result, let first = response.results.first,
                     first.errorCode != KafkaError.none.rawValue
                 else { return }
                 let reason =
                     "its partition count cannot be raised to \(partitions): "
                     + (first.errorMessage ?? "error \(first.errorCode)")
-                report(.source(.unusable(topic: topic.name, reason: reason)))
+                report(.source(.unusable(topic: name, reason: reason)))
             }
         }
         if SourceTopic(text).id == nil {
-            let source = SourceTopic(name: topic.source.name, id: id).description
+            let bound = SourceTopic(name: source.name, id: sourceID).description
             let record = ConfigRecord(
-                resourceType: ConfigResourceType.topic.rawValue, resourceName: topic.name,
-                name: SourceTopic.key, value: source)
+                resourceType: ConfigResourceType.topic.rawValue, resourceName: name,
+                name: SourceTopic.key, value: bound)
             // A write failure surfaces through `ActiveController.fault`.
             if active.write([.configRecord(record)]) == .none {
-                environment.report(
-                    .source(.resolved(topic: topic.name, source: source, partitions: partitions)))
+                active.report(
+                    .source(.resolved(topic: name, source: bound, partitions: partitions)))
             }
         }
-        settle()
+        return true
     }
 }

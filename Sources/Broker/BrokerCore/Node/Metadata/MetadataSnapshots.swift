@@ -1,0 +1,65 @@
+import BrokerMetrics
+import ClusterController
+import KafkaWire
+import MetadataQuorum
+
+/// Decides when to take a snapshot of the committed metadata, and has it written.
+final class MetadataSnapshots {
+    /// The backoff after a failed write, in ms.
+    private static let retryMs: Int64 = 60_000
+
+    private let context: NodeContext
+    private let metadata: CommittedMetadata
+    private let quorum: QuorumReplica
+    /// The time of the last snapshot, or of the node's start, in monotonic ms.
+    private var lastSnapshotMs: Int64
+    /// No snapshot is written before this instant, in monotonic ms.
+    private var nextAttempt = Int64.min
+    private(set) var isWriting = false
+    /// A snapshot of up to this many partitions is written synchronously (30 ms). A larger one is
+    /// written on an I/O thread, because elections and heartbeats cannot wait for seconds.
+    var maxInlinePartitions = 10_000
+
+    init(_ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica) {
+        self.context = context
+        self.metadata = metadata
+        self.quorum = quorum
+        lastSnapshotMs = context.clock().monotonicMs
+    }
+
+    /// Restarts the interval after a snapshot was loaded from disk or from the leader.
+    func recordInstallation() { lastSnapshotMs = context.clock().monotonicMs }
+
+    /// Takes a snapshot once the size or time limit since the last one is reached.
+    func writeIfDue() {
+        let (now, options) = (context.quorumTime, context.options)
+        let isOld = options.snapshotMs > 0 && now.monotonic >= lastSnapshotMs + options.snapshotMs
+        guard isOld || quorum.bytesSinceSnapshot >= options.snapshotBytes,
+            now.monotonic >= nextAttempt, !isWriting,
+            let draft = quorum.draftSnapshot(upTo: metadata.end, now: now)
+        else { return }
+        isWriting = true
+        let work = DiskJob.Work.snapshot(draft, metadata.image)
+        if metadata.image.topics.partitionCount > maxInlinePartitions {
+            context.runInBackground(work)
+        } else if case .snapshot(let written, let error) = context.runNow(work) {
+            finished(written, error)
+        }
+    }
+
+    /// Adopts a written snapshot, or handles the failure to write it.
+    func finished(_ draft: SnapshotDraft, _ error: QuorumError?) {
+        isWriting = false
+        let now = context.quorumTime
+        do throws(QuorumError) {
+            if let error { throw error }
+            try quorum.adopt(draft, now: now)
+            lastSnapshotMs = now.monotonic
+        } catch {
+            // Wait before the next snapshot attempt. Otherwise every new record would trigger one,
+            // and a full disk stays full for a while.
+            nextAttempt = now.monotonic + Self.retryMs
+            context.report(.controller(.snapshotNotWritten(reason: "\(error)")))
+        }
+    }
+}

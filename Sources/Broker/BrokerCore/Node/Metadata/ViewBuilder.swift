@@ -1,0 +1,137 @@
+import BrokerMetrics
+import ClusterController
+import Coordinators
+import KafkaConfig
+import KafkaSecurity
+import KafkaWire
+import MetadataQuorum
+
+/// Builds the views for the event loops, and keeps the state that successive views share.
+final class ViewBuilder {
+    private let context: NodeContext
+    private let metadata: CommittedMetadata
+    private let quorum: QuorumReplica
+    private let logs: LocalLogs
+    private let coordinators: NodeCoordinators
+    private let expiryClock: ExpiryClock
+    /// The clients' quota usage.
+    private let clientQuotas: ClientQuotas
+    private let shares: ShareRegistry
+    /// The authorizer for the ACLs last published; `nil` after the ACLs change.
+    private var authorizer: Authorizer?
+    /// The cached settings; `nil` after configs or features change.
+    private var knownSettings: (broker: BrokerSettings, coordination: CoordinationSettings)?
+    /// The level of `kraft.version` last published.
+    private var kraftVersion: Int16 = 0
+    private var lingering = LingeringBrokers()
+
+    init(
+        _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica, logs: LocalLogs,
+        coordinators: NodeCoordinators
+    ) {
+        self.context = context
+        self.metadata = metadata
+        self.quorum = quorum
+        self.logs = logs
+        self.coordinators = coordinators
+        let (configs, environment) = (metadata.controller.brokerConfigs, context.environment)
+        shares = ShareRegistry(configs, makeLock: environment.makeLock)
+        clientQuotas = ClientQuotas(
+            windows: max(1, configs.number("quota.window.num") - 1),
+            windowSeconds: configs.number("quota.window.size.seconds"),
+            makeLock: environment.makeLock)
+        expiryClock = ExpiryClock(environment, now: context.clock())
+    }
+
+    /// Drops the cached values that a metadata change affects.
+    func apply(_ delta: MetadataDelta, since before: MetadataImage) {
+        if delta.acls { authorizer = nil }
+        let changesOwnConfigs = delta.configs.contains(where: context.appliesToThisBroker)
+        if delta.features || changesOwnConfigs
+            || delta.configs.contains(where: { $0.type == .clientMetrics })
+        {
+            knownSettings = nil
+        }
+        if changesOwnConfigs { reportSkippedConfigs() }
+        if kraftVersion != quorum.committedKRaftVersion {
+            kraftVersion = quorum.committedKRaftVersion
+            logs.publish()
+        }
+        guard !delta.isEmpty else { return }
+        lingering.update(
+            delta.brokers, before: before, after: metadata.image, now: context.clock().monotonicMs)
+    }
+
+    /// Reports broker configs that are stored but that this node does not apply.
+    private func reportSkippedConfigs() {
+        let names = metadata.controller.brokerConfigs.ignoredKeys
+        guard !names.isEmpty else { return }
+        context.report(.config(.notApplied(names)))
+    }
+
+    /// When `timersDue` next has work, in monotonic ms; `.max` if it has none.
+    var nextDeadline: Int64 { lingering.nextExpiry }
+
+    /// Stops listing the brokers that have been fenced for long enough.
+    func timersDue(now: Int64) {
+        if lingering.expire(now: now) { logs.publish() }
+    }
+
+    /// Returns a view of the current state.
+    func makeView(
+        activeController: ControllerLocation, heartbeats: HeartbeatInbox?, brokerEpoch: Int64,
+        history: HistoryPosition
+    ) -> BrokerView {
+        let settings = viewSettings(brokerEpoch: brokerEpoch)
+        let (table, environment) = (logs.table, context.environment)
+        return BrokerView(
+            controller: metadata.controller, activeController: activeController,
+            heartbeats: heartbeats, imageOffset: metadata.lastOffset, settings: settings.broker,
+            directories: context.directories, logLevels: environment.logLevels,
+            topics: table.topics, idsByName: table.idsByName, lingeringBrokers: lingering.ids,
+            hasOfflineDirectories: context.directories.all.contains { !$0.isOnline },
+            fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
+            expiryClock: expiryClock, clientQuotas: clientQuotas,
+            authorizer: currentAuthorizer(), audit: environment.audit,
+            coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
+            history: history, topicChanges: coordinators.topicChanges,
+            metadataCache: MetadataCache(lock: environment.makeLock()),
+            coordination: settings.coordination)
+    }
+
+    /// Returns the authorizer for the committed ACLs, rebuilding it if they have changed.
+    private func currentAuthorizer() -> Authorizer? {
+        authorizer = authorizer ?? metadata.controller.makeAuthorizer()
+        return authorizer
+    }
+
+    private func viewSettings(brokerEpoch: Int64) -> (
+        broker: BrokerSettings, coordination: CoordinationSettings
+    ) {
+        var settings =
+            knownSettings ?? (makeSettings(brokerEpoch), CoordinationSettings(metadata.controller))
+        settings.broker.replication.brokerEpoch = brokerEpoch
+        settings.broker.kraftVersion = quorum.committedKRaftVersion
+        knownSettings = settings
+        return settings
+    }
+
+    private func makeSettings(_ brokerEpoch: Int64) -> BrokerSettings {
+        let configs = metadata.controller.brokerConfigs
+        func number(_ key: String) -> Int32 { Int32(clamping: configs.number(key)) }
+        var settings = BrokerSettings(
+            nodeID: context.options.nodeID, clusterID: metadata.controller.settings.clusterID,
+            durability: context.options.durability,
+            fetchMaxBytes: number("fetch.max.bytes"),
+            autoCreateTopics: configs.flag("auto.create.topics.enable"),
+            maxPartitionsPerResponse: number("max.request.partition.size.limit"),
+            replication: ReplicationSettings(metadata.controller, brokerEpoch: brokerEpoch),
+            supportedFeatures: metadata.supportedFeatures.map {
+                .init(name: $0.name, minimum: $0.min, maximum: $0.max)
+            })
+        settings.wantsClientMetrics = metadata.image.configs.resources.contains {
+            $0.type == .clientMetrics
+        }
+        return settings
+    }
+}
