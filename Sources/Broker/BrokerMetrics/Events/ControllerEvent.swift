@@ -2,6 +2,8 @@
 public enum ControllerEvent: Sendable {
     case brokerFenced(Int32, reason: String)
     case heartbeatRefused(reason: String)
+    /// A request from this node to the active controller got no response, or was rejected.
+    case requestFailed(api: String, reason: String)
     case registrationReplaced(Int32)
     /// - Parameter what: a description of the data that could not be written.
     case metadataNotWritten(what: String, reason: String)
@@ -22,6 +24,12 @@ public enum ControllerEvent: Sendable {
             EventMessage(
                 "heartbeat-refused", .controller, reason == "NOT_CONTROLLER" ? .info : .warn,
                 "the controller rejected this broker's heartbeat: \(reason)", [("reason", reason)])
+        case .requestFailed(let api, let reason):
+            // Such failures are routine while the quorum elects a leader.
+            EventMessage(
+                "controller-request-failed", .controller, .info,
+                "the \(api) request to the active controller failed: \(reason)",
+                [("api", api), ("reason", reason)])
         case .registrationReplaced(let broker):
             EventMessage(
                 "registration-replaced", .controller, .warn,

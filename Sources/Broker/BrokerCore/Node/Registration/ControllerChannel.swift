@@ -20,6 +20,10 @@ final class ControllerChannel {
     private let quorum: QuorumReplica
     private let role: ControllerRole
     private let peers: NodePeers
+    /// By API, why the last request got no response, and why the last response was an error. A
+    /// retry that fails in the same way is not reported again.
+    private var lastFailures: [APIKey: PeerFailure] = [:]
+    private var lastRejections: [APIKey: Int16] = [:]
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica,
@@ -70,12 +74,38 @@ final class ControllerChannel {
             peers.send(
                 to: node, at: endpoint, lane: lane, request,
                 timeoutMs: metadata.controller.settings.brokerSessionTimeoutMs / 2
-            ) { outcome in
-                then(
-                    outcome.decoded(Request.Response.self).mapError { failure in
-                        failure == .timedOut ? .requestTimedOut : .networkException
-                    })
-            }
+            ) { [unowned self] outcome in then(decode(outcome)) }
         }
+    }
+
+    private func decode<Response: KafkaResponse>(_ outcome: PeerOutcome) -> Result<
+        Response, KafkaError
+    > {
+        let previous = lastFailures.removeValue(forKey: Response.apiKey)
+        return outcome.decoded(Response.self).mapError { failure in
+            lastFailures[Response.apiKey] = failure
+            if failure != previous { report(Response.apiKey, failure.description) }
+            return failure == .timedOut ? .requestTimedOut : .networkException
+        }
+    }
+
+    /// Sends a request whose caller treats all errors alike. `then` receives `nil` after an error,
+    /// whose cause is reported here.
+    func send<Request: ControllerRequest>(
+        _ request: Request, checking errorCode: @escaping (Request.Response) -> Int16,
+        then: @escaping (Request.Response?) -> Void
+    ) {
+        send(request) { [unowned self] result in
+            guard case .success(let response) = result else { return then(nil) }
+            let code = errorCode(response)
+            let previous = lastRejections.updateValue(code, forKey: Request.apiKey)
+            guard code != KafkaError.none.rawValue else { return then(response) }
+            if code != previous { report(Request.apiKey, KafkaError(code: code).name) }
+            then(nil)
+        }
+    }
+
+    private func report(_ api: APIKey, _ reason: String) {
+        context.report(.controller(.requestFailed(api: api.name, reason: reason)))
     }
 }

@@ -50,12 +50,12 @@ final class ControllerLifecycle {
         request.features = metadata.registeredFeatures.map {
             .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
         }
-        channel.send(request) { [unowned self] result in
+        channel.send(request, checking: \.errorCode) { [unowned self] response in
             isInFlight = false
             // Back off even after a success, to give the registration time to appear in the local
             // metadata.
             nextAttempt = context.clock().monotonicMs + BrokerLifecycle.retryMs
-            isRetrying = (try? result.get())?.errorCode != KafkaError.none.rawValue
+            isRetrying = response == nil
         }
         return true
     }

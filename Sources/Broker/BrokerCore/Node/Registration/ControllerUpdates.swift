@@ -85,21 +85,14 @@ final class ControllerUpdates {
         return batch
     }
 
-    /// Records the result of a request. Returns whether it succeeded.
-    private func recordResult(errorCode: Int16?) -> Bool {
-        guard errorCode != KafkaError.none.rawValue else {
-            failures = 0
-            return true
-        }
+    /// Schedules the retry of a failed request.
+    private func backOff() {
         failures += 1
         nextAttempt = context.nextUpdateAttempt(after: failures)
-        return false
     }
 
     private func sendDirectoryAssignments(_ brokerEpoch: Int64) -> Bool {
-        guard !assignments.isEmpty, !isAssigningDirectories else {
-            return false
-        }
+        guard !assignments.isEmpty, !isAssigningDirectories else { return false }
         isAssigningDirectories = true
         let batch = Self.removeBatch(from: &assignments)
         var request = AssignReplicasToDirsRequest(
@@ -111,9 +104,10 @@ final class ControllerUpdates {
                     .init(topicID: $0.topicID, partitions: [.init(partitionIndex: $0.partition)])
                 ])
         }
-        channel.send(request) { [unowned self] result in
+        channel.send(request, checking: \.errorCode) { [unowned self] response in
             isAssigningDirectories = false
-            if recordResult(errorCode: (try? result.get())?.errorCode) { return }
+            guard response == nil else { return failures = 0 }
+            backOff()
             // Retry only the assignments that still differ from the image.
             assignments += batch.filter { item in
                 metadata.image.topics[item.topicID]?[item.partition]?
@@ -148,9 +142,10 @@ final class ControllerUpdates {
         }
         guard !request.topics.isEmpty else { return true }
         isRecovering = true
-        channel.send(request) { [unowned self] result in
+        channel.send(request, checking: \.errorCode) { [unowned self] response in
             isRecovering = false
-            if recordResult(errorCode: (try? result.get())?.errorCode) { return }
+            guard response == nil else { return failures = 0 }
+            backOff()
             recoveries += batch
         }
         return true

@@ -52,9 +52,9 @@ final class IsrProposals {
             }
             request.topics[request.topics.count - 1].partitions.append(.init(proposal))
         }
-        channel.send(request) { [unowned self] result in
+        channel.send(request, checking: \.errorCode) { [unowned self] response in
             isInFlight = false
-            guard case .success(let response) = result, response.errorCode == 0 else {
+            guard let response else {
                 // The partitions are waiting for a result, so retry. Proposals that are stale by
                 // then are rejected individually.
                 sometimes(.proposalsPutBack)

@@ -34,11 +34,10 @@ final class ProducerIDBlock {
             return true
         }
         isInFlight = true
-        channel.send(
-            AllocateProducerIDsRequest(brokerID: context.nodeID, brokerEpoch: brokerEpoch)
-        ) { [unowned self] result in
+        let request = AllocateProducerIDsRequest(brokerID: context.nodeID, brokerEpoch: brokerEpoch)
+        channel.send(request, checking: \.errorCode) { [unowned self] response in
             isInFlight = false
-            if case .success(let response) = result, response.errorCode == 0 {
+            if let response {
                 let start = response.producerIDStart
                 free = start..<start + Int64(max(0, response.producerIDLen))
             }
