@@ -165,8 +165,6 @@ verify: all-libraries
 	$(MAKE) -j $(BUILT) test-suites checks-in-background
 	@echo "Not run: make soak, chaos, bench, test-debug and package-test."
 	@test -n "$$KAFKA_HOME" || echo "Skipped: the mixed cluster with Apache Kafka (set KAFKA_HOME)."
-	@test -d "$${MARTLET_GOLDEN:-../shared/golden}" \
-	    || echo "Skipped: files written by Apache Kafka (set MARTLET_GOLDEN)."
 
 ## format: rewrite the sources as `swift format` wants them
 format:

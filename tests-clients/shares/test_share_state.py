@@ -107,11 +107,10 @@ def consume(
     return sorted(seen)
 
 
-@pytest.mark.skipif(not GOLDEN.exists(), reason=f"{GOLDEN} with files of a real Kafka is not there")
 @pytest.mark.parametrize("group", ["workers", "audit:eu"])
 def test_a_directory_of_kafka_delivers_what_kafka_delivers(group, new_server, tmp_path) -> None:
     subprocess.run(["tar", "xSzf", GOLDEN / "share.tar.gz", "-C", tmp_path], check=True)
-    manifest = json.loads((GOLDEN / "share.manifest.json").read_text())
+    manifest = json.loads((tmp_path / "share.manifest.json").read_text())
     expected = manifest["groups"][group]
     server = new_server(log_dirs=tmp_path / "share", **manifest["settings"] | SETTINGS)
     server.start(SECONDS)

@@ -2,8 +2,6 @@
 
 import base64
 import json
-import os
-import pathlib
 import subprocess
 
 import confluent_kafka
@@ -13,10 +11,7 @@ from confluent_kafka.admin import AdminClient, OffsetSpec
 
 from martlet_server import ROOT, wait_for
 
-GOLDEN = pathlib.Path(os.environ.get("MARTLET_GOLDEN", ROOT.parent / "shared/golden"))
-
-pytestmark = pytest.mark.skipif(
-    not GOLDEN.exists(), reason=f"{GOLDEN} with files of a real Kafka is not there")
+GOLDEN = ROOT / "Tests/Golden"
 
 
 def expected(value):
@@ -95,7 +90,7 @@ def committed_end(bootstrap, topic, partition):
 @pytest.mark.parametrize("kind", ["clean", "crashed"])
 def test_a_directory_of_apache_kafka_opens_in_place(kind, new_server, tmp_path):
     subprocess.run(["tar", "xSzf", GOLDEN / f"{kind}.tar.gz", "-C", tmp_path], check=True)
-    manifest = json.loads((GOLDEN / f"{kind}.manifest.json").read_text())
+    manifest = json.loads((tmp_path / f"{kind}.manifest.json").read_text())
     # Kafka's coordinator had aborted a transaction that was open at the crash before the manifest was read.
     server = new_server(
         "node", log_dirs=tmp_path / kind,

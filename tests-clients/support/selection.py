@@ -85,12 +85,8 @@ def omissions(reports: list[pytest.TestReport], selected: str) -> Iterator[tuple
     for suite in suites.FIXTURES:
         if suite not in covered:
             yield suite, f"make test-{suite} (make verify runs all suites)"
-    for file, name, variable in [
-        ("test_golden.py", "files written by Apache Kafka", "MARTLET_GOLDEN"),
-        ("test_mixed_cluster.py", "mixed cluster with Apache Kafka", "KAFKA_HOME"),
-    ]:
-        if not any(file in report.nodeid for report in ran):
-            yield name, f"{variable}=FOLDER make test"
+    if not any("test_mixed_cluster.py" in report.nodeid for report in ran):
+        yield "mixed cluster with Apache Kafka", "KAFKA_HOME=FOLDER make test"
     if not any("slow" in report.keywords for report in ran):
         yield "long-running tests", "make soak, make chaos"
     if "timing" not in selected:

@@ -220,12 +220,11 @@ def test_offsets_of_a_group_that_never_was(groups, new_topic, server):
     assert [(row["currentOffset"], row["lag"]) for row in described["partitions"]] == [(10, 0)]
 
 
-@pytest.mark.skipif(not GOLDEN.exists(), reason=f"{GOLDEN} with files of a real Kafka is not there")
 @pytest.mark.parametrize("kind", ["clean", "crashed"])
 def test_groups_that_apache_kafka_wrote(kind, new_server, tmp_path):
     """`groups` prints what Kafka's tool printed of the same directory; offsets are as it read them."""
     subprocess.run(["tar", "xSzf", GOLDEN / f"{kind}.tar.gz", "-C", tmp_path], check=True)
-    manifest = json.loads((GOLDEN / f"{kind}.manifest.json").read_text())
+    manifest = json.loads((tmp_path / f"{kind}.manifest.json").read_text())
     server = new_server("node", log_dirs=tmp_path / kind)
     server.start()
 

@@ -7,14 +7,6 @@ import Testing
 
 @testable import ClusterController
 
-/// Locates the metadata log of a real Kafka broker, which is stored beside the repository.
-/// `MARTLET_GOLDEN` overrides the path.
-private enum Golden {
-    static let directory = Repository.golden
-    static let reason: Comment =
-        "needs the files of a real broker in ../shared/golden or at MARTLET_GOLDEN"
-}
-
 /// One record with the offset it was written at.
 private struct LoggedRecord {
     var offset: Int64
@@ -31,21 +23,9 @@ private struct MetadataFiles {
     var manifest: [String: Any] = [:]
 
     init(_ name: String) throws {
-        let golden = try #require(Golden.directory)
-        let root = FileManager.default.temporaryDirectory
-            .appending(path: "martlet-golden-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: root, withIntermediateDirectories: true)
-        defer { try? FileManager.default.removeItem(at: root) }
-        let tar = Process()
-        tar.executableURL = URL(filePath: "/usr/bin/env")
-        tar.arguments = [
-            "tar", "xSzf", golden.appending(path: "\(name).tar.gz").path, "-C", root.path,
-            "--wildcards", "*/__cluster_metadata-0/*",
-        ]
-        try tar.run()
-        tar.waitUntilExit()
-        try #require(tar.terminationStatus == 0)
-        let folder = root.appending(path: "\(name)/__cluster_metadata-0")
+        let golden = try GoldenDirectory(name)
+        defer { golden.remove() }
+        let folder = golden.url.appending(path: "__cluster_metadata-0")
         for file in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
             let bytes = [UInt8](try Data(contentsOf: folder.appending(path: file)))
             if file.hasSuffix(".log") {
@@ -55,9 +35,8 @@ private struct MetadataFiles {
                 snapshots[end] = try Self.records(bytes)
             }
         }
-        let text = try Data(contentsOf: golden.appending(path: "\(name).manifest.json"))
         manifest = try #require(
-            try JSONSerialization.jsonObject(with: text) as? [String: Any])
+            try JSONSerialization.jsonObject(with: golden.manifest()) as? [String: Any])
     }
 
     private static func records(_ bytes: [UInt8]) throws -> [LoggedRecord] {
@@ -86,8 +65,7 @@ private struct MetadataFiles {
     }
 }
 
-@Suite(.enabled(if: Golden.directory != nil, Golden.reason))
-struct GoldenMetadataTests {
+@Suite struct GoldenMetadataTests {
     @Test(arguments: ["clean", "crashed"])
     func replayedLogMatchesManifest(name: String) throws {
         let files = try MetadataFiles(name)

@@ -9,8 +9,7 @@ import Testing
 
 /// Tests that `__consumer_offsets` from a real Kafka broker loads correctly and re-encodes to the
 /// same bytes.
-@Suite(.enabled(if: GoldenGroups.directory != nil))
-struct GoldenGroupsTests {
+@Suite struct GoldenGroupsTests {
     @Test(arguments: ["clean", "crashed"])
     func groupsAndOffsetsMatchManifest(_ kind: String) throws {
         let golden = try GoldenGroups(kind)
@@ -76,7 +75,7 @@ struct GoldenGroupsTests {
     }
 }
 
-/// The extracted files of a real broker. `MARTLET_GOLDEN` overrides the path.
+/// The extracted files of a real broker.
 struct GoldenGroups {
     struct Commit: Hashable, Decodable {
         var topic: String
@@ -97,40 +96,22 @@ struct GoldenGroups {
     }
     private struct Manifest: Decodable { var groups: [Group] }
 
-    static let directory = Repository.golden
-
     /// Returns commit metadata as the Python client shows it, without the zero byte that the client
     /// appends.
     static func text(_ metadata: String) -> String? {
         metadata.isEmpty ? nil : metadata.hasSuffix("\0") ? String(metadata.dropLast()) : metadata
     }
 
-    private let source: URL
-    private let kind: String
-    private let target: URL
+    private let directory: GoldenDirectory
 
     /// Extracts the archive. `remove` deletes the extracted files.
-    init(_ kind: String) throws {
-        source = try #require(Self.directory)
-        self.kind = kind
-        target = FileManager.default.temporaryDirectory
-            .appendingPathComponent("martlet-groups-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: target, withIntermediateDirectories: true)
-        let tar = Process()
-        tar.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        tar.arguments = [
-            "tar", "-xSzf", source.appendingPathComponent("\(kind).tar.gz").path, "-C", target.path,
-        ]
-        try tar.run()
-        tar.waitUntilExit()
-        try #require(tar.terminationStatus == 0)
-    }
+    init(_ kind: String) throws { directory = try GoldenDirectory(kind) }
 
-    func remove() { try? FileManager.default.removeItem(at: target) }
+    func remove() { directory.remove() }
 
     /// The logs of all partitions of a topic, one segment each.
     func logs(of topic: String = "__consumer_offsets") throws -> [[UInt8]] {
-        let folder = target.appendingPathComponent(kind)
+        let folder = directory.url
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path)
             .filter { $0.hasPrefix("\(topic)-") }.sorted()
         try #require(!names.isEmpty)
@@ -142,8 +123,7 @@ struct GoldenGroups {
 
     /// The groups of the manifest, with states and types as upper-case words.
     func groups() throws -> [Group] {
-        let file = source.appendingPathComponent("\(kind).manifest.json")
-        return try JSONDecoder().decode(Manifest.self, from: Data(contentsOf: file)).groups.map {
+        try JSONDecoder().decode(Manifest.self, from: directory.manifest()).groups.map {
             var group = $0
             group.state = String(group.state.split(separator: ".").last ?? "")
             group.type = String(group.type.split(separator: ".").last ?? "")

@@ -5,25 +5,7 @@ import ToolTestSupport
 
 @testable import FileTools
 
-/// The location of the directories that real Kafka wrote, or `nil` if this machine has none.
-private let golden = Repository.golden?.path
-
-@Suite(.enabled(if: golden != nil, "no golden directories on this machine"))
-struct GoldenDumpTests {
-    private func run(_ command: [String], in directory: String) throws -> Data {
-        let process = Process()
-        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        process.arguments = command
-        process.currentDirectoryURL = URL(fileURLWithPath: directory)
-        let output = Pipe()
-        process.standardOutput = output
-        try process.run()
-        let data = output.fileHandleForReading.readDataToEndOfFile()
-        process.waitUntilExit()
-        #expect(process.terminationStatus == 0)
-        return data
-    }
-
+@Suite struct GoldenDumpTests {
     private func decoder(of path: String) -> String {
         let decoders = [
             "__cluster_metadata": "--cluster-metadata-decoder",
@@ -37,19 +19,16 @@ struct GoldenDumpTests {
     /// Every line that Kafka's own tool printed, in the same order.
     @Test(arguments: ["clean", "crashed"])
     func matchesKafkaOutput(name: String) throws {
-        let golden = try #require(golden)
-        let directory = try TemporaryDirectory()
-        _ = try run(["tar", "xSzf", "\(golden)/\(name).tar.gz"], in: directory.path)
-        let data = try run(["gzip", "-dc", "\(golden)/\(name).dump.txt.gz"], in: directory.path)
-        let chunks = String(decoding: data, as: UTF8.self).components(
-            separatedBy: "Dumping LOGDIR/")
+        let golden = try GoldenDirectory(name)
+        defer { golden.remove() }
+        let chunks = try golden.dump().components(separatedBy: "Dumping LOGDIR/")
         #expect(chunks.count > 80)
         for expected in chunks.dropFirst() {
             let path = String(expected.prefix { $0 != "\n" })
-            let file = "\(directory.path)/\(name)/\(path)"
+            let file = "\(golden.url.path)/\(path)"
             let result = tools.capture("dump-log", decoder(of: path), "--files", file)
             #expect(result.code == 0, "\(path): \(result.errors)")
-            let start = "Dumping \(directory.path)/\(name)/"
+            let start = "Dumping \(golden.url.path)/"
             // The capture turned carriage returns to line feeds.
             var found = result.out.dropFirst(start.count).unicodeScalars.map {
                 $0 == "\r" ? "\n" : $0
@@ -86,11 +65,9 @@ struct GoldenDumpTests {
 
     @Test(arguments: ["clean", "crashed"])
     func findsNoCorruption(name: String) throws {
-        let golden = try #require(golden)
-        let directory = try TemporaryDirectory()
-        _ = try run(["tar", "xSzf", "\(golden)/\(name).tar.gz"], in: directory.path)
-        let result = tools.capture(
-            "dump-log", "--deep-check", "--files", "\(directory.path)/\(name)")
+        let golden = try GoldenDirectory(name)
+        defer { golden.remove() }
+        let result = tools.capture("dump-log", "--deep-check", "--files", golden.url.path)
         #expect(result.errors.isEmpty)
         #expect(result.code == 0)
         #expect(result.out.hasPrefix("No damage in "))

@@ -5,36 +5,6 @@ import Testing
 
 @testable import KafkaRecords
 
-/// Locates the log files of a real Kafka broker, which are stored beside the repository.
-/// `MARTLET_GOLDEN` overrides the path.
-private enum Golden {
-    static let directory = Repository.golden
-
-    static let isPresent = directory != nil
-    static let whyNot: Comment =
-        "needs the files of a real broker in ../shared/golden or at MARTLET_GOLDEN"
-
-    /// Extracts the archive into a new directory, which the caller must remove.
-    static func unpack(_ name: String) throws -> URL {
-        let source = try #require(directory).appendingPathComponent("\(name).tar.gz")
-        let target = FileManager.default.temporaryDirectory
-            .appendingPathComponent("martlet-golden-\(UUID().uuidString)")
-        try FileManager.default.createDirectory(at: target, withIntermediateDirectories: true)
-        let tar = Process()
-        tar.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        tar.arguments = ["tar", "-xSzf", source.path, "-C", target.path]
-        try tar.run()
-        tar.waitUntilExit()
-        try #require(tar.terminationStatus == 0)
-        return target.appendingPathComponent(name)
-    }
-
-    static func manifest(_ name: String) throws -> Manifest {
-        let file = try #require(directory).appendingPathComponent("\(name).manifest.json")
-        return try JSONDecoder().decode(Manifest.self, from: Data(contentsOf: file))
-    }
-}
-
 /// The records read from each partition, as listed in `NAME.manifest.json`.
 private struct Manifest: Decodable {
     struct Topic: Decodable {
@@ -95,16 +65,17 @@ private enum Text: Decodable, Equatable {
     }
 }
 
-@Suite("Logs of a real broker", .enabled(if: Golden.isPresent, Golden.whyNot))
+@Suite("Logs of a real broker")
 struct GoldenLogTests {
     @Test(arguments: ["clean", "crashed"])
     func everyRecordIsRead(name: String) throws {
-        let directory = try Golden.unpack(name)
-        defer { try? FileManager.default.removeItem(at: directory.deletingLastPathComponent()) }
+        let golden = try GoldenDirectory(name)
+        defer { golden.remove() }
         var compared = 0
-        for (topic, description) in try Golden.manifest(name).topics {
+        let manifest = try JSONDecoder().decode(Manifest.self, from: golden.manifest())
+        for (topic, description) in manifest.topics {
             for (partition, expected) in description.uncommitted ?? [:] {
-                let log = directory.appendingPathComponent("\(topic)-\(partition)")
+                let log = golden.url.appendingPathComponent("\(topic)-\(partition)")
                 let found = try read(log).filter { $0.record.offset.rawValue >= expected.low }
                 #expect(found.map(\.record.offset.rawValue) == expected.records.map(\.offset))
                 for ((header, record), item) in zip(found, expected.records) {
@@ -149,12 +120,12 @@ struct GoldenLogTests {
     /// snapshots.
     @Test(arguments: ["clean", "crashed"])
     func everyBatchIsRead(name: String) throws {
-        let directory = try Golden.unpack(name)
-        defer { try? FileManager.default.removeItem(at: directory.deletingLastPathComponent()) }
+        let golden = try GoldenDirectory(name)
+        defer { golden.remove() }
         var markers = 0
         var types: Set<ControlRecordType> = []
-        for child in try FileManager.default.contentsOfDirectory(atPath: directory.path).sorted() {
-            let log = directory.appendingPathComponent(child)
+        for child in try FileManager.default.contentsOfDirectory(atPath: golden.url.path).sorted() {
+            let log = golden.url.appendingPathComponent(child)
             var isDirectory: ObjCBool = false
             guard FileManager.default.fileExists(atPath: log.path, isDirectory: &isDirectory),
                 isDirectory.boolValue
@@ -172,11 +143,11 @@ struct GoldenLogTests {
 
     /// Decoding and rebuilding a real broker's uncompressed batch yields the same bytes.
     @Test func rebuiltBatchesAreTheSame() throws {
-        let directory = try Golden.unpack("clean")
-        defer { try? FileManager.default.removeItem(at: directory.deletingLastPathComponent()) }
+        let golden = try GoldenDirectory("clean")
+        defer { golden.remove() }
         var rebuilt = 0
         for log in ["plain-0", "plain6-0", "idem-0", "txn-0", "txn-1", "segs1m-0"] {
-            for segment in try segments(directory.appendingPathComponent(log)) {
+            for segment in try segments(golden.url.appendingPathComponent(log)) {
                 var batches = BatchIterator(segment.span.bytes)
                 while let batch = try batches.next() {
                     guard batch.header.compression == .none else { continue }

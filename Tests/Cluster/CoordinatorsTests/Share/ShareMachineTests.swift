@@ -222,8 +222,7 @@ private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16)
 }
 
 /// Compares the share coordinator with the files of a real Kafka broker.
-@Suite(.enabled(if: GoldenGroups.directory != nil))
-struct GoldenShareStateTests {
+@Suite struct GoldenShareStateTests {
     /// Repeats the request behind each of Kafka's records, and expects the same bytes.
     @Test func writesTheRecordsThatKafkaWrote() throws {
         let golden = try GoldenGroups("share")
