@@ -1,17 +1,16 @@
-"""Connectors start with configs as people publish them, but for hosts, passwords and the port of ActiveMQ.
+"""Connectors start with the keys that published configs use, including obsolete and misplaced ones.
 
-`published/` has their settings and where they were found. Names of topics and tables there are the tests' own;
-CONFIGS=folder runs other ones, such as the texts themselves."""
+The cases are in configs.yaml."""
 
 import itertools
 import json
-import os
 import pathlib
 import re
 import shutil
 
 import confluent_kafka
 import pytest
+import yaml
 from activemq_server import ActiveMQ, Stomp
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.schema_registry import SchemaRegistryClient
@@ -23,8 +22,7 @@ from object_store import ObjectStore
 from postgres_server import PASSWORD, PostgresServer
 from search_server import SearchServer
 
-FOLDER = pathlib.Path(os.environ.get("CONFIGS", pathlib.Path(__file__).parent / "published"))
-CASES = [(file.stem, one) for file in sorted(FOLDER.glob("*.json")) for one in json.loads(file.read_text())]
+CONFIGS = yaml.load(pathlib.Path(__file__).with_name("configs.yaml").read_text(), yaml.BaseLoader)
 KEY = [("id", "int32", "int")]
 VALUE = [*KEY, ("userid", "int32", "int"), ("name", "string", "string")]
 numbers = itertools.count(1)
@@ -128,7 +126,7 @@ def size(server, topic):
 
 
 class Started:
-    """A connector with a published config, which is deleted in the end."""
+    """A connector with a case's config, which is deleted in the end."""
 
     def __init__(self, server, worker, config, **hosts):
         registries = {key: server.registry for key in config if key.endswith(".schema.registry.url")}
@@ -156,8 +154,9 @@ class Started:
 
 
 def cases(kind):
-    found = [one for name, one in CASES if name == kind]
-    return pytest.mark.parametrize("case", found, ids=[one["source"].rsplit("/", 1)[1] for one in found])
+    common, named = CONFIGS[kind]["common"], CONFIGS[kind]["cases"]
+    found = [one | {"config": common | one["config"]} for one in named.values()]
+    return pytest.mark.parametrize("case", found, ids=list(named))
 
 
 def prepare(postgres, database, user, sql):
@@ -180,7 +179,7 @@ def test_changes_of_postgres(server, worker, postgres, case):
         with Started(server, worker, config, **hosts) as started:
             started.wait(lambda: size(server, case["topic"]) > before, f"record in {case['topic']}")
     finally:
-        # All of them have the same slot, which is in use until the task has ended.
+        # Most of them have the same slot, which is in use until the task has ended.
         wait_for(lambda: postgres.sql(
             "postgres", "SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE NOT active"
         ) == "1\n", "free slot")

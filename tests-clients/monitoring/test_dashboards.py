@@ -1,7 +1,6 @@
-"""Dashboards and alert rules that others publish for Apache Kafka, asked of a real Prometheus."""
+"""The series that dashboards and alert rules for Apache Kafka need, asked of a real Prometheus."""
 
 import pathlib
-import re
 import time
 
 import confluent_kafka
@@ -11,8 +10,6 @@ from martlet_server import free_port
 from prometheus import Prometheus
 
 QUERIES = pathlib.Path(__file__).parent / "dashboards"
-# What Kubernetes' own exporters and Java's tell: a node has neither.
-ELSEWHERE = re.compile(r"\b(container|kubelet|jvm|strimzi)_\w+")
 
 # What a node does not measure.
 CONFLUENT_LACKS = {f"kafka_{name}" for name in """
@@ -55,21 +52,12 @@ CONFLUENT_LACKS = {f"kafka_{name}" for name in """
 
 
 def queries(name):
-    """Title and query, by the file's lines."""
+    """Yields a query for each line of a file. It has data once the series has two samples, as rates require."""
     for line in (QUERIES / name).read_text().splitlines():
-        if line and line[0] not in "#[":
-            title, query = line.split(": ", 1)
-            if not ELSEWHERE.search(re.sub(r"\{[^}]*\}", "", query)):
-                yield title, query
-
-
-def asked(query, variables):
-    """A query with its dashboard's variables filled in; of an alert what it compares."""
-    query = query.replace('="$', '=~"$')
-    for name, value in variables.items():
-        query = query.replace(f"${name}", value)
-    query = re.sub(r'job="[\w-]+",? *', "", query)
-    return re.sub(r" (<|>|!=|==) -?\d+$", "", query)
+        if line and line[0] != "#":
+            metric, *labels = line.split()
+            matchers = ",".join(label if "=" in label else f'{label}!=""' for label in labels)
+            yield f"count_over_time({metric}{{{matchers}}}[5m]) > 1"
 
 
 @pytest.fixture
@@ -106,17 +94,17 @@ def work(cluster):
     return consumer
 
 
-def without_data(prometheus, name, variables):
-    """The metrics of a file's queries that have no data."""
-    missing = [asked(query, variables) for _, query in queries(name)]
-    assert len(missing) > 50
+def without_data(prometheus, name):
+    """A file's queries that have no data."""
+    missing = list(queries(name))
+    assert len(missing) > 40
 
     def rest():
         nonlocal missing
         missing = [query for query in missing if not prometheus.ask(query)]
-        return {re.search(r"kafka_\w+|process_\w+|up\b", query)[0] for query in missing}
+        return missing
 
-    end = time.monotonic() + 15
+    end = time.monotonic() + 60
     while rest() and time.monotonic() < end:
         time.sleep(0.5)
     return rest()
@@ -125,17 +113,10 @@ def without_data(prometheus, name, variables):
 @pytest.mark.prometheus
 def test_strimzi(busy_cluster, tmp_path):
     cluster, ports = busy_cluster
-    labels = {
-        "namespace": "kafka", "strimzi_io_cluster": "birds", "strimzi_io_name": "birds-kafka",
-        "kubernetes_pod_name": "birds-kafka-0", "container": "kafka"}
-    variables = {
-        "kubernetes_namespace": "kafka", "strimzi_cluster_name": "birds", "kafka_broker": ".*",
-        "kraft_node": ".*", "kafka_topic": ".*", "kafka_partition": ".*", "topic": ".*",
-        "consumergroup": ".*"}
-    prometheus = Prometheus(tmp_path / "prometheus", ports, labels=labels)
+    prometheus = Prometheus(tmp_path / "prometheus", ports)
     consumer = work(cluster)
     try:
-        assert not without_data(prometheus, "strimzi.txt", variables)
+        assert not without_data(prometheus, "strimzi.txt")
     finally:
         consumer.close()
         prometheus.close()
@@ -144,15 +125,11 @@ def test_strimzi(busy_cluster, tmp_path):
 @pytest.mark.prometheus
 def test_confluent(busy_cluster, tmp_path):
     cluster, ports = busy_cluster
-    labels = {"env": "test", "cluster_name": "birds"}
-    variables = {
-        "env": "test", "cluster_name": "birds", "instance": ".*", "percentile": ".*", "topic": ".*",
-        "consumer_group": ".*", "user": ".*", "client_id": ".*", "broker_id": ".*"}
-    prometheus = Prometheus(
-        tmp_path / "prometheus", ports, path="/metrics?names=confluent", labels=labels)
+    prometheus = Prometheus(tmp_path / "prometheus", ports, path="/metrics?names=confluent")
     consumer = work(cluster)
     try:
-        assert without_data(prometheus, "confluent.txt", variables) == CONFLUENT_LACKS
+        assert not without_data(prometheus, "confluent.txt")
+        assert not [metric for metric in CONFLUENT_LACKS if prometheus.ask(metric)]
     finally:
         consumer.close()
         prometheus.close()

@@ -22,7 +22,7 @@ def get(port, path, accept="*/*"):
 class Prometheus:
     """Scrapes `ports` every second; the targets have the label `instance` of their address."""
 
-    def __init__(self, folder, ports, rules=None, path="/metrics", labels=None):
+    def __init__(self, folder, ports, rules=None, path="/metrics"):
         binary = suites.tree("prometheus") / "usr/bin/prometheus"
         self.port = free_port()
         folder.mkdir(parents=True, exist_ok=True)
@@ -36,8 +36,7 @@ class Prometheus:
             + (f"rule_files: ['{rules}']\n" if rules else "")
             + f"scrape_configs:\n  - job_name: martlet\n    metrics_path: {path}\n"
             + (f"    params:\n{params}" if params else "")
-            + f"    static_configs:\n      - targets: [{targets}]\n"
-            + (f"        labels: {json.dumps(labels)}\n" if labels else ""))
+            + f"    static_configs:\n      - targets: [{targets}]\n")
         self.output = open(folder / "prometheus.out", "wb")
         self.process = subprocess.Popen(
             [binary, f"--config.file={config}", f"--storage.tsdb.path={folder / 'data'}",
