@@ -203,7 +203,7 @@ check-released: build-tests
 ## bench: measure and print a Markdown table (docs/reference/performance.md)
 bench: programs all-libraries clients
 	for product in client-load streams-load imagescale; do $(RELEASE_BUILD) --product $$product || exit 1; done
-	scripts/install-packages gcc libc6-dev librdkafka-dev libzstd-jni-java wrk valgrind
+	scripts/install-packages gcc libc6-dev librdkafka-dev wrk valgrind
 	$(VENV)/bin/python bench/bench.py
 ifndef ONLY
 	$(VENV)/bin/python bench/production.py --json .build/production.json

@@ -38,7 +38,7 @@ class JavaClients:
         (folder / "values").write_bytes(b"\n".join(values()))
         self.process = subprocess.Popen(
             ["java", "-Xms2g", "-Xmx2g", "-Xmn256m", "-Dslf4j.internal.verbosity=ERROR",
-             "-cp", f"{ROOT}/.build/java/*:/usr/share/java/zstd-jni.jar",
+             "-cp", f"{ROOT}/.build/java/*",
              ROOT / "bench/KeyedLoad.java", folder / "values"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 

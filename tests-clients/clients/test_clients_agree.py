@@ -11,8 +11,6 @@ import pytest
 import readers
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
-# The Java client's zstd is in a jar of its own (zstd-jni), which no package index at hand carries.
-WITHOUT_JAVA = ["zstd"]
 START = 1_700_000_000_000
 KEYS = [None, b"", b"key", "schlüssel".encode(), bytes(range(256))]
 VALUES = [b"value", None, b"", b"x" * 5_000, bytes(range(256)), "鳥".encode()]
@@ -57,10 +55,9 @@ async def write_with_aiokafka(server, topic, codec, count):
     await producer.stop()
 
 
-def read_with_all(server, java, topic, codec="none"):
+def read_with_all(server, java, topic):
     seen = readers.with_confluent(server.bootstrap, topic, 2)
-    if codec not in WITHOUT_JAVA:
-        assert readers.with_java(java, server.bootstrap, topic, 2) == seen
+    assert readers.with_java(java, server.bootstrap, topic, 2) == seen
     assert readers.with_aiokafka(server.bootstrap, topic, 2) == seen
     assert readers.with_kafka_python(server.bootstrap, topic, 2) == seen
     return seen
@@ -78,14 +75,14 @@ def expected(count):
 def test_all_read_what_confluent_wrote(server, java, new_topic, codec):
     topic = new_topic(partitions=2)
     write_with_confluent(server, topic, codec, 600)
-    assert read_with_all(server, java, topic, codec) == expected(600)
+    assert read_with_all(server, java, topic) == expected(600)
 
 
 @pytest.mark.parametrize("codec", ["none", "snappy", "zstd"])
 def test_all_read_what_aiokafka_wrote(server, java, new_topic, codec):
     topic = new_topic(partitions=2)
     asyncio.run(write_with_aiokafka(server, topic, codec, 200))
-    assert read_with_all(server, java, topic, codec) == expected(200)
+    assert read_with_all(server, java, topic) == expected(200)
 
 
 @pytest.mark.parametrize("codec", ["none", "gzip", "lz4"])
@@ -96,11 +93,11 @@ def test_all_read_what_kafka_python_wrote(server, java, new_topic, codec):
     assert [one[:5] for one in seen] == [one[:5] for one in expected(200)]
 
 
-@pytest.mark.parametrize("codec", [one for one in CODECS if one not in WITHOUT_JAVA])
+@pytest.mark.parametrize("codec", CODECS)
 def test_all_read_what_java_wrote(server, java, new_topic, codec):
     topic = new_topic(partitions=2)
     java("WriteTopic", server.bootstrap, topic, codec, 200)
-    seen = read_with_all(server, java, topic, codec)
+    seen = read_with_all(server, java, topic)
     assert [(one.offset, one.value, one.headers) for one in seen if one.partition == 1] == [
         (index, b"value %d" % (2 * index + 1), (("h", b"%d" % (2 * index + 1)),))
         for index in range(100)]
@@ -118,4 +115,4 @@ def test_broker_stamps_a_log_append_time_topic(server, java, new_topic):
 def test_broker_compresses_what_the_topic_asks_for(server, java, new_topic, codec):
     topic = new_topic(partitions=2, compression_type=codec)
     write_with_confluent(server, topic, "none", 100)
-    assert read_with_all(server, java, topic, codec) == expected(100)
+    assert read_with_all(server, java, topic) == expected(100)

@@ -17,8 +17,6 @@ from martlet_server import BINARY, wait_for
 
 PIPE = BINARY.parent / "record-pipe"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
-# The Java client at hand comes without the library for zstd.
-JAVA_CODECS = CODECS[:-1]
 RECORDS = [
     (b"key", b"value", [("h", b"\x00\xff"), ("h", None), ("empty", b"")]),
     (None, b"no key", []),
@@ -127,7 +125,7 @@ def test_keys_go_to_the_same_partitions(partitioner, server, new_topic):
 
 
 def test_java_reads_what_it_wrote_and_the_reverse(server, new_topic, java):
-    for codec in JAVA_CODECS:
+    for codec in CODECS:
         topic = new_topic(1)
         swift_write(
             server.bootstrap, topic,
