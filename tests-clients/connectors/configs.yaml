@@ -1,13 +1,14 @@
-# The cases of test_published_configs.py. Each `config` is merged into the `common` keys of its connector. All values are
-# strings. The test replaces hosts, ports and database passwords with those of its own servers.
+# The cases of test_published_configs.py. Each `config` is merged into the `common` keys of its connector.
+# The test replaces hosts, ports and database passwords with those of its own servers.
+# The unquoted numbers and Booleans are deliberate: users also send those JSON types.
 
 postgres-source:
   # The test runs `sql`, and then waits for a record in `topic`.
   common:
     connector.class: io.debezium.connector.postgresql.PostgresConnector
-    tasks.max: 1
+    tasks.max: "1"
     database.hostname: database.invalid
-    database.port: 5432
+    database.port: "5432"
     database.password: replaced
     database.user: postgres
     database.dbname: postgres
@@ -21,20 +22,20 @@ postgres-source:
         table.whitelist: lake.coots,lake.grebes
         decimal.handling.mode: string
         key.converter: &json org.apache.kafka.connect.json.JsonConverter
-        key.converter.schemas.enable: false
+        key.converter.schemas.enable: "false"
         value.converter: *json
-        value.converter.schemas.enable: false
+        value.converter.schemas.enable: "false"
     keys-of-other-systems:
       sql: CREATE TABLE terns (id int PRIMARY KEY); INSERT INTO terns VALUES (1)
       topic: coast.public.terns
       config:
         topic.prefix: coast
-        database.server.id: 12
+        database.server.id: "12"
         database.history.kafka.bootstrap.servers: unused
         database.history.kafka.topic: coast-history
         schema.history.internal.kafka.bootstrap.servers: unused
         schema.history.internal.kafka.topic: coast-history
-        internal.advanced.metrics.enable: true
+        internal.advanced.metrics.enable: "true"
         wal_level: logical
     named-slot-and-odd-user:
       sql: CREATE SCHEMA moor; CREATE TABLE moor.red_grouse (id int PRIMARY KEY); INSERT INTO moor.red_grouse VALUES (1)
@@ -46,11 +47,11 @@ postgres-source:
         database.user: "{ringer}"
         plugin.name: pgoutput
         slot.name: moor_slot
-        slot.failover: true
+        slot.failover: "true"
         publication.name: moor_tables
         schema.include.list: moor
         table.include.list: moor.curlews, .*_grouse
-        poll.interval.ms: 50
+        poll.interval.ms: "50"
     flat-avro-rows:
       sql: CREATE TABLE swifts (id int PRIMARY KEY, name text, span numeric(5, 1)); INSERT INTO swifts VALUES (1, 'alpine', 57.5)
       topic: roofs.public.swifts
@@ -73,7 +74,7 @@ postgres-source:
       config:
         topic.prefix: station
         table.include.list: public.reports
-        tombstones.on.delete: false
+        tombstones.on.delete: "false"
         transforms: route
         transforms.route.type: io.debezium.transforms.outbox.EventRouter
         transforms.route.route.topic.replacement: reports-${routedByValue}
@@ -82,13 +83,13 @@ postgres-source:
 jdbc-sink:
   common:
     connector.class: io.confluent.connect.jdbc.JdbcSinkConnector
-    tasks.max: 1
+    tasks.max: "1"
   cases:
     credentials-in-the-url:
       config:
         topics: Garden_Visits
         connection.url: jdbc:postgresql://database.invalid/postgres?ssl=false&user=counter&password=replaced
-        auto.create: true
+        auto.create: "true"
     existing-table-with-a-reserved-name:
       sql: CREATE TABLE "order" (userid int PRIMARY KEY, id int, name text)
       config:
@@ -102,7 +103,7 @@ jdbc-sink:
       config:
         topics: feeders
         connection.url: jdbc:postgresql://database.invalid/taxa?user=curator&password=replaced
-        auto.create: true
+        auto.create: "true"
         insert.mode: upsert
         pk.mode: record_value
         pk.fields: id,userid
@@ -116,13 +117,13 @@ jdbc-sink:
         connection.user: forester
         connection.password: replaced
         dialect.name: PostgreSqlDatabaseDialect
-        auto.create: true
+        auto.create: "true"
         insert.mode: upsert
-        delete.enabled: true
+        delete.enabled: "true"
         pk.mode: record_key
         transforms: flat
         transforms.flat.type: io.debezium.transforms.ExtractNewRecordState
-        transforms.flat.drop.tombstones: false
+        transforms.flat.drop.tombstones: "false"
 
 elasticsearch-sink:
   # The test waits for a document in `index`.
@@ -136,8 +137,8 @@ elasticsearch-sink:
       config:
         name: rail-search
         topics: marsh.public.rails
-        key.ignore: false
-        schema.ignore: false
+        key.ignore: "false"
+        schema.ignore: "false"
         behavior.on.null.values: delete
         transforms: flat,id
         transforms.flat.type: io.debezium.transforms.ExtractNewRecordState
@@ -152,9 +153,9 @@ elasticsearch-sink:
         topic.key.ignore: dawn-calls
         topic.schema.ignore: dawn-calls
         key.converter: *json
-        key.converter.schemas.enable: true
+        key.converter.schemas.enable: "true"
         value.converter: *json
-        value.converter.schemas.enable: true
+        value.converter.schemas.enable: "true"
     no-schemas-and-leftover-keys:
       index: field-notes
       config:
@@ -163,8 +164,8 @@ elasticsearch-sink:
         schema.ignore: true
         key.converter: &string org.apache.kafka.connect.storage.StringConverter
         value.converter: *json
-        value.converter.schemas.enable: false
-        key.converter.schemas.enable: false
+        value.converter.schemas.enable: "false"
+        key.converter.schemas.enable: "false"
         key.converter.schema.registry.url: *registry
         value.converter.schema.registry.url: *registry
         consumer.interceptor.classes: io.confluent.monitoring.clients.interceptor.MonitoringConsumerInterceptor
@@ -174,14 +175,14 @@ s3-sink:
     connector.class: io.confluent.connect.s3.S3SinkConnector
     storage.class: io.confluent.connect.s3.storage.S3Storage
     store.url: http://store.invalid
-    tasks.max: 1
+    tasks.max: "1"
   cases:
     default-partitioner:
       config:
         topics: ring_numbers
         s3.bucket.name: rings
         s3.part.size: 6000001
-        flush.size: 10000
+        flush.size: "10000"
         format.class: io.confluent.connect.s3.format.avro.AvroFormat
         schema.compatibility: NONE
     credentials-in-the-config:
@@ -191,7 +192,7 @@ s3-sink:
         s3.bucket.name: feathers
         aws.access.key.id: archivist
         aws.secret.access.key: made-up
-        flush.size: 2
+        flush.size: "2"
         format.class: io.confluent.connect.s3.format.json.JsonFormat
         partitioner.class: io.confluent.connect.storage.partitioner.DefaultPartitioner
         schema.generator.class: io.confluent.connect.storage.hive.schema.DefaultSchemaGenerator
@@ -201,13 +202,13 @@ s3-sink:
         topics: radar.tracks
         topics.dir: autumn/night.flights
         s3.bucket.name: radar.archive
-        s3.part.size: 5242880
-        flush.size: 50
+        s3.part.size: "5242880"
+        flush.size: "50"
         key.converter: *string
         format.class: io.confluent.connect.s3.format.avro.AvroFormat
         partitioner.class: io.confluent.connect.storage.partitioner.HourlyPartitioner
-        partition.duration.ms: 600000
-        rotate.schedule.interval.ms: 15000
+        partition.duration.ms: "600000"
+        rotate.schedule.interval.ms: "15000"
         locale: en
         timezone: Europe/Helsinki
     paths-from-record-times:
@@ -215,11 +216,11 @@ s3-sink:
         topics: arrivals
         s3.bucket.name: migration
         s3.region: us-east-1
-        flush.size: 1
+        flush.size: "1"
         format.class: io.confluent.connect.s3.format.json.JsonFormat
         partitioner.class: io.confluent.connect.storage.partitioner.TimeBasedPartitioner
         timestamp.extractor: Record
-        partition.duration.ms: 7200000
+        partition.duration.ms: "7200000"
         path.format: "'date'=YYYY-MM-dd/'from'=HH"
         locale: en-US
         timezone: UTC
@@ -236,20 +237,20 @@ activemq-source:
         kafka.topic: RareSightings
         confluent.license: ""
         confluent.topic.bootstrap.servers: unused
-        confluent.topic.replication.factor: 3
+        confluent.topic.replication.factor: "3"
         confluent.topic.security.protocol: SASL_SSL
         confluent.topic.sasl.mechanism: PLAIN
         confluent.topic.sasl.jaas.config: >-
           org.apache.kafka.common.security.plain.PlainLoginModule required username="wren" password="made-up";
         errors.tolerance: all
-        errors.retry.timeout: 45000
-        errors.retry.delay.max.ms: 2000
+        errors.retry.timeout: "45000"
+        errors.retry.delay.max.ms: "2000"
         errors.log.enable: true
-        errors.log.include.messages: false
+        errors.log.include.messages: "false"
     credentials-for-queue-and-registry:
       config:
         name: hide-bookings
-        tasks.max: 1
+        tasks.max: "1"
         jms.destination.name: hide.bookings
         kafka.topic: hide-bookings
         activemq.username: wren

@@ -22,7 +22,7 @@ from object_store import ObjectStore
 from postgres_server import PASSWORD, PostgresServer
 from search_server import SearchServer
 
-CONFIGS = yaml.load(pathlib.Path(__file__).with_name("configs.yaml").read_text(), yaml.BaseLoader)
+CONFIGS = yaml.safe_load(pathlib.Path(__file__).with_name("configs.yaml").read_text())
 KEY = [("id", "int32", "int")]
 VALUE = [*KEY, ("userid", "int32", "int"), ("name", "string", "string")]
 numbers = itertools.count(1)
