@@ -179,10 +179,11 @@ lint-swift:
 lint-scripts: clients
 	scripts/lint
 
-## generate: write the Swift of every message in Schemas/, and the tables of docs/
+## generate: write the Swift of every message in Schemas/, the typed config keys, and the tables of docs/
 generate: all-libraries
 	$(DEBUG_BUILD) --product protocolgen
 	$(DEBUG)/debug/protocolgen
+	REWRITE=1 $(MAKE) test-swift TARGET=KafkaConfig FILTER=ConfigKeyTests
 	REWRITE=1 $(MAKE) test-swift TARGET=RecordDecoding,martlet FILTER='RecordSchemasTests|ManualTests'
 
 # The tables of docs/ are checked by a unit test (ManualTests).

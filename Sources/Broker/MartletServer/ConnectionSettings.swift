@@ -14,14 +14,14 @@ public struct ConnectionSettings: Sendable {
 
     init(_ config: BrokerConfig) {
         memoryMax = config.memoryMax ?? memoryMax
-        let queued = config.number("queued.max.request.bytes")
+        let queued = config.number(.queuedMaxRequestBytes)
         if queued > 0 { memoryMax = min(memoryMax, Int(queued)) }
-        func buffer(_ key: String) -> Int? {
+        func buffer(_ key: ConfigKey<Int64>) -> Int? {
             guard config.staticConfigs[key] != nil else { return nil }
             let bytes = Int(config.number(key))
             return bytes > 0 ? bytes : nil
         }
-        sendBufferBytes = buffer("socket.send.buffer.bytes")
-        receiveBufferBytes = buffer("socket.receive.buffer.bytes")
+        sendBufferBytes = buffer(.socketSendBufferBytes)
+        receiveBufferBytes = buffer(.socketReceiveBufferBytes)
     }
 }

@@ -140,8 +140,8 @@ final class NodeSecurity: Sendable {
             state.failure = NodeError(
                 "cannot apply the dynamic broker configs [\(configs.names.joined(separator: ", "))]"
                     + " stored in the metadata log: \(error). Fix the cause, or list the key in "
-                    + "\(BrokerConfigs.ignoredDynamicConfigs) to start without it and then delete "
-                    + "it with martlet configs --alter --delete-config")
+                    + "\(ConfigKey.martletDynamicConfigsIgnored) to start without it and then "
+                    + "delete it with martlet configs --alter --delete-config")
             return false
         }
     }

@@ -353,7 +353,7 @@ final class NodeShell: @unchecked Sendable {
     private func publish(_ view: BrokerView) {
         // Release the previous view outside of the lock.
         _ = lock.withLock { exchange(&latestView, with: view) }
-        pool.resize(to: Int(view.controller.brokerConfigs.number("num.io.threads")))
+        pool.resize(to: Int(view.controller.brokerConfigs.number(.numIOThreads)))
         // Before the loops, so that none of their jobs reaches it ahead of this view.
         tiering?.publish(view)
         for loop in loops { loop.offer(view) }

@@ -13,7 +13,7 @@ enum SecurityPlugIns {
     /// - Throws: `NodeError` with the key, its value and the remedy.
     static func check(_ config: BrokerConfig) throws(NodeError) {
         for key in config.staticConfigs.names.sorted() {
-            let value = config.text(key)
+            let value = config.value(named: key)?.text
             switch BrokerConfigs.listenerBaseName(key) ?? key {
             case "principal.builder.class":
                 try require(
@@ -48,11 +48,11 @@ enum SecurityPlugIns {
             case .oauthBearer:
                 ["", ".secured"].map { "oauthbearer\($0).OAuthBearerValidatorCallbackHandler" }
             }
-        var builtIn = [("sasl.server.callback.handler.class", handlers), loginClasses]
+        var builtIn = [(ConfigKey.saslServerCallbackHandlerClass, handlers), loginClasses]
         if mechanism == .oauthBearer {
             builtIn.append(
                 (
-                    "sasl.oauthbearer.jwt.validator.class",
+                    .saslOauthbearerJwtValidatorClass,
                     ["oauthbearer.DefaultJwtValidator", "oauthbearer.BrokerJwtValidator"]
                 ))
         }
@@ -60,13 +60,13 @@ enum SecurityPlugIns {
             mechanism == .oauthBearer ? "sasl.oauthbearer.*" : values.prefix + "sasl.jaas.config"
         for (key, classes) in builtIn {
             try require(
-                values.source(of: key), values.text(key), in: classes,
+                values.source(of: key.name), values.text(key), in: classes,
                 "clients would be authenticated differently", alternative)
         }
     }
 
     private static let loginClasses = (
-        "sasl.login.class",
+        ConfigKey.saslLoginClass,
         [
             "authenticator.DefaultLogin", "kerberos.KerberosLogin",
             "oauthbearer.internals.OAuthBearerRefreshingLogin",

@@ -59,10 +59,10 @@ struct SecuritySettings {
         _ dynamic: DynamicSecurityConfigs, _ config: BrokerConfig
     ) throws(NodeError) {
         for (location, inline) in [TLSOptions.keyStoreKeys, TLSOptions.trustStoreKeys] {
-            for name in dynamic.names where name.hasSuffix("." + location) {
-                let other = name.dropLast(location.count) + inline
-                guard config.text(name)?.isEmpty == false,
-                    config.text(String(other))?.isEmpty == false
+            for name in dynamic.names where name.hasSuffix("." + location.name) {
+                let other = name.dropLast(location.name.count) + inline.name
+                guard config.value(named: name)?.text?.isEmpty == false,
+                    config.value(named: String(other))?.text?.isEmpty == false
                 else { continue }
                 throw NodeError("\(name) and \(other) are both set: remove one of them")
             }

@@ -76,7 +76,7 @@ public struct ServerConfiguration: Sendable {
             defaultPartitions: node.defaultPartitions,
             defaultReplicationFactor: node.defaultReplicationFactor,
             staticConfigs: node.staticConfigs)
-        if let timeout = node.staticConfigs.numberIfSet("broker.session.timeout.ms") {
+        if let timeout = node.staticConfigs.numberIfSet(.brokerSessionTimeoutMs) {
             settings.brokerSessionTimeoutMs = timeout
         }
         settings.authorization = authorization
@@ -123,21 +123,21 @@ extension ServerConfiguration {
         node.isController = config.isController
         node.quorum = QuorumSettings(
             config, listeners: config.advertisedControllerListeners.map(advertised))
-        node.rack = config.text("broker.rack")
+        node.rack = config.text(.brokerRack)
         node.durability = config.durability == .flushed ? .flushed : .replicated
         node.staticConfigs = config.staticConfigs
-        node.defaultPartitions = Int32(clamping: config.number("num.partitions"))
+        node.defaultPartitions = Int32(clamping: config.number(.numPartitions))
         node.defaultReplicationFactor = Int16(
-            clamping: config.number("default.replication.factor"))
-        node.snapshotBytes = Int(config.number("metadata.log.max.record.bytes.between.snapshots"))
-        node.snapshotMs = config.number("metadata.log.max.snapshot.interval.ms")
+            clamping: config.number(.defaultReplicationFactor))
+        node.snapshotBytes = Int(config.number(.metadataLogMaxRecordBytesBetweenSnapshots))
+        node.snapshotMs = config.number(.metadataLogMaxSnapshotIntervalMs)
         self.init(
             node: node,
             bindings: config.brokerListeners.map {
                 Binding(name: $0.name, host: $0.host ?? "", port: $0.port)
             },
             networkThreads: config.networkThreads ?? ProcessInfo.processInfo.activeProcessorCount,
-            ioThreads: Int(config.number("num.io.threads")))
+            ioThreads: Int(config.number(.numIOThreads)))
         if config.isController {
             controllerBindings = config.controllerListeners.map {
                 Binding(name: $0.name, host: $0.host ?? "", port: $0.port, serves: .controller)
@@ -153,50 +153,52 @@ extension ServerConfiguration {
         logins = try SaslOptions(config, isAlone: node.isAlone)
         authorization = try Authorizer.Settings(config)
         delegationTokens = DelegationTokenSettings(config)
-        auditLog = config.text("martlet.audit.log").map(absolute)
+        auditLog = config.text(.martletAuditLog).map(absolute)
         http = config.adminListener.map { HTTPSettings(host: $0.host, port: $0.port) }
         otlp = try OTLPSettings(config)
-        logsFields = config.text("martlet.log.format") == "json"
+        logsFields = config.text(.martletLogFormat) == "json"
         readIntervals(config)
     }
 
     private mutating func readLimits(_ config: BrokerConfig) {
-        limits.frameBytes = Int(config.number("socket.request.max.bytes"))
-        let idleMs = config.number("connections.max.idle.ms")
+        limits.frameBytes = Int(config.number(.socketRequestMaxBytes))
+        let idleMs = config.number(.connectionsMaxIdleMs)
         limits.idleNs =
             idleMs < 0 ? nil : min(idleMs, Int64.max / 2_000_000) * 1_000_000
         limits.fetchSessions = max(
             1,
-            Int(config.number("max.incremental.fetch.session.cache.slots")) / networkThreads)
+            Int(config.number(.maxIncrementalFetchSessionCacheSlots)) / networkThreads)
         limits.newcomers = max(
-            1, Int(config.number("martlet.unauthenticated.connections.max")) / networkThreads)
-        limits.flushPace.intervalMs = config.number("martlet.flush.interval.ms")
-        limits.flushPace.intervalBytes = Int(config.number("martlet.flush.interval.bytes"))
-        limits.flushPace.journalBytes = Int(config.number("martlet.journal.max.bytes"))
+            1, Int(config.number(.martletUnauthenticatedConnectionsMax)) / networkThreads)
+        limits.flushPace.intervalMs = config.number(.martletFlushIntervalMs)
+        limits.flushPace.intervalBytes = Int(config.number(.martletFlushIntervalBytes))
+        limits.flushPace.journalBytes = Int(config.number(.martletJournalMaxBytes))
         limits.outstandingPerConnection = min(
-            limits.outstandingPerConnection, Int(config.number("queued.max.requests")))
+            limits.outstandingPerConnection, Int(config.number(.queuedMaxRequests)))
     }
 
     private mutating func readIntervals(_ config: BrokerConfig) {
-        func interval(_ key: String) -> TimeAmount { .milliseconds(max(1, config.number(key))) }
-        let highWatermarks = "replica.high.watermark.checkpoint.interval.ms"
+        func interval(_ key: ConfigKey<Int64>) -> TimeAmount {
+            .milliseconds(max(1, config.number(key)))
+        }
+        let highWatermarks = ConfigKey.replicaHighWatermarkCheckpointIntervalMs
         intervals.highWatermarks = interval(highWatermarks)
         intervals.checkpointsWhileIdle = config.staticConfigs[highWatermarks] != nil
-        intervals.recoveryPoints = interval("log.flush.offset.checkpoint.interval.ms")
-        intervals.logStartOffsets = interval("log.flush.start.offset.checkpoint.interval.ms")
-        intervals.retention = interval("log.retention.check.interval.ms")
-        intervals.cleaning = interval("log.cleaner.backoff.ms")
+        intervals.recoveryPoints = interval(.logFlushOffsetCheckpointIntervalMs)
+        intervals.logStartOffsets = interval(.logFlushStartOffsetCheckpointIntervalMs)
+        intervals.retention = interval(.logRetentionCheckIntervalMs)
+        intervals.cleaning = interval(.logCleanerBackoffMs)
     }
 }
 
 extension DelegationTokenSettings {
     /// Reads the delegation token settings; `nil` if `delegation.token.secret.key` is not set.
     fileprivate init?(_ config: BrokerConfig) {
-        guard let secret = config.text("delegation.token.secret.key") else { return nil }
+        guard let secret = config.text(.delegationTokenSecretKey) else { return nil }
         self.init(secret: Secret(secret))
-        maxLifetimeMs = config.number("delegation.token.max.lifetime.ms")
-        expiryMs = config.number("delegation.token.expiry.time.ms")
-        checkMs = config.number("delegation.token.expiry.check.interval.ms")
+        maxLifetimeMs = config.number(.delegationTokenMaxLifetimeMs)
+        expiryMs = config.number(.delegationTokenExpiryTimeMs)
+        checkMs = config.number(.delegationTokenExpiryCheckIntervalMs)
     }
 }
 
@@ -220,18 +222,18 @@ extension QuorumSettings {
                     .init(name: $0.name, endpoint: QuorumEndpoint(host: $0.host, port: $0.port))
                 } : [],
             listenerName: name, mayVote: config.isController)
-        autoJoin = config.flag("controller.quorum.auto.join.enable")
-        electionTimeoutMs = config.number("controller.quorum.election.timeout.ms")
-        fetchTimeoutMs = config.number("controller.quorum.fetch.timeout.ms")
-        electionBackoffMaxMs = config.number("controller.quorum.election.backoff.max.ms")
-        requestTimeoutMs = config.number("controller.quorum.request.timeout.ms")
-        retryBackoffMs = config.number("controller.quorum.retry.backoff.ms")
-        fetchMaxBytes = Int32(clamping: config.number("controller.quorum.fetch.max.bytes"))
+        autoJoin = config.flag(.controllerQuorumAutoJoinEnable)
+        electionTimeoutMs = config.number(.controllerQuorumElectionTimeoutMs)
+        fetchTimeoutMs = config.number(.controllerQuorumFetchTimeoutMs)
+        electionBackoffMaxMs = config.number(.controllerQuorumElectionBackoffMaxMs)
+        requestTimeoutMs = config.number(.controllerQuorumRequestTimeoutMs)
+        retryBackoffMs = config.number(.controllerQuorumRetryBackoffMs)
+        fetchMaxBytes = Int32(clamping: config.number(.controllerQuorumFetchMaxBytes))
         fetchSnapshotMaxBytes = Int32(
-            clamping: config.number("controller.quorum.fetch.snapshot.max.bytes"))
-        retentionBytes = config.number("metadata.max.retention.bytes")
-        retentionMs = config.number("metadata.max.retention.ms")
-        segmentBytes = Int(config.number("metadata.log.segment.bytes"))
-        segmentMs = config.number("metadata.log.segment.ms")
+            clamping: config.number(.controllerQuorumFetchSnapshotMaxBytes))
+        retentionBytes = config.number(.metadataMaxRetentionBytes)
+        retentionMs = config.number(.metadataMaxRetentionMs)
+        segmentBytes = Int(config.number(.metadataLogSegmentBytes))
+        segmentMs = config.number(.metadataLogSegmentMs)
     }
 }

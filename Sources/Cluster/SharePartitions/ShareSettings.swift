@@ -71,33 +71,30 @@ public struct ShareSettings: Equatable, Sendable {
 
     /// Reads a group's configs. Values outside the broker's bounds are clamped.
     public init(group: some ConfigValues, broker: some ConfigValues) {
-        func bounded(_ key: String) -> Int64 {
-            let value = group.numberIfSet("share.\(key)") ?? broker.number("group.share.\(key)")
-            return min(
-                max(value, broker.number("group.share.min.\(key)")),
-                broker.number("group.share.max.\(key)"))
+        func bounded(_ key: BoundedGroupKey) -> Int64 {
+            let value = group.numberIfSet(key.group) ?? broker.number(key.broker)
+            return min(max(value, broker.number(key.min)), broker.number(key.max))
         }
-        func text(_ key: String) -> String { group.value(key)?.text ?? "" }
-        lockDurationMs = bounded("record.lock.duration.ms")
-        deliveryCountLimit = Int16(clamping: bounded("delivery.count.limit"))
-        maxRecordLocks = bounded("partition.max.record.locks")
-        offsetReset = Self.offsetReset(text("share.auto.offset.reset"))
-        readsCommitted = text("share.isolation.level").lowercased() == "read_committed"
-        allowsRenewal = group.value("share.renew.acknowledge.enable") != .boolean(false)
-        let topic = text("errors.deadletterqueue.topic.name")
+        func text(_ key: ConfigKey<String>) -> String { group.text(key) ?? "" }
+        lockDurationMs = bounded(.lockDuration)
+        deliveryCountLimit = Int16(clamping: bounded(.deliveryCountLimit))
+        maxRecordLocks = bounded(.maxRecordLocks)
+        offsetReset = Self.offsetReset(text(.shareAutoOffsetReset))
+        readsCommitted = text(.shareIsolationLevel).lowercased() == "read_committed"
+        allowsRenewal = group.flagIfSet(.shareRenewAcknowledgeEnable) != false
+        let topic = text(.errorsDeadletterqueueTopicName)
         deadLetterTopic = topic.isEmpty ? nil : topic
         copiesDeadLetters =
-            group.value("errors.deadletterqueue.copy.record.enable") == .boolean(true)
-        backoffMs = group.numberIfSet("martlet.share.retry.backoff.ms") ?? backoffMs
-        if case .real(let factor)? = group.value("martlet.share.retry.backoff.multiplier") {
-            backoffMultiplier = factor
-        }
-        maxBackoffMs = group.numberIfSet("martlet.share.retry.backoff.max.ms") ?? maxBackoffMs
-        ordersByKey = text("martlet.share.order") == "key"
-        delayMs = group.numberIfSet("martlet.share.delay.ms") ?? delayMs
-        maxHeaderDelayMs = group.numberIfSet("martlet.share.delay.max.ms") ?? maxHeaderDelayMs
-        lookAheadRecords = group.numberIfSet("martlet.share.look.ahead.records") ?? lookAheadRecords
-        isFair = group.value("martlet.share.fairness.enable") == .boolean(true)
+            group.flagIfSet(.errorsDeadletterqueueCopyRecordEnable) == true
+        backoffMs = group.numberIfSet(.martletShareRetryBackoffMs) ?? backoffMs
+        backoffMultiplier =
+            group.realIfSet(.martletShareRetryBackoffMultiplier) ?? backoffMultiplier
+        maxBackoffMs = group.numberIfSet(.martletShareRetryBackoffMaxMs) ?? maxBackoffMs
+        ordersByKey = text(.martletShareOrder) == "key"
+        delayMs = group.numberIfSet(.martletShareDelayMs) ?? delayMs
+        maxHeaderDelayMs = group.numberIfSet(.martletShareDelayMaxMs) ?? maxHeaderDelayMs
+        lookAheadRecords = group.numberIfSet(.martletShareLookAheadRecords) ?? lookAheadRecords
+        isFair = group.flagIfSet(.martletShareFairnessEnable) == true
     }
 
     private static func offsetReset(_ text: String) -> OffsetReset {

@@ -18,6 +18,8 @@ package protocol AddOn: Codable, Sendable {
     static var name: String { get }
     /// The add-on's logger, and the prefix of its config keys: `martlet.gateway`.
     static var label: String { get }
+    /// The node's key that limits the child's memory.
+    static var memoryKey: ConfigKey<Int64> { get }
     /// A child that has run this long resets the restart backoff.
     static var stableAfter: Duration { get }
     /// How the add-on's clients connect to the node.
@@ -36,9 +38,6 @@ private struct ChildInput<Settings: AddOn>: Codable {
 }
 
 extension AddOn {
-    /// The config key of the child's memory limit.
-    package static var memoryKey: String { label + ".memory.max" }
-
     /// Runs in the node. Starts supervising a child with these settings.
     ///
     /// - Parameters:
@@ -50,7 +49,7 @@ extension AddOn {
     ) throws -> Supervisor {
         let input = ChildInput(
             settings: self, parent: getpid(), memoryMax: Int(config.number(Self.memoryKey)),
-            logFormat: config.text("martlet.log.format"))
+            logFormat: config.text(.martletLogFormat))
         let job = Supervisor.Job(
             name: Self.name, command: Self.command,
             clientProperties: clientProperties,
@@ -59,7 +58,7 @@ extension AddOn {
                 input.settings.clientProperties = properties
                 return Array(try JSONEncoder().encode(input))
             },
-            listener: listener, memoryMax: input.memoryMax, memoryKey: Self.memoryKey,
+            listener: listener, memoryMax: input.memoryMax, memoryKey: Self.memoryKey.name,
             stableAfter: Self.stableAfter)
         return try Supervisor(job, log: Logger(label: Self.label))
     }

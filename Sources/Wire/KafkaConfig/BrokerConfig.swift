@@ -105,8 +105,8 @@ public struct BrokerConfig: Sendable, ConfigValues {
         let reader = try ConfigReader(set)
         let network = try NetworkConfig(reader)
         staticConfigs = reader.set
-        roles = reader.list("process.roles").compactMap(Role.init)
-        nodeID = Int32(truncatingIfNeeded: reader.number("node.id"))
+        roles = reader.list(.processRoles).compactMap(Role.init)
+        nodeID = Int32(truncatingIfNeeded: reader.number(.nodeID))
         listeners = network.listeners
         controllerListenerNames = network.controllerNames
         advertisedListeners = network.advertised
@@ -114,10 +114,10 @@ public struct BrokerConfig: Sendable, ConfigValues {
         interBrokerListenerName = network.interBrokerName
         interBrokerSecurityProtocol = network.interBrokerProtocol
         securityProtocols = network.protocols
-        logDirs = reader.listIfSet("log.dirs") ?? reader.list("log.dir")
-        quorumVoters = try QuorumVoter.parse(reader.list("controller.quorum.voters"))
+        logDirs = reader.listIfSet(.logDirs) ?? reader.list(.logDir)
+        quorumVoters = try QuorumVoter.parse(reader.list(.controllerQuorumVoters))
         var servers: [HostPort] = []
-        for entry in reader.list("controller.quorum.bootstrap.servers") {
+        for entry in reader.list(.controllerQuorumBootstrapServers) {
             servers.append(try HostPort(bootstrapServer: entry))
         }
         quorumBootstrapServers = servers
@@ -140,20 +140,20 @@ public struct BrokerConfig: Sendable, ConfigValues {
     public var isController: Bool { roles.contains(.controller) }
 
     public var durability: Durability {
-        Durability(rawValue: text("martlet.durability") ?? "") ?? .flushed
+        Durability(rawValue: text(.martletDurability) ?? "") ?? .flushed
     }
 
     /// `martlet.memory.max` in bytes, or `nil` for a quarter of RAM.
-    public var memoryMax: Int? { numberIfSet("martlet.memory.max").map(Int.init) }
+    public var memoryMax: Int? { numberIfSet(.martletMemoryMax).map(Int.init) }
 
     /// `num.network.threads`, or `nil` for one per core.
-    public var networkThreads: Int? { numberIfSet("num.network.threads").map(Int.init) }
+    public var networkThreads: Int? { numberIfSet(.numNetworkThreads).map(Int.init) }
 
     /// Directory of the metadata log: `metadata.log.dir`, or the first data directory.
-    public var metadataLogDir: String { text("metadata.log.dir") ?? logDirs[0] }
+    public var metadataLogDir: String { text(.metadataLogDir) ?? logDirs[0] }
 
-    public func value(_ name: String) -> ConfigValue? {
-        staticConfigs.value(name) ?? BrokerConfigs.defaultValues[name]
+    public func value(named name: String) -> ConfigValue? {
+        staticConfigs.value(named: name) ?? BrokerConfigs.defaultValues[name]
     }
 
     /// Returns the effective values for one listener.
@@ -163,7 +163,7 @@ public struct BrokerConfig: Sendable, ConfigValues {
 
     /// The values that topics inherit from explicitly set broker keys, by topic key.
     public var topicDefaults: [String: ConfigValue] {
-        TopicConfigs.defaults { self.staticConfigs.value($0) }
+        TopicConfigs.defaults { self.staticConfigs.value(named: $0) }
     }
 }
 
@@ -173,10 +173,15 @@ public struct ListenerValues: ConfigValues {
     /// The prefix of keys that apply only to this listener.
     public let prefix: String
 
-    public func value(_ name: String) -> ConfigValue? { ownValue(name) ?? config.value(name) }
+    public func value(named name: String) -> ConfigValue? {
+        ownValue(named: name) ?? config.value(named: name)
+    }
 
     /// Returns the value that is set with this listener's prefix.
-    public func ownValue(_ name: String) -> ConfigValue? {
-        config.staticConfigs.value(prefix + name)
+    public func ownValue(named name: String) -> ConfigValue? {
+        config.staticConfigs.value(named: prefix + name)
     }
+
+    /// Returns the string that is set with this listener's prefix.
+    public func ownText(_ key: ConfigKey<String>) -> String? { ownValue(named: key.name)?.text }
 }

@@ -13,7 +13,7 @@ extension BrokerConfig {
     }
 
     private func checkIdentity() throws(ConfigError) {
-        let brokerID = number("broker.id")
+        let brokerID = number(.brokerID)
         try require(
             brokerID == Int64(nodeID),
             "node.id (\(nodeID)) and broker.id (\(brokerID)) must be set to the same value; "
@@ -21,7 +21,7 @@ extension BrokerConfig {
     }
 
     private func checkCordonedDirectories() throws(ConfigError) {
-        let cordoned = list("cordoned.log.dirs")
+        let cordoned = list(.cordonedLogDirs)
         if cordoned.contains("*") {
             try require(
                 cordoned.count == 1,
@@ -36,9 +36,9 @@ extension BrokerConfig {
     }
 
     private func checkReplication() throws(ConfigError) {
-        let wait = number("replica.fetch.wait.max.ms")
-        let timeout = number("replica.socket.timeout.ms")
-        let lag = number("replica.lag.time.max.ms")
+        let wait = number(.replicaFetchWaitMaxMs)
+        let timeout = number(.replicaSocketTimeoutMs)
+        let lag = number(.replicaLagTimeMaxMs)
         try require(
             wait <= timeout,
             "replica.fetch.wait.max.ms (\(wait)) must not exceed replica.socket.timeout.ms "
@@ -72,7 +72,7 @@ extension BrokerConfig {
                 "If process.roles contains just the 'broker' role, the node id \(nodeID) must not "
                     + "be included in controller.quorum.voters")
             try require(
-                !flag("controller.quorum.auto.join.enable"),
+                !flag(.controllerQuorumAutoJoinEnable),
                 "controller.quorum.auto.join.enable requires the 'controller' role in "
                     + "process.roles.")
             try require(
@@ -100,7 +100,7 @@ extension BrokerConfig {
                 "listeners must only contain names of controller.listener.names when "
                     + "process.roles=controller")
             try require(
-                text("inter.broker.listener.name") == nil
+                text(.interBrokerListenerName) == nil
                     || !controllerListenerNames.contains(interBrokerListenerName),
                 "controller.listener.names must not contain inter.broker.listener.name when "
                     + "process.roles=controller")
@@ -120,8 +120,8 @@ extension BrokerConfig {
             names.allSatisfy(all.contains),
             "advertised.listeners (\(names.joined(separator: ","))) must only have listener names "
                 + "that are defined in listeners (\(all.joined(separator: ",")))")
-        let mechanisms = values(ofListener: interBrokerListenerName).list("sasl.enabled.mechanisms")
-        let mechanism = text("sasl.mechanism.inter.broker.protocol") ?? ""
+        let mechanisms = values(ofListener: interBrokerListenerName).list(.saslEnabledMechanisms)
+        let mechanism = text(.saslMechanismInterBrokerProtocol) ?? ""
         try require(
             !interBrokerSecurityProtocol.usesSASL || mechanisms.contains(mechanism),
             "sasl.mechanism.inter.broker.protocol (\(mechanism)) must be included in "

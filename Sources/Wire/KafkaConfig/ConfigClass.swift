@@ -26,7 +26,7 @@ extension BrokerConfig {
     /// - Throws: `ConfigError.notAllowed` with the key, its value and the alternative.
     public func checkSupported() throws(ConfigError) {
         for name in staticConfigs.names.sorted() {
-            guard let definition = BrokerConfigs.definition(name), let value = value(name),
+            guard let definition = BrokerConfigs.definition(name), let value = value(named: name),
                 !definition.name.hasPrefix("ssl."),
                 let instead = definition.alternative(to: value.description)
             else { continue }
@@ -50,8 +50,9 @@ extension BrokerConfig {
 /// ignoring them with `replicated` would leave records unsynced.
 public enum FlushConfigs {
     private static let names = [
-        "flush.messages", "flush.ms", "log.flush.interval.messages", "log.flush.interval.ms",
-        "log.flush.scheduler.interval.ms",
+        ConfigKey.flushMessages.name, ConfigKey.flushMs.name,
+        ConfigKey.logFlushIntervalMessages.name, ConfigKey.logFlushIntervalMs.name,
+        ConfigKey.logFlushSchedulerIntervalMs.name,
     ]
 
     /// Checks the keys that differ between two sets of topic or broker configs, so that a stored
@@ -61,10 +62,11 @@ public enum FlushConfigs {
     public static func check(
         changeFrom old: ConfigSet, to new: ConfigSet, broker: some ConfigValues
     ) throws(ConfigError) {
-        guard broker.text("martlet.durability") == BrokerConfig.Durability.replicated.rawValue
+        guard broker.text(.martletDurability) == BrokerConfig.Durability.replicated.rawValue
         else { return }
         for name in names {
-            guard let value = new.numberIfSet(name), value != .max, value != old.numberIfSet(name)
+            guard let value = new.value(named: name)?.number, value != .max,
+                value != old.value(named: name)?.number
             else { continue }
             throw .notAllowed(
                 name: name,

@@ -11,13 +11,13 @@ struct ConfigReader: ConfigValues {
     init(_ texts: [String: String]) throws(ConfigError) {
         set = try ConfigSet(checking: texts)
         keys = ConfigKeyKinds(texts)
-        for name in BrokerConfigs.required where set.value(name) == nil {
+        for name in BrokerConfigs.required where set.value(named: name) == nil {
             throw .missing(name: name)
         }
     }
 
-    func value(_ name: String) -> ConfigValue? {
-        set.value(name) ?? BrokerConfigs.defaultValues[name]
+    func value(named name: String) -> ConfigValue? {
+        set.value(named: name) ?? BrokerConfigs.defaultValues[name]
     }
 
     /// One warning for unknown keys, one for dynamic-only keys, and one per suspicious combination.
@@ -39,44 +39,46 @@ struct ConfigReader: ConfigValues {
     /// The violations of Kafka's startup rules that are not about the bounds of group configs.
     private var otherProblems: [String] {
         var problems: [String] = []
-        let listeners = list("listeners").compactMap(ListenerEndpoint.name)
-        for name in listIfSet("early.start.listeners") ?? []
-        where !(listeners + list("controller.listener.names")).contains(name) {
+        let listeners = list(.listeners).compactMap(ListenerEndpoint.name)
+        for name in listIfSet(.earlyStartListeners) ?? []
+        where !(listeners + list(.controllerListenerNames)).contains(name) {
             problems.append("early.start.listeners lists \(name), which is not a listener")
         }
-        if !list("group.coordinator.rebalance.protocols").contains("classic") {
+        if !list(.groupCoordinatorRebalanceProtocols).contains("classic") {
             problems.append("group.coordinator.rebalance.protocols must include classic")
         }
-        let tags = "group.streams.rack.aware.assignment.tags"
+        let tags = ConfigKey.groupStreamsRackAwareAssignmentTags
         if set[tags]?.commaSeparated.count ?? 0 > list(tags).count {
             problems.append("\(tags) must not contain duplicate tag keys")
         }
-        for topic in ["offsets.topic", "share.coordinator.state.topic"]
-        where !(0...4).contains(number("\(topic).compression.codec")) {
-            problems.append("\(topic).compression.codec must be from 0 to 4")
+        for key: ConfigKey<Int64> in [
+            .offsetsTopicCompressionCodec, .shareCoordinatorStateTopicCompressionCodec,
+        ]
+        where !(0...4).contains(number(key)) {
+            problems.append("\(key) must be from 0 to 4")
         }
         return problems
     }
 
     private var consistencyWarnings: [String] {
         var warnings: [String] = []
-        let heartbeat = number("broker.heartbeat.interval.ms")
-        let session = number("broker.session.timeout.ms")
+        let heartbeat = number(.brokerHeartbeatIntervalMs)
+        let session = number(.brokerSessionTimeoutMs)
         if heartbeat * 2 > session {
             warnings.append(
                 "broker.heartbeat.interval.ms (\(heartbeat)) should be at most half of "
                     + "broker.session.timeout.ms (\(session)), or one late heartbeat may get the "
                     + "broker fenced.")
         }
-        if list("process.roles") == ["broker"] {
-            let names = list("controller.listener.names")
+        if list(.processRoles) == ["broker"] {
+            let names = list(.controllerListenerNames)
             if names.count > 1 {
                 warnings.append(
                     "A node without the controller role uses only the first entry of "
                         + "controller.listener.names: \(names[0])")
             }
         }
-        let selector = text("replica.selector.class") ?? ""
+        let selector = text(.replicaSelectorClass) ?? ""
         if !["", "org.apache.kafka.common.replica.RackAwareReplicaSelector"].contains(selector) {
             warnings.append(
                 "replica.selector.class is \(selector), but only Kafka's RackAwareReplicaSelector "

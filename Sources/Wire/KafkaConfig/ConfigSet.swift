@@ -41,7 +41,10 @@ public struct ConfigSet: Sendable, Equatable, ConfigValues {
         set { entries[name] = newValue.map { Entry(text: $0, value: Self.read($0, name)) } }
     }
 
-    public func value(_ name: String) -> ConfigValue? { entries[name]?.value }
+    /// The raw value of a key.
+    public subscript<Value>(key: ConfigKey<Value>) -> String? { self[key.name] }
+
+    public func value(named name: String) -> ConfigValue? { entries[name]?.value }
 
     /// All raw values, by key.
     public var texts: [String: String] { entries.mapValues(\.text) }

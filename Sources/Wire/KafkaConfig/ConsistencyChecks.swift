@@ -9,26 +9,26 @@ extension BrokerConfigs {
         try checkRolls(values)
         try checkCleaner(values)
         try checkConnections(values)
-        try TopicConfigs.validate([:], defaults: TopicConfigs.defaults { values.value($0) })
+        try TopicConfigs.validate([:], defaults: TopicConfigs.defaults { values.value(named: $0) })
     }
 
     private static func checkRolls(_ values: some ConfigValues) throws(ConfigError) {
-        let rolls = values.numberIfSet("log.roll.ms") ?? 1
+        let rolls = values.numberIfSet(.logRollMs) ?? 1
         try require(rolls >= 1, "log.roll.ms must be greater than or equal to 1, not \(rolls)")
-        let jitter = values.numberIfSet("log.roll.jitter.ms") ?? 0
+        let jitter = values.numberIfSet(.logRollJitterMs) ?? 0
         try require(
             jitter >= 0, "log.roll.jitter.ms must be greater than or equal to 0, not \(jitter)")
         let retention =
-            values.numberIfSet("log.retention.ms") ?? values.numberIfSet("log.retention.minutes")
-            ?? values.number("log.retention.hours")
+            values.numberIfSet(.logRetentionMs) ?? values.numberIfSet(.logRetentionMinutes)
+            ?? values.number(.logRetentionHours)
         try require(
             retention != 0,
             "log.retention.ms must be unlimited (-1) or, greater than or equal to 1, not 0")
     }
 
     private static func checkCleaner(_ values: some ConfigValues) throws(ConfigError) {
-        let threads = values.number("log.cleaner.threads")
-        let buffer = values.number("log.cleaner.dedupe.buffer.size")
+        let threads = values.number(.logCleanerThreads)
+        let buffer = values.number(.logCleanerDedupeBufferSize)
         try require(
             threads > 0 && buffer / threads > 1_048_576,
             "log.cleaner.threads (\(threads)) must be at least 1, and "
@@ -36,19 +36,19 @@ extension BrokerConfigs {
     }
 
     private static func checkConnections(_ values: some ConfigValues) throws(ConfigError) {
-        let queued = values.number("queued.max.request.bytes")
-        let largest = values.number("socket.request.max.bytes")
+        let queued = values.number(.queuedMaxRequestBytes)
+        let largest = values.number(.socketRequestMaxBytes)
         try require(
             queued <= 0 || queued >= largest,
             "queued.max.request.bytes (\(queued)) must be larger or equal to "
                 + "socket.request.max.bytes (\(largest))")
         let overrides = try connectionsByAddress(values)
         try require(
-            values.number("max.connections.per.ip") != 0 || !overrides.isEmpty,
+            values.number(.maxConnectionsPerIP) != 0 || !overrides.isEmpty,
             "max.connections.per.ip can be set to zero only if max.connections.per.ip.overrides "
                 + "is set.")
-        let idle = values.number("connections.max.idle.ms")
-        let delay = values.number("connection.failed.authentication.delay.ms")
+        let idle = values.number(.connectionsMaxIdleMs)
+        let delay = values.number(.connectionFailedAuthenticationDelayMs)
         try require(
             idle < 0 || delay < idle,
             "connection.failed.authentication.delay.ms (\(delay)) must be less than "
@@ -61,13 +61,15 @@ extension BrokerConfigs {
     public static func connectionsByAddress(
         _ values: some ConfigValues
     ) throws(ConfigError) -> [String: Int] {
-        let key = "max.connections.per.ip.overrides"
+        let key = ConfigKey.maxConnectionsPerIPOverrides
         var counts: [String: Int] = [:]
         for entry in (values.text(key) ?? "").commaSeparated {
             guard let colon = entry.lastIndex(of: ":"),
                 let count = Int32(entry[entry.index(after: colon)...].javaTrimmed),
                 case let host = entry[..<colon].javaTrimmed, HostPort.isValidHost(host)
-            else { throw .invalidValue(name: key, value: entry, reason: "Expected host:count") }
+            else {
+                throw .invalidValue(name: key.name, value: entry, reason: "Expected host:count")
+            }
             counts[host] = Int(count)
         }
         return counts

@@ -58,14 +58,14 @@ extension BrokerConfigs {
     public static func checkChange(
         from old: some ConfigValues, to new: some ConfigValues
     ) throws(ConfigError) {
-        for name in ["num.io.threads", "log.cleaner.threads"] {
-            try checkThreads(name, from: old.number(name), to: new.number(name))
+        for key: ConfigKey<Int64> in [.numIOThreads, .logCleanerThreads] {
+            try checkThreads(key.name, from: old.number(key), to: new.number(key))
         }
-        for name in ["max.connections", "max.connection.creation.rate"] {
-            let value = new.number(name)
-            guard value <= 0, old.number(name) != value else { continue }
+        for key: ConfigKey<Int64> in [.maxConnections, .maxConnectionCreationRate] {
+            let value = new.number(key)
+            guard value <= 0, old.number(key) != value else { continue }
             throw .invalidValue(
-                name: name, value: String(value),
+                name: key.name, value: String(value),
                 reason:
                     "Value must be at least 1 on a running node, or no client could connect to it")
         }
@@ -77,7 +77,7 @@ extension BrokerConfigs {
         }
         // Validate `cordoned.log.dirs` only if it changes, so that a stored invalid entry does not
         // block changes to other configs.
-        if new.list("cordoned.log.dirs") != old.list("cordoned.log.dirs") { try checkCordoned(new) }
+        if new.list(.cordonedLogDirs) != old.list(.cordonedLogDirs) { try checkCordoned(new) }
     }
 
     private static func checkThreads(
@@ -101,12 +101,12 @@ extension BrokerConfigs {
     }
 
     private static func checkCordoned(_ values: some ConfigValues) throws(ConfigError) {
-        let directories = values.listIfSet("log.dirs") ?? values.list("log.dir")
+        let directories = values.listIfSet(.logDirs) ?? values.list(.logDir)
         // Skip the check if neither `log.dirs` nor `log.dir` is set: the node may have been given
         // its directories in another way.
-        guard values.value("log.dirs") != nil || directories != defaultValues["log.dir"]?.list
+        guard values.listIfSet(.logDirs) != nil || directories != defaultValues["log.dir"]?.list
         else { return }
-        let cordoned = values.list("cordoned.log.dirs")
+        let cordoned = values.list(.cordonedLogDirs)
         for path in cordoned where path != "*" && !directories.contains(path) {
             throw .invalidValue(
                 name: "cordoned.log.dirs", value: path,

@@ -2,7 +2,7 @@ import KafkaText
 
 /// The rules between the group configs of a group and those of its broker.
 extension GroupConfigs {
-    private static let groupTypes = ["consumer", "share", "streams"]
+    private static let groupTypes: [MembershipKeys] = [.consumer, .share, .streams]
 
     /// Validates all configs of a group: their names, their values, and the broker's bounds, such
     /// as `group.consumer.min.session.timeout.ms`.
@@ -24,13 +24,13 @@ extension GroupConfigs {
             if let problem { throw .conflict(problem) }
         }
         for type in groupTypes {
-            let session = "\(type).session.timeout.ms"
-            let heartbeat = "\(type).heartbeat.interval.ms"
-            guard numbers[session] != nil || numbers[heartbeat] != nil else { continue }
+            let (session, heartbeat) = (type.sessionTimeout, type.heartbeatInterval)
+            let (timeout, interval) = (numbers[session.group.name], numbers[heartbeat.group.name])
+            guard timeout != nil || interval != nil else { continue }
             try require(
-                numbers[session] ?? broker.number("group." + session)
-                    > numbers[heartbeat] ?? broker.number("group." + heartbeat),
-                "\(session) must be greater than \(heartbeat)")
+                timeout ?? broker.number(session.broker) > interval
+                    ?? broker.number(heartbeat.broker),
+                "\(session.group) must be greater than \(heartbeat.group)")
         }
     }
 
@@ -38,26 +38,25 @@ extension GroupConfigs {
     static func problems(ofBroker broker: some ConfigValues) -> [String] {
         var problems = all.compactMap { definition in
             let name = "group." + definition.name
-            return broker.numberIfSet(name).flatMap {
+            return broker.value(named: name)?.number.flatMap {
                 boundsProblem(definition.name, $0, as: name, broker)
             }
         }
         for type in groupTypes {
-            let session = "group.\(type).session.timeout.ms"
-            let heartbeat = "group.\(type).heartbeat.interval.ms"
+            let (session, heartbeat) = (type.sessionTimeout.broker, type.heartbeatInterval.broker)
             if broker.number(session) > broker.number(heartbeat) { continue }
             problems.append("\(session) must be greater than \(heartbeat)")
         }
-        if broker.number("group.share.max.share.sessions") < broker.number("group.share.max.size") {
+        if broker.number(.groupShareMaxShareSessions) < broker.number(.groupShareMaxSize) {
             problems.append("group.share.max.share.sessions must be at least group.share.max.size")
         }
         return problems + assignorProblems(broker)
     }
 
     private static func assignorProblems(_ broker: some ConfigValues) -> [String] {
-        let builtIn = [
-            ("group.consumer.assignors", ["uniform", "range"]),
-            ("group.share.assignors", ["simple"]),
+        let builtIn: [(ConfigKey<[String]>, [String])] = [
+            (.groupConsumerAssignors, ["uniform", "range"]),
+            (.groupShareAssignors, ["simple"]),
         ]
         let package = "org.apache.kafka.coordinator.group.assignor."
         return builtIn.flatMap { key, names in
@@ -81,8 +80,8 @@ extension GroupConfigs {
         let parts = key.split(separator: ".", maxSplits: 1)
         guard parts.count == 2 else { return nil }
         let subject = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
-        let low = broker.numberIfSet("group.\(parts[0]).min.\(subject)")
-        let high = broker.numberIfSet("group.\(parts[0]).max.\(subject)")
+        let low = broker.value(named: "group.\(parts[0]).min.\(subject)")?.number
+        let high = broker.value(named: "group.\(parts[0]).max.\(subject)")?.number
         if number >= low ?? number, number <= high ?? number { return nil }
         return switch (low, high) {
         case (let low?, let high?): "\(name) must be in the range \(low) to \(high) inclusive."
@@ -100,7 +99,7 @@ extension GroupConfigs {
             return tags.withoutDuplicates.count == tags.count
                 ? nil : "\(name) must not contain duplicate tag keys."
         case "streams.assignor.name":
-            let known = broker.list("group.streams.assignors")
+            let known = broker.list(.groupStreamsAssignors)
             return known.contains(text)
                 ? nil
                 : "\(name) '\(text)' is not a registered task assignor. Registered assignors are: "

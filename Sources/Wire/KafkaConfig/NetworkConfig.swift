@@ -16,12 +16,12 @@ struct NetworkConfig {
     ///   duplicate name or port, or if the inter-broker listener is set both by name and by
     ///   protocol.
     init(_ reader: ConfigReader) throws(ConfigError) {
-        let names = reader.list("controller.listener.names").map { $0.uppercased() }
+        let names = reader.list(.controllerListenerNames).map { $0.uppercased() }
         let protocols = try Self.protocols(reader, controllerNames: names)
         let listeners = try ListenerEndpoint.parse(
-            reader.list("listeners"), key: "listeners", protocols: protocols,
+            reader.list(.listeners), key: "listeners", protocols: protocols,
             needsDistinctPorts: true)
-        let own = reader.listIfSet("advertised.listeners")
+        let own = reader.listIfSet(.advertisedListeners)
         let advertised = try ListenerEndpoint.parse(
             own ?? [], key: "advertised.listeners", protocols: protocols,
             needsDistinctPorts: false)
@@ -31,8 +31,8 @@ struct NetworkConfig {
         self.protocols = protocols
         self.listeners = listeners
         self.advertised = all.filter { !names.contains($0.name) }
-        let voters = try QuorumVoter.parse(reader.list("controller.quorum.voters"))
-        let voter = voters.first { Int64($0.id) == reader.number("node.id") }
+        let voters = try QuorumVoter.parse(reader.list(.controllerQuorumVoters))
+        let voter = voters.first { Int64($0.id) == reader.number(.nodeID) }
         advertisedControllers = Self.advertisedControllers(
             names, advertised, listeners, voter: voter)
     }
@@ -42,7 +42,7 @@ struct NetworkConfig {
     private static func protocols(
         _ reader: ConfigReader, controllerNames: [String]
     ) throws(ConfigError) -> [String: SecurityProtocol] {
-        let key = "listener.security.protocol.map"
+        let key = ConfigKey.listenerSecurityProtocolMap
         let text = reader.text(key) ?? ""
         var map: [String: SecurityProtocol] = [:]
         for entry in text.commaSeparated where !entry.isEmpty {
@@ -51,18 +51,18 @@ struct NetworkConfig {
                     rawValue: entry[entry.index(after: colon)...].javaTrimmed.uppercased())
             else {
                 throw .invalidValue(
-                    name: key, value: entry,
+                    name: key.name, value: entry,
                     reason: "Expected NAME:PROTOCOL, where PROTOCOL is one of "
                         + SecurityProtocol.names.joined(separator: ", "))
             }
             let name = entry[..<colon].javaTrimmed.uppercased()
             guard map.updateValue(securityProtocol, forKey: name) == nil else {
                 throw .invalidValue(
-                    name: key, value: text, reason: "Listener \(name) is listed twice")
+                    name: key.name, value: text, reason: "Listener \(name) is listed twice")
             }
         }
-        let isDefault = text == BrokerConfigs.definition(key)?.defaultValue
-        let used = reader.list("listeners").compactMap(ListenerEndpoint.name) + controllerNames
+        let isDefault = text == BrokerConfigs.definition(key.name)?.defaultValue
+        let used = reader.list(.listeners).compactMap(ListenerEndpoint.name) + controllerNames
         if isDefault, !SecurityProtocol.protects(used) {
             for name in controllerNames where map[name] == nil { map[name] = .plaintext }
         }
@@ -72,8 +72,8 @@ struct NetworkConfig {
     private static func interBroker(
         _ reader: ConfigReader, _ protocols: [String: SecurityProtocol]
     ) throws(ConfigError) -> (String, SecurityProtocol) {
-        let securityProtocol = reader.text("security.inter.broker.protocol") ?? ""
-        guard let name = reader.text("inter.broker.listener.name")?.uppercased() else {
+        let securityProtocol = reader.text(.securityInterBrokerProtocol) ?? ""
+        guard let name = reader.text(.interBrokerListenerName)?.uppercased() else {
             return (securityProtocol, SecurityProtocol(rawValue: securityProtocol) ?? .plaintext)
         }
         guard securityProtocol == SecurityProtocol.plaintext.rawValue else {

@@ -2,9 +2,6 @@ import KafkaText
 
 /// The broker configs that decide how connections are encrypted and authenticated (KIP-226).
 extension BrokerConfigs {
-    /// The key that lists dynamic configs which a node does not apply.
-    public static let ignoredDynamicConfigs = "martlet.dynamic.configs.ignored"
-
     /// Whether `name` is a key of a listener's key store or trust store.
     public static func isListenerStoreKey(_ name: String) -> Bool {
         listenerBaseName(name).map(dynamicOnlyWithListenerPrefix.contains) ?? false
@@ -43,8 +40,8 @@ public struct DynamicSecurityConfigs: Sendable, Equatable {
     ///     SASL keys at this level, so only config providers are taken from it.
     ///   - file: the static configs, which may list keys to ignore.
     public init(own: ConfigSet, defaults: ConfigSet, file: ConfigSet) {
-        let ignored = file.listIfSet(BrokerConfigs.ignoredDynamicConfigs) ?? []
-        for name in own.names where !ignored.contains(name) && own.value(name) != nil {
+        let ignored = file.listIfSet(.martletDynamicConfigsIgnored) ?? []
+        for name in own.names where !ignored.contains(name) && own.value(named: name) != nil {
             if BrokerConfigs.isDynamicSecurityKey(name) || Self.listenerKeys.contains(name) {
                 values[name] = own[name]
             }
@@ -86,8 +83,9 @@ public struct MechanismValues: ConfigValues {
     /// The prefix of keys that apply to this mechanism on this listener only.
     public var prefix: String { listener.prefix + mechanism }
 
-    public func value(_ name: String) -> ConfigValue? {
-        listener.config.staticConfigs.value(source(of: name)) ?? BrokerConfigs.defaultValues[name]
+    public func value(named name: String) -> ConfigValue? {
+        listener.config.staticConfigs.value(named: source(of: name))
+            ?? BrokerConfigs.defaultValues[name]
     }
 
     /// Returns the full name of the key that provides the value of `name`.
@@ -102,6 +100,7 @@ public struct MechanismValues: ConfigValues {
         {
             names.append(mechanism + name)
         }
-        return names.first { listener.config.staticConfigs.value($0) != nil } ?? prefix + name
+        return names.first { listener.config.staticConfigs.value(named: $0) != nil } ?? prefix
+            + name
     }
 }

@@ -21,16 +21,18 @@ extension TopicConfigs {
             values[name] = try definition.parse(text)
         }
         try checkCompactionLag(KnownValues(values: values))
-        let oldPolicy = existing.value("cleanup.policy") ?? defaults["cleanup.policy"]
+        let oldPolicy =
+            existing.listIfSet(.cleanupPolicy)
+            ?? KnownValues(values: defaults).listIfSet(.cleanupPolicy)
         try checkTiering(
             KnownValues(values: values),
-            wasRemote: existing.value("remote.storage.enable") == .boolean(true),
-            wasCompacted: oldPolicy?.list?.contains("compact") == true, obstacle: tieringObstacle)
+            wasRemote: existing.flagIfSet(.remoteStorageEnable) == true,
+            wasCompacted: oldPolicy?.contains("compact") == true, obstacle: tieringObstacle)
     }
 
     private static func checkCompactionLag(_ values: KnownValues) throws(ConfigError) {
-        let minimum = values.number("min.compaction.lag.ms")
-        let maximum = values.number("max.compaction.lag.ms")
+        let minimum = values.number(.minCompactionLagMs)
+        let maximum = values.number(.maxCompactionLagMs)
         if minimum > maximum {
             throw .conflict(
                 "conflict topic config setting min.compaction.lag.ms (\(minimum)) > "
@@ -41,20 +43,20 @@ extension TopicConfigs {
     private static func checkTiering(
         _ values: KnownValues, wasRemote: Bool, wasCompacted: Bool, obstacle: String?
     ) throws(ConfigError) {
-        if values.flag("remote.storage.enable") {
+        if values.flag(.remoteStorageEnable) {
             // A topic that already has tiered storage enabled can still be altered.
             if let obstacle, !wasRemote {
                 throw .conflict(
                     "Tiered Storage functionality is disabled in the broker: \(obstacle)")
             }
-            if wasRemote, !wasCompacted, values.list("cleanup.policy").contains("compact") {
+            if wasRemote, !wasCompacted, values.list(.cleanupPolicy).contains("compact") {
                 throw .conflict(
                     "cleanup.policy of a tiered topic cannot change to compact, because compaction "
                         + "needs the whole log on local disk. Copy the records to a new topic "
                         + "that has cleanup.policy=compact.")
             }
             try checkRemote(values)
-        } else if wasRemote, !values.flag("remote.log.delete.on.disable") {
+        } else if wasRemote, !values.flag(.remoteLogDeleteOnDisable) {
             throw .conflict(
                 "remote.storage.enable cannot be turned off while the topic's remote data is "
                     + "retained. Keep the data readable with remote.storage.enable=true and "
@@ -64,14 +66,16 @@ extension TopicConfigs {
     }
 
     private static func checkRemote(_ values: KnownValues) throws(ConfigError) {
-        for unit in ["bytes", "ms"] {
-            let total = values.number("retention.\(unit)")
-            let local = values.number("local.retention.\(unit)")
+        typealias Key = ConfigKey<Int64>
+        let limits: [(String, Key, Key, Key)] = [
+            ("bytes", .retentionBytes, .localRetentionBytes, .remoteCopyLagBytes),
+            ("ms", .retentionMs, .localRetentionMs, .remoteCopyLagMs),
+        ]
+        for (unit, totalKey, localKey, lagKey) in limits {
+            let (total, local) = (values.number(totalKey), values.number(localKey))
             try checkLocalRetention(unit, local: local, total: total)
-            try checkCopyLag(
-                unit, lag: values.number("remote.copy.lag.\(unit)"),
-                local: local == -2 ? total : local)
-            if values.flag("remote.log.copy.disable"), local != -2, local != total {
+            try checkCopyLag(unit, lag: values.number(lagKey), local: local == -2 ? total : local)
+            if values.flag(.remoteLogCopyDisable), local != -2, local != total {
                 throw .conflict(
                     "remote.log.copy.disable=true requires local.retention.\(unit) (\(local)) to "
                         + "be -2 or equal to retention.\(unit) (\(total)).")

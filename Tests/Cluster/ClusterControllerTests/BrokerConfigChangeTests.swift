@@ -93,7 +93,8 @@ import Testing
                 key == "min.insync.replicas" ? .allBrokers : .broker(1)
             let result = try set(&cluster, resource, [key: text])
             expectError(result.errorCode, result.errorMessage, is: .none)
-            #expect(cluster.controller.brokerConfigs.value(key)?.description == shown, "\(key)")
+            #expect(
+                cluster.controller.brokerConfigs.value(named: key)?.description == shown, "\(key)")
             let entry = try describe(cluster, .broker(1), key)
             #expect(entry.value == shown && !entry.readOnly, "\(key)")
             #expect(entry.synonyms.first?.value == text, "\(key)")
@@ -153,7 +154,7 @@ import Testing
         ])
         let entry = try describe(cluster, .broker(1), "num.replica.fetchers")
         #expect(entry.value == "3" && entry.configSource == ConfigSource.staticBroker.rawValue)
-        #expect(cluster.controller.brokerConfigs.number("num.replica.fetchers") == 3)
+        #expect(cluster.controller.brokerConfigs.number(.numReplicaFetchers) == 3)
         let other = try set(&cluster, .broker(1), ["log.cleaner.threads": "2"])
         expectError(other.errorCode, other.errorMessage, is: .none)
         let request = IncrementalAlterConfigsRequest(resources: [
@@ -224,7 +225,7 @@ import Testing
         #expect(rules.allowsUnclean(topic))
         let configs = cluster.controller.topicConfigs(of: "t")
         #expect(
-            configs.number("retention.ms") == 604_800_000, "an unparsable value is treated as unset"
+            configs.number(.retentionMs) == 604_800_000, "an unparsable value is treated as unset"
         )
     }
 
@@ -237,7 +238,7 @@ import Testing
                 configs: [.init(name: "cleanup.policy", configOperation: 3, value: " compact ")])
         ])
         try cluster.apply(cluster.controller.incrementalAlterConfigs(request))
-        #expect(cluster.controller.topicConfigs(of: "t").list("cleanup.policy") == ["delete"])
+        #expect(cluster.controller.topicConfigs(of: "t").list(.cleanupPolicy) == ["delete"])
     }
 
     @Test func groupConfigBoundsComeFromBrokerConfigs() throws {

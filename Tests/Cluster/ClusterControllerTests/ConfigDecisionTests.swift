@@ -220,7 +220,7 @@ import Testing
         var cluster = try TestCluster()
         let key = "max.connections"
         func value(_ listener: String) -> String? {
-            cluster.controller.brokerConfigs.value(key, listener: listener)?.description
+            cluster.controller.brokerConfigs.number(.maxConnections, listener: listener).description
         }
         #expect(value("INTERNAL") == "2147483647")
         cluster.controller.settings.staticConfigs = [

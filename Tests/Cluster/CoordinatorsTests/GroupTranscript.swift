@@ -210,7 +210,7 @@ final class GroupTranscript {
     }
 
     private var environment: GroupEnvironment {
-        GroupEnvironment(settings: GroupSettings { self.configs.value($0) }, metadata: topics)
+        GroupEnvironment(settings: GroupSettings(configs), metadata: topics)
     }
 
     private func operate(_ body: @escaping (GroupMachine, Caller) -> Void) {

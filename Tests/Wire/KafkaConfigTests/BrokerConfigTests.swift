@@ -52,7 +52,7 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         #expect(config.networkThreads == nil)
         #expect(config.memoryMax == nil)
         #expect(config.staticConfigs["offsets.topic.replication.factor"] == nil)
-        #expect(config.number("num.io.threads") == 8)
+        #expect(config.number(.numIOThreads) == 8)
         #expect(config.warnings == [])
         #expect(config.topicDefaults == [:])
     }
@@ -75,8 +75,8 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
                 "MARTLET_NUM_PARTITIONS": "3", "MARTLET_NUM_IO_THREADS": "4", "PATH": "/",
             ],
             overrides: ["num.partitions=4", "log.retention.hours=1"])
-        #expect(config.number("num.partitions") == 4)
-        #expect(config.number("num.io.threads") == 4)
+        #expect(config.number(.numPartitions) == 4)
+        #expect(config.number(.numIOThreads) == 4)
         #expect(config.topicDefaults["retention.ms"] == .number(3_600_000))
         #expect(config.staticConfigs["log.retention.ms"] == nil)
     }

@@ -60,12 +60,12 @@ private struct Files: ConfigFiles {
             sasl.kerberos.service.name=a$b-${file:/link/db.properties:user}-${no}-${other:x}
             """, environment: ["COUNT": "3", "MARTLET_LOG_DIRS": "/d/${env:COUNT}"],
             overrides: [.init(key: "default.replication.factor", value: "${env:COUNT}")])
-        #expect(config.text("broker.rack") == "b")
-        #expect(config.text("ssl.keystore.password") == "s3cret word")
-        #expect(config.number("num.partitions") == 30)
-        #expect(config.number("default.replication.factor") == 3)
+        #expect(config.text(.brokerRack) == "b")
+        #expect(config.text(.sslKeystorePassword) == "s3cret word")
+        #expect(config.number(.numPartitions) == 30)
+        #expect(config.number(.defaultReplicationFactor) == 3)
         #expect(config.logDirs == ["/d/3"])
-        #expect(config.text("sasl.kerberos.service.name") == "a$b-me-${no}-${other:x}")
+        #expect(config.text(.saslKerberosServiceName) == "a$b-me-${no}-${other:x}")
         #expect(config.warnings.isEmpty)
     }
 
@@ -75,7 +75,7 @@ private struct Files: ConfigFiles {
     ])
     func keepsAndReportsUnresolvedVariables(variable: String) throws {
         let config = try load("broker.rack=\(variable)")
-        #expect(config.text("broker.rack") == variable)
+        #expect(config.text(.brokerRack) == variable)
         #expect(
             config.warnings == [
                 "broker.rack: the config provider has no value for \(variable), so the "
@@ -96,8 +96,8 @@ private struct Files: ConfigFiles {
             sasl.kerberos.service.name=${env:APP_A}${env:MY_APP_A}
             """, providers: Self.providers + bounds,
             environment: ["APP_A": "a", "MY_APP_A": "b"])
-        #expect(config.text("broker.rack") == "me${dir:/other:x}")
-        #expect(config.text("sasl.kerberos.service.name") == "a${env:MY_APP_A}")
+        #expect(config.text(.brokerRack) == "me${dir:/other:x}")
+        #expect(config.text(.saslKerberosServiceName) == "a${env:MY_APP_A}")
         #expect(config.warnings.count == 2)
     }
 
@@ -119,7 +119,7 @@ private struct Files: ConfigFiles {
 
     @Test func warnsAboutProviderWithoutClass() throws {
         let config = try load("broker.rack=${v:a}", providers: "config.providers=v\n")
-        #expect(config.text("broker.rack") == "${v:a}")
+        #expect(config.text(.brokerRack) == "${v:a}")
         #expect(
             config.warnings == [
                 "config.providers lists v, but config.providers.v.class is not set"

@@ -48,19 +48,19 @@ private let node = """
             try BrokerConfig(file: file, overrides: [entry]),
             try BrokerConfig(file: file, environment: [variable: text]),
         ] {
-            #expect(config.value(name) == spelling.value)
+            #expect(config.value(named: name) == spelling.value)
             #expect(config.staticConfigs[name] == text, "the original text is kept")
         }
-        #expect(ConfigSet([name: text]).value(name) == spelling.value)
+        #expect(ConfigSet([name: text]).value(named: name) == spelling.value)
     }
 
     @Test func invalidStoredValueHasNoParsedValue() {
         var configs: ConfigSet = ["retention.ms": "soon", "segment.bytes": "1", "own.key": " a "]
-        #expect(configs.value("retention.ms") == nil && configs["retention.ms"] == "soon")
-        #expect(configs.value("segment.bytes") == nil)
-        #expect(configs.value("own.key") == .text("a"))
+        #expect(configs.value(named: "retention.ms") == nil && configs["retention.ms"] == "soon")
+        #expect(configs.value(named: "segment.bytes") == nil)
+        #expect(configs.value(named: "own.key") == .text("a"))
         configs["retention.ms"] = "5"
-        #expect(configs.numberIfSet("retention.ms") == 5)
+        #expect(configs.numberIfSet(.retentionMs) == 5)
         configs["retention.ms"] = nil
         #expect(configs.texts == ["segment.bytes": "1", "own.key": " a "])
     }
@@ -74,7 +74,7 @@ private let node = """
 
     @Test func brokerIDIsSynonymOfNodeID() throws {
         let config = try BrokerConfig(file: PropertiesFile.parse(node))
-        #expect(config.number("broker.id") == 7 && config.number("node.id") == 7)
+        #expect(config.number(.brokerID) == 7 && config.number(.nodeID) == 7)
         #expect(config.warnings.allSatisfy { !$0.contains("broker.id") })
     }
 

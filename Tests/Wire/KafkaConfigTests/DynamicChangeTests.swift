@@ -21,7 +21,7 @@ import Testing
     private func failure(from old: ConfigSet, to new: ConfigSet) -> String? {
         func all(_ set: ConfigSet) -> KnownValues {
             var values = BrokerConfigs.defaultValues
-            for name in set.names { values[name] = set.value(name) ?? values[name] }
+            for name in set.names { values[name] = set.value(named: name) ?? values[name] }
             return KnownValues(values: values)
         }
         do {

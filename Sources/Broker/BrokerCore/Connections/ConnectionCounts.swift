@@ -32,18 +32,15 @@ public struct ConnectionLimits: Sendable {
     ///   controller listener.
     public init(_ controller: Controller, listener: String, brokerListeners: [String]) {
         let configs = controller.brokerConfigs
-        func own(_ key: String) -> Int {
-            configs.value(key, listener: listener)?.number.map { Int($0) } ?? .max
-        }
-        total = Int(configs.number("max.connections"))
-        rate = Int(configs.number("max.connection.creation.rate"))
-        listenerTotal = own("max.connections")
-        listenerRate = own("max.connection.creation.rate")
+        total = Int(configs.number(.maxConnections))
+        rate = Int(configs.number(.maxConnectionCreationRate))
+        listenerTotal = Int(configs.number(.maxConnections, listener: listener))
+        listenerRate = Int(configs.number(.maxConnectionCreationRate, listener: listener))
         isProtected =
             !brokerListeners.contains(listener)
             || brokerListeners.count > 1
                 && listener == ReplicationSettings.interBrokerListener(controller)
-        perAddress = Int(configs.number("max.connections.per.ip"))
+        perAddress = Int(configs.number(.maxConnectionsPerIP))
         // An invalid value would have been rejected when it was set.
         overrides = (try? BrokerConfigs.connectionsByAddress(configs)) ?? [:]
         let quotas = controller.image.quotas

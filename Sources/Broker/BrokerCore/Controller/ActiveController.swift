@@ -1,6 +1,7 @@
 import BrokerMetrics
 import ClusterController
 import DequeModule
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
@@ -68,7 +69,7 @@ final class ActiveController {
             image: committed.image, timeoutMs: committed.settings.brokerSessionTimeoutMs, now: now,
             except: restarted)
         suspects = BrokerSuspects(
-            graceMs: committed.brokerConfigs.number("martlet.fast.failover.ms"))
+            graceMs: committed.brokerConfigs.number(.martletFastFailoverMs))
         inbox = HeartbeatInbox(lock: environment.makeLock())
         timers = ControllerTimers(committed, snapshotMs: snapshotMs, now: now)
         self.clock = clock

@@ -76,7 +76,7 @@ final class ControllerRole {
             return BootstrapRecords.activation(of: metadata.replayedImage)
         }
         let minimum =
-            metadata.controller.settings.staticConfigs.numberIfSet("min.insync.replicas") ?? 1
+            metadata.controller.settings.staticConfigs.numberIfSet(.minInsyncReplicas) ?? 1
         return BootstrapRecords.activation(of: bootstrap, minInSyncReplicas: "\(minimum)")
     }
 

@@ -40,14 +40,14 @@ struct ControllerTimers {
     ///   record is committed, so it limits the backoff of no-op records.
     init(_ controller: Controller, snapshotMs: Int64, now: Int64) {
         let configs = controller.brokerConfigs
-        let rebalances = configs.flag("auto.leader.rebalance.enable")
-        let seconds = configs.number("leader.imbalance.check.interval.seconds")
+        let rebalances = configs.flag(.autoLeaderRebalanceEnable)
+        let seconds = configs.number(.leaderImbalanceCheckIntervalSeconds)
         let interval = min(seconds, Self.maxInterval) * 1000
         rebalanceMs = rebalances ? interval : nil
-        uncleanMs = min(configs.number("unclean.leader.election.interval.ms"), Self.maxInterval)
+        uncleanMs = min(configs.number(.uncleanLeaderElectionIntervalMs), Self.maxInterval)
         nextRebalance = now + interval
         nextUnclean = now + uncleanMs
-        let idleKey = "metadata.max.idle.interval.ms"
+        let idleKey = ConfigKey.metadataMaxIdleIntervalMs
         let idle = configs.number(idleKey)
         idleMs = idle > 0 ? idle : nil
         let quiet = snapshotMs > 0 ? min(snapshotMs / 8, Self.maxQuietMs) : Self.maxQuietMs

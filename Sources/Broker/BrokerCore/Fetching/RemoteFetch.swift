@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
@@ -86,7 +87,7 @@ extension FetchHandler {
         _ remote: RemoteFetch, _ found: FetchResults, _ state: PendingFetch,
         _ context: RequestContext, _ ticket: WaitTicket, expired: Bool
     ) {
-        let remoteWaitMs = loop.view.controller.brokerConfigs.number("remote.fetch.max.wait.ms")
+        let remoteWaitMs = loop.view.controller.brokerConfigs.number(.remoteFetchMaxWaitMs)
         var deadline = context.now.deadline(afterMs: remoteWaitMs)
         if !remote.unsent.isEmpty {
             let (reads, deadlineMs) = (remote.unsent, deadline / 1_000_000)

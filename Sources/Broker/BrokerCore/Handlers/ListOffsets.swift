@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
@@ -64,7 +65,7 @@ private struct ListOffsetsHandler {
         }
         let configs = loop.view.controller.brokerConfigs
         let timeoutMs =
-            timeoutMs > 0 ? timeoutMs : configs.number("remote.list.offsets.request.timeout.ms")
+            timeoutMs > 0 ? timeoutMs : configs.number(.remoteListOffsetsRequestTimeoutMs)
         for (index, lookup) in all.enumerated() {
             for (cell, timestamp) in lookup.tieredPartitions {
                 let partition = cell.topicPartition.partition
@@ -72,7 +73,7 @@ private struct ListOffsetsHandler {
                     // Without the catalog the result is -1, so a follower need not wait for it.
                     if !lookup.isReplica { pending += 1 }
                     loop.withDownloads(
-                        timeoutMs: min(timeoutMs, configs.number("remote.fetch.max.wait.ms")),
+                        timeoutMs: min(timeoutMs, configs.number(.remoteFetchMaxWaitMs)),
                         now: context.now,
                         { downloads, deadline, reply in
                             downloads.loadCatalog(of: cell, deadlineMs: deadline) { reply(true) }

@@ -149,7 +149,7 @@ extension BrokerView {
     /// Returns whether the topic allows DeleteRecords. Compact-only and read-only topics do not.
     func allowsDeleteRecords(topic: String) -> Bool {
         let configs = controller.topicConfigs(of: topic)
-        return configs.list("cleanup.policy") != ["compact"]
-            && configs.text("martlet.remote.source.topic") == nil
+        return configs.list(.cleanupPolicy) != ["compact"]
+            && configs.text(.martletRemoteSourceTopic) == nil
     }
 }

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaConfig
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
@@ -77,7 +78,7 @@ private struct TelemetryHandler {
 
     /// `telemetry.max.bytes`: the maximum size of a push, both as received and after decompression.
     private var telemetryMaxBytes: Int {
-        Int(clamping: loop.view.controller.brokerConfigs.number("telemetry.max.bytes"))
+        Int(clamping: loop.view.controller.brokerConfigs.number(.telemetryMaxBytes))
     }
 }
 

@@ -270,8 +270,7 @@ public struct CoordinationSettings: Sendable {
     init(_ controller: Controller) {
         let configs = controller.brokerConfigs
         transactions = TransactionSettings(
-            version: controller.image.features.level(of: .transaction)
-        ) { configs.value($0) }
-        groups = GroupSettings { configs.value($0) }
+            version: controller.image.features.level(of: .transaction), configs)
+        groups = GroupSettings(configs)
     }
 }

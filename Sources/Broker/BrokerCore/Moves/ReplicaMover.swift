@@ -31,8 +31,7 @@ public final class ReplicaMover: @unchecked Sendable {
         var outcome = NodeMaintenance.Outcome()
         let moves = view.directories.moves
         throttle.begin(
-            rate: view.controller.brokerConfigs.number(
-                "replica.alter.log.dirs.io.max.bytes.per.second"),
+            rate: view.controller.brokerConfigs.number(.replicaAlterLogDirsIOMaxBytesPerSecond),
             now: now.monotonicNs)
         var copied = 0
         var waiting = moves.all

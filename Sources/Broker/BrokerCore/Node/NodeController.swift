@@ -62,7 +62,7 @@ public final class NodeController {
         channel = ControllerChannel(
             context, metadata: metadata, quorum: quorum, role: role, peers: peers)
         logs = LocalLogs(context, metadata: metadata)
-        let codec = metadata.controller.brokerConfigs.number("offsets.topic.compression.codec")
+        let codec = metadata.controller.brokerConfigs.number(.offsetsTopicCompressionCodec)
         coordinators = NodeCoordinators(
             environment: context.environment, seed: context.random.next(),
             groupCompression: Int8(exactly: codec).flatMap(CompressionType.init) ?? .none)

@@ -81,10 +81,10 @@ extension NodeOptions {
     /// voter.
     var quorumSettings: QuorumSettings {
         if var quorum {
-            func isSet(_ name: String) -> Bool { staticConfigs["controller.quorum.\(name)"] != nil }
-            quorum.isFetchTimeoutExplicit = isSet("fetch.timeout.ms")
-            quorum.isRequestTimeoutExplicit = isSet("request.timeout.ms")
-            quorum.isRetryBackoffExplicit = isSet("retry.backoff.ms")
+            func isSet(_ key: ConfigKey<Int64>) -> Bool { staticConfigs[key] != nil }
+            quorum.isFetchTimeoutExplicit = isSet(.controllerQuorumFetchTimeoutMs)
+            quorum.isRequestTimeoutExplicit = isSet(.controllerQuorumRequestTimeoutMs)
+            quorum.isRetryBackoffExplicit = isSet(.controllerQuorumRetryBackoffMs)
             return quorum
         }
         let listener = QuorumListener(

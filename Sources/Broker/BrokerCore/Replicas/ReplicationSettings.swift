@@ -49,32 +49,32 @@ public struct ReplicationSettings: Equatable, Sendable {
     static func interBrokerListener(_ controller: Controller) -> String {
         let configs = controller.brokerConfigs
         // Brokers register their listener names in upper case.
-        return configs.text("inter.broker.listener.name")?.uppercased()
-            ?? configs.text("security.inter.broker.protocol") ?? "PLAINTEXT"
+        return configs.text(.interBrokerListenerName)?.uppercased()
+            ?? configs.text(.securityInterBrokerProtocol) ?? "PLAINTEXT"
     }
 
     init(_ controller: Controller, brokerEpoch: Int64) {
         self.brokerEpoch = brokerEpoch
         let configs = controller.brokerConfigs
-        func int32(_ key: String) -> Int32 { Int32(clamping: configs.number(key)) }
+        func int32(_ key: ConfigKey<Int64>) -> Int32 { Int32(clamping: configs.number(key)) }
         listener = Self.interBrokerListener(controller)
-        maxLagMs = configs.number("replica.lag.time.max.ms")
-        fetchMaxBytes = int32("replica.fetch.max.bytes")
-        responseMaxBytes = int32("replica.fetch.response.max.bytes")
-        waitMaxMs = int32("replica.fetch.wait.max.ms")
-        isWaitExplicit = controller.settings.staticConfigs["replica.fetch.wait.max.ms"] != nil
-        minBytes = int32("replica.fetch.min.bytes")
-        backoffMs = configs.number("replica.fetch.backoff.ms")
-        socketTimeoutMs = configs.number("replica.socket.timeout.ms")
-        func rate(_ key: String) -> Int64? {
+        maxLagMs = configs.number(.replicaLagTimeMaxMs)
+        fetchMaxBytes = int32(.replicaFetchMaxBytes)
+        responseMaxBytes = int32(.replicaFetchResponseMaxBytes)
+        waitMaxMs = int32(.replicaFetchWaitMaxMs)
+        isWaitExplicit = controller.settings.staticConfigs[.replicaFetchWaitMaxMs] != nil
+        minBytes = int32(.replicaFetchMinBytes)
+        backoffMs = configs.number(.replicaFetchBackoffMs)
+        socketTimeoutMs = configs.number(.replicaSocketTimeoutMs)
+        func rate(_ key: ConfigKey<Int64>) -> Int64? {
             let rate = configs.number(key)
             return rate == .max ? nil : rate
         }
-        leaderThrottledRate = rate("leader.replication.throttled.rate")
-        followerThrottledRate = rate("follower.replication.throttled.rate")
-        skipsUploaded = configs.flag("follower.fetch.last.tiered.offset.enable")
+        leaderThrottledRate = rate(.leaderReplicationThrottledRate)
+        followerThrottledRate = rate(.followerReplicationThrottledRate)
+        skipsUploaded = configs.flag(.followerFetchLastTieredOffsetEnable)
         selectsByRack =
-            configs.text("replica.selector.class")
+            configs.text(.replicaSelectorClass)
             == "org.apache.kafka.common.replica.RackAwareReplicaSelector"
     }
 }

@@ -64,7 +64,7 @@ final class DeadLetterWrite {
     static let maxRecords = 500
     /// The time allowed for replication, in ms.
     static let timeoutMs: Int64 = 15_000
-    private static let enablingKey = "errors.deadletterqueue.group.enable"
+    private static let enablingKey = ConfigKey.errorsDeadletterqueueGroupEnable
 
     private var letters: [DeadLetter]
     private let cell: ShareCell
@@ -81,8 +81,7 @@ final class DeadLetterWrite {
     /// Runs the attempt, and passes its result to the share-partition.
     func start(on loop: BrokerLoop, now: ClockReading) {
         let controller = loop.view.controller
-        let prefix = controller.brokerConfigs.value("errors.deadletterqueue.topic.name.prefix")?
-            .text
+        let prefix = controller.brokerConfigs.text(.errorsDeadletterqueueTopicNamePrefix)
         guard !topic.hasBytePrefix("__"), topic.hasBytePrefix(prefix ?? "") else {
             let remedy = "its name must start with '\(prefix ?? "")' and not with '__'"
             return fail("is not allowed: \(remedy)", on: loop, now)
@@ -96,8 +95,8 @@ final class DeadLetterWrite {
         }
         let builder = DeadLetterBatch(
             group: cell.key.groupID, source: cell.partition, copies: copies,
-            needsKeys: configs.list("cleanup.policy").contains("compact"),
-            maxBytes: Int(configs.number("max.message.bytes")), timestamp: now.wallMs)
+            needsKeys: configs.list(.cleanupPolicy).contains("compact"),
+            maxBytes: Int(configs.number(.maxMessageBytes)), timestamp: now.wallMs)
         let index = cell.key.partition % Int32(image.partitions.count)
         let first = Offset(letters[0].offset)
         let head = cell.partition.locked { $0.log.logStartOffset..<$0.log.localStartOffset }
@@ -139,13 +138,13 @@ final class DeadLetterWrite {
 
     private func createTopic(on loop: BrokerLoop, _ now: ClockReading) {
         let configs = loop.view.controller.brokerConfigs
-        guard configs.flag("errors.deadletterqueue.auto.create.topics.enable") else {
+        guard configs.flag(.errorsDeadletterqueueAutoCreateTopicsEnable) else {
             return fail("does not exist: create it with \(Self.enablingKey)=true", on: loop, now)
         }
         let request = CreateTopicsRequest(topics: [
             .init(
                 name: topic, numPartitions: -1, replicationFactor: -1,
-                configs: [.init(name: Self.enablingKey, value: "true")])
+                configs: [.init(name: Self.enablingKey.name, value: "true")])
         ])
         loop.createTopics(request) { [self, unowned loop] response, now in
             let result = response.topics.first

@@ -1,4 +1,5 @@
 import Coordinators
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
@@ -102,7 +103,7 @@ struct ShareLoad {
         let configs = loop.view.controller.brokerConfigs
         loop.findOffset(
             in: cell.partition, timestamp: timestamp,
-            timeoutMs: configs.number("remote.list.offsets.request.timeout.ms"), now: now
+            timeoutMs: configs.number(.remoteListOffsetsRequestTimeoutMs), now: now
         ) { result, now in
             switch result {
             case .success(let found):

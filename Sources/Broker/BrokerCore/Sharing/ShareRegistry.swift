@@ -17,10 +17,10 @@ final class ShareRegistry: @unchecked Sendable {
     private var memoryBytes = 0
 
     init(_ configs: some ConfigValues, makeLock: @escaping () -> any PartitionLock) {
-        maxMemoryBytes = Int(configs.number("martlet.share.memory.max"))
+        maxMemoryBytes = Int(configs.number(.martletShareMemoryMax))
         self.makeLock = makeLock
         lock = makeLock()
-        sessions = ShareSessions(capacity: Int(configs.number("group.share.max.share.sessions")))
+        sessions = ShareSessions(capacity: Int(configs.number(.groupShareMaxShareSessions)))
     }
 
     /// Runs `body` with the sessions. It must be brief and take no lock.

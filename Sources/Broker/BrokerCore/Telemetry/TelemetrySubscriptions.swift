@@ -52,16 +52,16 @@ struct TelemetrySubscriptions {
         imageOffset = view.imageOffset
         let configs = view.image.configs
         entries = configs.resources.filter { $0.type == .clientMetrics }.map { resource in
-            func list(_ key: String) -> [String] {
+            func list(_ key: ConfigKey<[String]>) -> [String] {
                 (configs[resource][key] ?? "").commaSeparated.filter { !$0.isEmpty }
             }
-            var subscription = TelemetrySubscription(metrics: list("metrics"))
+            var subscription = TelemetrySubscription(metrics: list(.metrics))
             // A stored interval that is out of range has no parsed value, so the default applies.
-            if let interval = configs[resource].numberIfSet("interval.ms") {
+            if let interval = configs[resource].numberIfSet(.intervalMs) {
                 subscription.intervalMs = Int32(clamping: interval)
             }
             return Entry(
-                subscription: subscription, selectors: list("match").map(ClientMatchPattern.init))
+                subscription: subscription, selectors: list(.match).map(ClientMatchPattern.init))
         }
     }
 

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaConfig
 import KafkaWire
 import RemoteLog
 
@@ -29,7 +30,7 @@ final class TieringContext {
     }
 
     /// Returns the current value of a numeric broker config.
-    func number(_ key: String) -> Int64 { view.controller.brokerConfigs.number(key) }
+    func number(_ key: ConfigKey<Int64>) -> Int64 { view.controller.brokerConfigs.number(key) }
 
     /// Runs `work` on an event loop.
     func onLoop(_ index: Int32, _ work: @escaping @Sendable (BrokerLoop, ClockReading) -> Void) {
@@ -38,12 +39,12 @@ final class TieringContext {
 
     /// Returns the delay in ms before a retry, after `failures` consecutive failures.
     func backoffMs(afterFailures failures: Int) -> Int64 {
-        let key = "remote.log.manager.task.retry."
         let factor = Int64(1) << min(max(0, failures - 1), 20)
         let delay = min(
-            number(key + "backoff.ms").saturatingProduct(factor), number(key + "backoff.max.ms"),
+            number(.remoteLogManagerTaskRetryBackoffMs).saturatingProduct(factor),
+            number(.remoteLogManagerTaskRetryBackoffMaxMs),
             Int64(Int32.max))
-        let jitter = view.controller.brokerConfigs.real(key + "jitter")
+        let jitter = view.controller.brokerConfigs.real(.remoteLogManagerTaskRetryJitter)
         return max(1, Int64(Double(delay) * (1 + .random(in: -jitter...jitter, using: &random))))
     }
 }

@@ -13,7 +13,7 @@ extension Authorizer.Settings {
     ///
     /// - Throws: `NodeError` with the key, its value and the remedy.
     init?(_ config: BrokerConfig) throws(NodeError) {
-        guard let name = config.text("authorizer.class.name"), !name.isEmpty else { return nil }
+        guard let name = config.text(.authorizerClassName), !name.isEmpty else { return nil }
         guard name == Self.className else {
             throw NodeError(
                 "authorizer.class.name is set to \(name), but custom authorizers are not "

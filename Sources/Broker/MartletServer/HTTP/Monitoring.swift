@@ -18,14 +18,14 @@ public struct OTLPSettings: Sendable {
 
     /// - Throws: `NodeError` if the endpoint is not a valid URL.
     init?(_ config: BrokerConfig) throws(NodeError) {
-        guard let text = config.text("martlet.otlp.endpoint"), !text.isEmpty else { return nil }
+        guard let text = config.text(.martletOtlpEndpoint), !text.isEmpty else { return nil }
         guard let endpoint = HTTPEndpoint(text) else {
             throw NodeError(
                 "martlet.otlp.endpoint is '\(text)', which is not a valid URL: expected "
                     + "http://host:port/v1/metrics")
         }
         self.init(endpoint: endpoint)
-        interval = .milliseconds(config.number("martlet.otlp.interval.ms"))
+        interval = .milliseconds(config.number(.martletOtlpIntervalMs))
     }
 }
 

@@ -22,7 +22,7 @@ struct ListenerJAAS {
     ) throws(NodeError) {
         self.properties = properties
         let key = values.prefix + "sasl.jaas.config"
-        if let text = values.text("sasl.jaas.config") {
+        if let text = values.text(.saslJaasConfig) {
             origin = key
             do throws(DataError) { modules = [try JAASFile.Module(property: text)] } catch {
                 throw NodeError(
@@ -81,7 +81,7 @@ struct KerberosSettings: Sendable {
         }
         keytab = KerberosClientSettings.keytab(in: options)
         names = try KerberosNames(
-            values.list("sasl.kerberos.principal.to.local.rules"),
+            values.list(.saslKerberosPrincipalToLocalRules),
             realm: try Self.defaultRealm(principal, jaas.properties))
     }
 

@@ -38,7 +38,7 @@ public struct SaslOptions: Sendable {
         }
         do throws(NodeError) {
             broker = try Self.credentials(
-                config.interBrokerListenerName, "sasl.mechanism.inter.broker.protocol", config,
+                config.interBrokerListenerName, .saslMechanismInterBrokerProtocol, config,
                 properties)
         } catch {
             // As in Kafka, a dedicated controller needs none: it only probes the brokers' ports.
@@ -47,7 +47,7 @@ public struct SaslOptions: Sendable {
         }
         if !isAlone, let name = config.controllerListenerNames.first {
             controller = try Self.credentials(
-                name, "sasl.mechanism.controller.protocol", config, properties)
+                name, .saslMechanismControllerProtocol, config, properties)
         }
     }
 
@@ -56,14 +56,14 @@ public struct SaslOptions: Sendable {
     ) throws(NodeError) {
         let common = config.values(ofListener: listener)
         var rules = SaslRules(mechanisms: [])
-        for name in common.list("sasl.enabled.mechanisms") {
+        for name in common.list(.saslEnabledMechanisms) {
             guard let mechanism = SaslServerMechanism(rawValue: name) else {
                 throw Self.unknown(name, "sasl.enabled.mechanisms", listener)
             }
             let values = MechanismValues(common, mechanism: name)
             try SecurityPlugIns.checkServer(mechanism, values)
             rules.mechanisms.append(mechanism)
-            rules.sessionMs[mechanism] = values.number("connections.max.reauth.ms")
+            rules.sessionMs[mechanism] = values.number(.connectionsMaxReauthMs)
             let jaas = try ListenerJAAS(values, listener: listener, properties)
             switch mechanism {
             case .scramSHA256, .scramSHA512: break
@@ -84,9 +84,9 @@ public struct SaslOptions: Sendable {
                 "the listener \(listener) enables no SASL mechanism: set "
                     + "\(common.prefix)sasl.enabled.mechanisms to one or more of \(Self.offered)")
         }
-        rules.failureDelayMs = config.number("connection.failed.authentication.delay.ms")
+        rules.failureDelayMs = config.number(.connectionFailedAuthenticationDelayMs)
         listeners[listener] = rules
-        frameBytes[listener] = Int(common.number("sasl.server.max.receive.size"))
+        frameBytes[listener] = Int(common.number(.saslServerMaxReceiveSize))
     }
 
     private static let offered = SaslServerMechanism.allCases.map(\.rawValue).joined(
@@ -96,20 +96,20 @@ public struct SaslOptions: Sendable {
     ///
     /// - Parameter key: the key that selects the mechanism.
     private static func credentials(
-        _ listener: String, _ key: String, _ config: BrokerConfig,
+        _ listener: String, _ key: ConfigKey<String>, _ config: BrokerConfig,
         _ properties: JavaSystemProperties
     ) throws(NodeError) -> PeerCredentials? {
         guard config.securityProtocols[listener]?.usesSASL == true else { return nil }
         let name = config.text(key) ?? ""
         guard let mechanism = SaslMechanism(rawValue: name) else {
-            throw unknown(name, key, listener)
+            throw unknown(name, key.name, listener)
         }
         let values = MechanismValues(config.values(ofListener: listener), mechanism: name)
         let jaas = try ListenerJAAS(values, listener: listener, properties)
         do throws(SaslSettingError) {
             let keys = SaslValues { key in
                 MechanismValues(config.values(ofListener: listener), mechanism: name)
-                    .value(key)?.description
+                    .value(named: key)?.description
             }
             let settings = try CredentialSettings(mechanism, jaas.modules, keys)
             return try PeerCredentials(settings, properties)

@@ -75,47 +75,48 @@ struct TokenRules: Sendable, Equatable {
     /// - Throws: `NodeError` if a required setting is missing, without which tokens meant for other
     ///   services would be accepted.
     init(_ values: MechanismValues, _ jaas: ListenerJAAS, listener: String) throws(NodeError) {
-        func text(_ key: String) -> String? {
+        func text(_ key: ConfigKey<String>) -> String? {
             let text = values.text(key)
             return text?.isEmpty == true ? nil : text
         }
-        let jwks = "sasl.oauthbearer.jwks.endpoint.url"
+        let jwks = ConfigKey.saslOauthbearerJwksEndpointURL
         guard let url = text(jwks) else {
             throw NodeError(
                 "the listener \(listener) enables OAUTHBEARER but has no keys to verify tokens: "
                     + "set \(jwks) to the identity provider's JWKS URL, such as "
                     + "https://…/jwks.json or file:///…")
         }
-        do throws(SaslSettingError) { keys = try KeySource(url, key: jwks, jaas) } catch {
+        do throws(SaslSettingError) { keys = try KeySource(url, key: jwks.name, jaas) } catch {
             throw NodeError("the listener \(listener) cannot load signing keys: \(error)")
         }
         let expected = "sasl.oauthbearer.expected."
         let allowed = "sasl.oauthbearer.allow.unverified."
-        let audiences = UTF8Set(values.list(expected + "audience"))
-        guard !audiences.isEmpty || values.flag(allowed + "audience") else {
+        let audiences = UTF8Set(values.list(.saslOauthbearerExpectedAudience))
+        guard !audiences.isEmpty || values.flag(.saslOauthbearerAllowUnverifiedAudience) else {
             throw NodeError(
                 "\(expected)audience is empty, so tokens issued for other services would be "
                     + "accepted. Set it to this cluster's audience at the identity provider, or "
                     + "set \(allowed)audience=true")
         }
         self.audiences = audiences.isEmpty ? nil : audiences
-        issuer = text(expected + "issuer").map { UTF8Key($0) }
-        guard issuer != nil || values.flag(allowed + "issuer") else {
+        issuer = text(.saslOauthbearerExpectedIssuer).map { UTF8Key($0) }
+        guard issuer != nil || values.flag(.saslOauthbearerAllowUnverifiedIssuer) else {
             throw NodeError(
                 "\(expected)issuer is not set, so tokens of any issuer that shares the signing "
                     + "keys would be accepted. Set it to the provider's iss claim, or set "
                     + "\(allowed)issuer=true")
         }
-        userClaim = text("sasl.oauthbearer.sub.claim.name") ?? "sub"
-        scopeClaim = text("sasl.oauthbearer.scope.claim.name") ?? "scope"
-        clockSkewSeconds = values.number("sasl.oauthbearer.clock.skew.seconds")
-        func duration(_ name: String) -> Duration {
-            let value = values.number("sasl.oauthbearer.jwks.endpoint.\(name).ms")
+        userClaim = text(.saslOauthbearerSubClaimName) ?? "sub"
+        scopeClaim = text(.saslOauthbearerScopeClaimName) ?? "scope"
+        clockSkewSeconds = values.number(.saslOauthbearerClockSkewSeconds)
+        func duration(_ key: ConfigKey<Int64>) -> Duration {
+            let value = values.number(key)
             let limits = Schedule.limits
             return .milliseconds(min(max(value, limits.lowerBound), limits.upperBound))
         }
         schedule = Schedule(
-            refresh: duration("refresh"), backoff: duration("retry.backoff"),
-            maxBackoff: duration("retry.backoff.max"))
+            refresh: duration(.saslOauthbearerJwksEndpointRefreshMs),
+            backoff: duration(.saslOauthbearerJwksEndpointRetryBackoffMs),
+            maxBackoff: duration(.saslOauthbearerJwksEndpointRetryBackoffMaxMs))
     }
 }

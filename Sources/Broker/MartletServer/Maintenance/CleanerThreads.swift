@@ -28,7 +28,7 @@ final class CleanerThreads: @unchecked Sendable {
         self.environment = environment
         firstRoundNs = Clock().monotonicNs.saturatingSum(firstRound.nanoseconds)
         pace = CleanerThrottle {
-            shell.view.controller.brokerConfigs.real("log.cleaner.io.max.bytes.per.second")
+            shell.view.controller.brokerConfigs.real(.logCleanerIOMaxBytesPerSecond)
         }
     }
 
@@ -42,7 +42,7 @@ final class CleanerThreads: @unchecked Sendable {
         guard waitNs <= 0 else { return .nanoseconds(waitNs) }
         let view = shell.view
         let running = busy.withLock { $0 }
-        let wanted = Int(view.controller.brokerConfigs.number("log.cleaner.threads"))
+        let wanted = Int(view.controller.brokerConfigs.number(.logCleanerThreads))
         if wanted != cleaners.count {
             // Change the number of cleaners only while all are idle, because it could assign a log
             // that is being cleaned to another cleaner.
@@ -52,7 +52,7 @@ final class CleanerThreads: @unchecked Sendable {
             shell.fold.cleanersChanged()
         }
         let now = clock.wallMs
-        let backoffMs = view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
+        let backoffMs = view.controller.brokerConfigs.number(.logCleanerBackoffMs)
         var nextMs = running.isEmpty ? backoffMs : 0
         for (index, cleaner) in cleaners.enumerated() where !running.contains(index) {
             let remainingMs = cleaner.remainingBackoffMs(view, now: now)

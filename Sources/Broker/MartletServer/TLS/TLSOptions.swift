@@ -26,8 +26,10 @@ public struct TLSOptions: Sendable {
     private let values: [ConfigValue?]
 
     /// The two config keys that can supply a store: as a file location, and as inline PEM text.
-    static let keyStoreKeys = ("ssl.keystore.location", "ssl.keystore.certificate.chain")
-    static let trustStoreKeys = ("ssl.truststore.location", "ssl.truststore.certificates")
+    static let keyStoreKeys = (ConfigKey.sslKeystoreLocation, ConfigKey.sslKeystoreCertificateChain)
+    static let trustStoreKeys = (
+        ConfigKey.sslTruststoreLocation, ConfigKey.sslTruststoreCertificates
+    )
 
     /// Returns whether both options were read from the same `ssl.*` values.
     static func == (left: TLSOptions, right: TLSOptions) -> Bool { left.values == right.values }
@@ -50,55 +52,58 @@ public struct TLSOptions: Sendable {
 
     private init(_ config: BrokerConfig, listener: String) throws(NodeError) {
         let values = config.values(ofListener: listener)
-        func text(_ key: String) -> String? {
+        func text(_ key: ConfigKey<String>) -> String? {
             let text = values.text(key)
             return text?.isEmpty == true ? nil : text
         }
         // Inline PEM text takes precedence over a store file, unless the file is set with the
         // listener's prefix and the PEM text is not.
-        func store(_ keys: (location: String, inline: String)) -> StoreSource? {
-            let hasOwnFile = values.ownValue(keys.location)?.text?.isEmpty == false
-            if let pem = text(keys.inline), !hasOwnFile || values.ownValue(keys.inline) != nil {
+        func store(_ keys: (location: ConfigKey<String>, inline: ConfigKey<String>)) -> StoreSource?
+        {
+            let hasOwnFile = values.ownText(keys.location)?.isEmpty == false
+            if let pem = text(keys.inline), !hasOwnFile || values.ownText(keys.inline) != nil {
                 return .text(pem)
             }
             return text(keys.location).map { .file($0) }
         }
         self.listener = listener
         self.values = BrokerConfigs.all.filter { $0.name.hasPrefix("ssl.") }.flatMap {
-            [values.ownValue($0.name), config.value($0.name)]
+            [values.ownValue(named: $0.name), config.value(named: $0.name)]
         }
         keyStore = store(Self.keyStoreKeys)
         // Ignore the unprefixed `ssl.keystore.key` if the listener's own key store file overrides
         // the inline certificate chain, because that key belongs to the chain.
-        let chain = text("ssl.keystore.certificate.chain").map { StoreSource.text($0) }
+        let chain = text(.sslKeystoreCertificateChain).map { StoreSource.text($0) }
         let isOverridden =
-            chain != nil && chain != keyStore && values.ownValue("ssl.keystore.key") == nil
-        key = isOverridden ? nil : text("ssl.keystore.key").map { .text($0) }
-        keyStorePassword = text("ssl.keystore.password")
-        keyPassword = text("ssl.key.password")
-        keyManager = KeyStore.KeyManager(algorithm: text("ssl.keymanager.algorithm"))
+            chain != nil && chain != keyStore && values.ownText(.sslKeystoreKey) == nil
+        key = isOverridden ? nil : text(.sslKeystoreKey).map { .text($0) }
+        keyStorePassword = text(.sslKeystorePassword)
+        keyPassword = text(.sslKeyPassword)
+        keyManager = KeyStore.KeyManager(algorithm: text(.sslKeymanagerAlgorithm))
         trustStore = store(Self.trustStoreKeys)
-        trustStorePassword = text("ssl.truststore.password")
+        trustStorePassword = text(.sslTruststorePassword)
         // A SASL_SSL listener requests client certificates only if `ssl.client.auth` is set with
         // its listener prefix.
         let asks =
             config.securityProtocols[listener] == .saslSSL
-            ? values.ownValue("ssl.client.auth") : values.value("ssl.client.auth")
-        clientCertificates = ClientCertificates(rawValue: asks?.text ?? "") ?? .none
-        verifiesHostName = text("ssl.endpoint.identification.algorithm") != nil
+            ? values.ownText(.sslClientAuth) : values.text(.sslClientAuth)
+        clientCertificates = ClientCertificates(rawValue: asks ?? "") ?? .none
+        verifiesHostName = text(.sslEndpointIdentificationAlgorithm) != nil
         do throws(StoreError) {
-            try JavaTLSPlugIns.check(text)
+            try JavaTLSPlugIns.check { name in
+                values.value(named: name)?.text.flatMap { $0.isEmpty ? nil : $0 }
+            }
             choice = try TLSPolicy(
-                protocols: values.list("ssl.enabled.protocols"),
-                suites: values.list("ssl.cipher.suites"), contextProtocol: text("ssl.protocol"))
+                protocols: values.list(.sslEnabledProtocols),
+                suites: values.list(.sslCipherSuites), contextProtocol: text(.sslProtocol))
         } catch { throw NodeError("\(error) (listener \(listener))") }
-        allowsDNChanges = values.flag("ssl.allow.dn.changes")
-        allowsSANChanges = values.flag("ssl.allow.san.changes")
+        allowsDNChanges = values.flag(.sslAllowDnChanges)
+        allowsSANChanges = values.flag(.sslAllowSanChanges)
         // With SASL the mechanism determines the principal, and the rules are not used.
-        let rules = "ssl.principal.mapping.rules"
+        let rules = ConfigKey.sslPrincipalMappingRules
         principalRules =
             config.securityProtocols[listener] == .saslSSL
-            ? .unchanged : try PrincipalRules(values.text(rules) ?? "DEFAULT", key: rules)
+            ? .unchanged : try PrincipalRules(values.text(rules) ?? "DEFAULT", key: rules.name)
     }
 
     /// The paths of the key store and trust store files.

@@ -47,7 +47,7 @@ struct StoreChecks {
         _ store: any RemoteStore, mustRespond: Bool = false,
         _ run: (StoreClient, @escaping StoreClient.Then<NodeError?>) -> Void
     ) throws(NodeError) {
-        let configured = options.staticConfigs.numberIfSet("martlet.remote.s3.timeout.ms")
+        let configured = options.staticConfigs.numberIfSet(.martletRemoteS3TimeoutMs)
         let timeoutMs = min(configured ?? Self.defaultTimeoutMs, Int64(Int32.max))
         // A few quick retries, so that a single 503 does not skip the check.
         let blocking =

@@ -19,15 +19,16 @@ public struct EffectiveBrokerConfigs: ConfigValues, Sendable {
     /// Machine- or program-specific defaults, which supply or replace the built-in ones.
     let given: ConfigSet
 
-    public func value(_ name: String) -> ConfigValue? {
+    public func value(named name: String) -> ConfigValue? {
         if let value = changed(name) { return value }
-        return file.value(name) ?? given.value(name) ?? BrokerConfigs.defaultValues[name]
+        return file.value(named: name) ?? given.value(named: name)
+            ?? BrokerConfigs.defaultValues[name]
     }
 
     /// Returns the listener-prefixed value if it is set, or else the broker's value.
-    public func value(_ name: String, listener: String) -> ConfigValue? {
-        let own = "listener.name.\(listener.lowercased()).\(name)"
-        return changed(own) ?? file.value(own) ?? value(name)
+    public func number(_ key: ConfigKey<Int64>, listener: String) -> Int64 {
+        let own = "listener.name.\(listener.lowercased()).\(key.name)"
+        return (changed(own) ?? file.value(named: own))?.number ?? number(key)
     }
 
     /// Returns the per-broker or else the cluster-wide dynamic value of a key. Returns `nil` if
@@ -58,12 +59,12 @@ public struct EffectiveBrokerConfigs: ConfigValues, Sendable {
 
     /// Returns the value of a key in `layer`, or `nil` if it is unset or not in effect.
     func value(_ name: String, in layer: Layer) -> ConfigValue? {
-        guard let value = layer.configs.value(name) else { return nil }
+        guard let value = layer.configs.value(named: name) else { return nil }
         if layer.source == .staticBroker { return value }
         guard BrokerConfigs.isDynamicSecurityKey(name) else {
             return BrokerConfigs.changeEffect(name) == .atOnce ? value : nil
         }
-        let ignored = file.listIfSet(BrokerConfigs.ignoredDynamicConfigs) ?? []
+        let ignored = file.listIfSet(.martletDynamicConfigsIgnored) ?? []
         return layer.source == .dynamicBroker && !ignored.contains(name) ? value : nil
     }
 
@@ -96,14 +97,15 @@ public struct EffectiveTopicConfigs: ConfigValues, Sendable {
     let own: ConfigSet
     let broker: EffectiveBrokerConfigs
 
-    public func value(_ name: String) -> ConfigValue? {
-        own.value(name) ?? broker.value(ofTopicKey: name)?.value ?? TopicConfigs.defaultValues[name]
+    public func value(named name: String) -> ConfigValue? {
+        own.value(named: name) ?? broker.value(ofTopicKey: name)?.value
+            ?? TopicConfigs.defaultValues[name]
     }
 
     /// Returns the effective value of a key and its source.
     func effective(_ definition: ConfigDefinition) -> EffectiveConfig {
         let name = definition.name
-        if let value = own.value(name) {
+        if let value = own.value(named: name) {
             return EffectiveConfig(name: name, value: value, source: .dynamicTopic)
         }
         if let (value, source) = broker.value(ofTopicKey: name) {

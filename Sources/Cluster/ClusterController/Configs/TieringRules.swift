@@ -5,14 +5,16 @@ import KafkaWire
 
 /// The rules for the configs of tiered storage that depend on the cluster's state.
 extension Controller {
-    private static let enableKey = "remote.storage.enable"
-    private static let sourceKey = "martlet.remote.source.topic"
+    private static let enableKey = ConfigKey.remoteStorageEnable
+    private static let sourceKey = ConfigKey.martletRemoteSourceTopic
     private static let stateKeys = ["martlet.remote.owner", "martlet.remote.history"]
-    private static let newTopicsKey = "martlet.remote.new.topics"
+    private static let newTopicsKey = ConfigKey.martletRemoteNewTopics
 
     /// Returns whether the legacy AlterConfigs keeps a key that the request omits. Operators cannot
     /// change these keys.
-    static func isPreserved(_ key: String) -> Bool { key == sourceKey || stateKeys.contains(key) }
+    static func isPreserved(_ key: String) -> Bool {
+        key == sourceKey.name || stateKeys.contains(key)
+    }
 
     /// The reason why no topic can enable tiered storage, with the remedy; `nil` if there is none.
     var tieringObstacle: String? {
@@ -30,7 +32,7 @@ extension Controller {
     /// Checks a topic's configs against its name and its current configs.
     func checkTiering(_ configs: ConfigSet, ofTopic name: String) throws(DecisionFailure) {
         let existing = image.configs[.topic(name)]
-        let isTiered = configs.value(Self.enableKey) == .boolean(true)
+        let isTiered = configs.flagIfSet(Self.enableKey) == true
         if isTiered, configs[Self.enableKey] != existing[Self.enableKey],
             TopicName.neverTiered.contains(name)
         {
@@ -81,7 +83,7 @@ extension Controller {
     func authorizeSource(
         of topic: CreateTopicsRequest.CreatableTopic, _ context: DecisionContext
     ) throws(DecisionFailure) {
-        guard topic.configs.contains(where: { $0.name == Self.sourceKey }),
+        guard topic.configs.contains(where: { $0.name == Self.sourceKey.name }),
             !context.allows(.alter, .cluster, ACLResource.clusterName, true)
         else { return }
         throw .init(
@@ -99,20 +101,20 @@ extension Controller {
                 .invalidRequest,
                 "\(key) is maintained by the controller and cannot be altered.")
         }
-        if configs.value(Self.newTopicsKey) == .boolean(true),
+        if configs.flagIfSet(Self.newTopicsKey) == true,
             configs[Self.newTopicsKey] != existing[Self.newTopicsKey],
             let obstacle = tieringObstacle
         {
             throw .init(.invalidRequest, "\(Self.newTopicsKey) cannot be enabled: \(obstacle)")
         }
-        let policyKey = "log.cleanup.policy"
+        let policyKey = ConfigKey.logCleanupPolicy
         guard configs[policyKey] != existing[policyKey],
             configs.listIfSet(policyKey)?.contains("compact") == true
         else { return }
         for topic in image.topics.sorted {
             let effective = topicConfigs(of: topic.name)
-            guard effective.flag(Self.enableKey), effective.own["cleanup.policy"] == nil,
-                !effective.list("cleanup.policy").contains("compact")
+            guard effective.flag(Self.enableKey), effective.own[.cleanupPolicy] == nil,
+                !effective.list(.cleanupPolicy).contains("compact")
             else { continue }
             throw .init(
                 .invalidRequest,
@@ -151,7 +153,9 @@ extension Controller {
 
     private func usesDefaultTiering(_ topic: CreateTopicsRequest.CreatableTopic) -> Bool {
         brokerConfigs.flag(Self.newTopicsKey)
-            && !topic.configs.contains { $0.name == Self.enableKey || $0.name == Self.sourceKey }
+            && !topic.configs.contains {
+                $0.name == Self.enableKey.name || $0.name == Self.sourceKey.name
+            }
             && !TopicName.backedUp.contains(topic.name)
             && !TopicName.neverTiered.contains(topic.name)
     }
@@ -160,7 +164,7 @@ extension Controller {
         _ topic: CreateTopicsRequest.CreatableTopic
     ) -> CreateTopicsRequest.CreatableTopic {
         var tiered = topic
-        tiered.configs.append(.init(name: enableKey, value: "true"))
+        tiered.configs.append(.init(name: enableKey.name, value: "true"))
         return tiered
     }
 
@@ -169,7 +173,7 @@ extension Controller {
     private func mayHoldConnectorConfigs(_ topic: CreateTopicsRequest.CreatableTopic) -> Bool {
         var own = ConfigSet()
         for config in topic.configs { own[config.name] = config.value }
-        let policy = EffectiveTopicConfigs(own: own, broker: brokerConfigs).list("cleanup.policy")
+        let policy = EffectiveTopicConfigs(own: own, broker: brokerConfigs).list(.cleanupPolicy)
         let requested = topic.numPartitions == -1 ? settings.defaultPartitions : topic.numPartitions
         let partitions = topic.assignments.isEmpty ? Int(requested) : topic.assignments.count
         // Kafka Streams uses this suffix for the topics behind its state stores.

@@ -189,16 +189,16 @@ extension Controller {
 
     /// The records that give all brokers the same `min.insync.replicas`, as ELR requires.
     private var minISRRecords: [MetadataRecord] {
-        let key = "min.insync.replicas"
+        let key = ConfigKey.minInsyncReplicas
         var records: [MetadataRecord] = []
         if image.configs[.allBrokers][key] == nil {
             let minimum = settings.staticConfigs.numberIfSet(key) ?? 1
-            records.append(.configRecord(ConfigRecord(.allBrokers, key, "\(minimum)")))
+            records.append(.configRecord(ConfigRecord(.allBrokers, key.name, "\(minimum)")))
         }
         for resource in image.configs.resources
         where resource.type == .broker && resource != .allBrokers {
             if image.configs[resource][key] != nil {
-                records.append(.configRecord(ConfigRecord(resource, key, nil)))
+                records.append(.configRecord(ConfigRecord(resource, key.name, nil)))
             }
         }
         return records

@@ -26,20 +26,39 @@ public enum InternalTopic: CaseIterable, Sendable {
         }
     }
 
-    /// The prefix of the broker config keys for this topic.
-    private var prefix: String {
-        switch self {
-        case .groups: "offsets.topic"
-        case .transactions: "transaction.state.log"
-        case .shareGroups: "share.coordinator.state.topic"
-        }
+    /// The broker configs of an internal topic.
+    fileprivate struct Keys {
+        let partitions: ConfigKey<Int64>
+        let replicationFactor: ConfigKey<Int64>
+        let segmentBytes: ConfigKey<Int64>
+        let minISR: ConfigKey<Int64>?
     }
 
-    /// Returns the broker config key for a property of the topic.
-    func key(_ property: String) -> String { "\(prefix).\(property)" }
+    fileprivate var keys: Keys {
+        switch self {
+        case .groups:
+            Keys(
+                partitions: .offsetsTopicNumPartitions,
+                replicationFactor: .offsetsTopicReplicationFactor,
+                segmentBytes: .offsetsTopicSegmentBytes, minISR: nil)
+        case .transactions:
+            Keys(
+                partitions: .transactionStateLogNumPartitions,
+                replicationFactor: .transactionStateLogReplicationFactor,
+                segmentBytes: .transactionStateLogSegmentBytes, minISR: .transactionStateLogMinISR)
+        case .shareGroups:
+            Keys(
+                partitions: .shareCoordinatorStateTopicNumPartitions,
+                replicationFactor: .shareCoordinatorStateTopicReplicationFactor,
+                segmentBytes: .shareCoordinatorStateTopicSegmentBytes,
+                minISR: .shareCoordinatorStateTopicMinISR)
+        }
+    }
+}
 
-    /// Returns the feature whose maximum version is a broker's configured value of a property.
-    fileprivate func feature(_ property: String) -> String { "martlet.\(key(property))" }
+extension ConfigKey<Int64> {
+    /// The feature whose maximum version is a broker's configured value of this key.
+    fileprivate var feature: String { "martlet." + name }
 }
 
 extension Controller {
@@ -48,36 +67,36 @@ extension Controller {
     package var internalTopicFeatures: [(name: String, min: Int16, max: Int16)] {
         var features: [(name: String, min: Int16, max: Int16)] = []
         for topic in InternalTopic.allCases {
-            for property in ["replication.factor"] + (topic == .groups ? [] : ["min.isr"]) {
-                guard let value = ownValue(property, of: topic) else { continue }
-                features.append((topic.feature(property), 0, Int16(clamping: value)))
+            for case let key? in [topic.keys.replicationFactor, topic.keys.minISR] {
+                guard let value = ownValue(key) else { continue }
+                features.append((key.feature, 0, Int16(clamping: value)))
             }
         }
         return features
     }
 
     /// Returns the value that this node's configuration sets, if the node is a broker.
-    private func ownValue(_ property: String, of topic: InternalTopic) -> Int? {
-        guard let value = settings.staticConfigs.numberIfSet(topic.key(property)),
-            settings.staticConfigs.listIfSet("process.roles")?.contains("broker") != false
+    private func ownValue(_ key: ConfigKey<Int64>) -> Int? {
+        guard let value = settings.staticConfigs.numberIfSet(key),
+            settings.staticConfigs.listIfSet(.processRoles)?.contains("broker") != false
         else { return nil }
         return Int(value)
     }
 
     /// Returns the value that this broker sets, or else the highest that a broker has registered.
-    private func configured(_ property: String, of topic: InternalTopic) -> Int? {
-        ownValue(property, of: topic)
-            ?? image.brokers.maxVersion(of: topic.feature(property)).map { max(1, Int($0)) }
+    private func configured(_ key: ConfigKey<Int64>) -> Int? {
+        ownValue(key)
+            ?? image.brokers.maxVersion(of: key.feature).map { max(1, Int($0)) }
     }
 
-    private func number(_ property: String, of topic: InternalTopic) -> Int {
-        configured(property, of: topic) ?? Int(brokerConfigs.number(topic.key(property)))
+    private func number(_ key: ConfigKey<Int64>) -> Int {
+        configured(key) ?? Int(brokerConfigs.number(key))
     }
 
     /// Returns the topic's partition count, or the configured count if it does not exist yet.
     public func partitionCount(of topic: InternalTopic) -> Int32 {
         let count = image.topics[topic.name]?.partitions.count ?? 0
-        return Int32(clamping: count > 0 ? count : number("num.partitions", of: topic))
+        return Int32(clamping: count > 0 ? count : number(topic.keys.partitions))
     }
 
     /// Returns whether the topic's replication factor is explicitly configured on a broker.
@@ -85,19 +104,19 @@ extension Controller {
     /// If so, the topic is created with that factor or not at all, as in Kafka. Otherwise it is
     /// created on the available brokers and gains replicas as others join (`growInternalTopics`).
     func isReplicationConfigured(of topic: InternalTopic) -> Bool {
-        configured("replication.factor", of: topic) != nil
+        configured(topic.keys.replicationFactor) != nil
     }
 
     /// Returns the topic's replication factor in a cluster of `brokers` brokers.
     func replicationFactor(of topic: InternalTopic, brokers: Int) -> Int {
-        let factor = number("replication.factor", of: topic)
+        let factor = number(topic.keys.replicationFactor)
         return isReplicationConfigured(of: topic) ? factor : min(factor, max(1, brokers))
     }
 
     /// Returns the topic's `min.insync.replicas` for a replica count, or `nil` if it uses the
     /// broker default.
     func minInSyncReplicas(of topic: InternalTopic, replicas: Int) -> Int? {
-        topic == .groups ? nil : min(number("min.isr", of: topic), replicas)
+        topic.keys.minISR.map { min(number($0), replicas) }
     }
 
     /// Returns the CreateTopics entry with which this broker auto-creates a topic. As in Kafka, the
@@ -106,8 +125,8 @@ extension Controller {
         if let topic = InternalTopic(named: name) { return creation(of: topic) }
         let own = settings.staticConfigs
         return .init(
-            name: name, numPartitions: Int32(clamping: own.numberIfSet("num.partitions") ?? -1),
-            replicationFactor: Int16(clamping: own.numberIfSet("default.replication.factor") ?? -1))
+            name: name, numPartitions: Int32(clamping: own.numberIfSet(.numPartitions) ?? -1),
+            replicationFactor: Int16(clamping: own.numberIfSet(.defaultReplicationFactor) ?? -1))
     }
 
     /// Returns the CreateTopics entry for the topic, with the configs that Kafka uses.
@@ -115,7 +134,7 @@ extension Controller {
         let factor = replicationFactor(of: topic, brokers: image.brokers.unfencedCount)
         // Use `internal.segment.bytes` for a small size: the topic config `segment.bytes` has a
         // minimum that the broker configs for internal topics do not have.
-        let segmentBytes = number("segment.bytes", of: topic)
+        let segmentBytes = number(topic.keys.segmentBytes)
         let isSmall = TopicConfigs.definition("segment.bytes")?.allows(Int64(segmentBytes)) == false
         var configs = [
             ("cleanup.policy", topic == .shareGroups ? "delete" : "compact"),

@@ -1,9 +1,10 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaText
 import KafkaWire
 
 extension Controller {
-    private static let minInSyncKey = "min.insync.replicas"
+    private static let minInSyncKey = ConfigKey.minInsyncReplicas
 
     /// Adds replicas to internal topics that were created when the cluster had fewer brokers, up to
     /// Kafka's default of 3.
@@ -107,7 +108,7 @@ extension Controller {
         notes.add(.growing, of: topic)
         let minimum = found.partitions.map(\.replicas.count).min() ?? 1
         guard topicConfigs(of: topic.name).number(Self.minInSyncKey) > minimum else { return [] }
-        return [.configRecord(ConfigRecord(resource, Self.minInSyncKey, "\(minimum)"))]
+        return [.configRecord(ConfigRecord(resource, Self.minInSyncKey.name, "\(minimum)"))]
     }
 
     /// Returns the records that give a topic the `min.insync.replicas` it would get if created now.
@@ -118,7 +119,7 @@ extension Controller {
         let replicas = found.partitions.map(\.replicas.count).min() ?? 1
         let value = minInSyncReplicas(of: topic, replicas: replicas).map { "\($0)" }
         guard value != image.configs[resource][Self.minInSyncKey] else { return [] }
-        return [.configRecord(ConfigRecord(resource, Self.minInSyncKey, value))]
+        return [.configRecord(ConfigRecord(resource, Self.minInSyncKey.name, value))]
     }
 }
 

@@ -11,14 +11,11 @@ struct ElectionRules {
     /// The broker's `min.insync.replicas` and `unclean.leader.election.enable`, for topics that do
     /// not override them.
     private let defaultMinISR: Int64
-    private let defaultUnclean: ConfigValue?
+    private let defaultUnclean: Bool
     private let excluded: Set<Int32>
     private let included: Int32?
     /// Brokers that are elected only if no other in-sync replica can lead.
     var avoided: Set<Int32> = []
-
-    private static let minISRKey = "min.insync.replicas"
-    private static let uncleanKey = "unclean.leader.election.enable"
 
     /// Gathers the brokers and configs for leader elections from the controller's image.
     ///
@@ -34,8 +31,8 @@ struct ElectionRules {
         brokers = image.brokers
         configs = image.configs
         let defaults = EffectiveTopicConfigs(own: [:], broker: controller.brokerConfigs)
-        defaultMinISR = defaults.number(Self.minISRKey)
-        defaultUnclean = defaults.value(Self.uncleanKey)
+        defaultMinISR = defaults.number(.minInsyncReplicas)
+        defaultUnclean = defaults.flag(.uncleanLeaderElectionEnable)
         self.excluded = excluded
         self.included = included
     }
@@ -43,13 +40,13 @@ struct ElectionRules {
     /// Returns a topic's `min.insync.replicas`, capped at its number of replicas.
     func minISR(of topic: TopicImage) -> Int {
         let minISR = Int(
-            configs[.topic(topic.name)].numberIfSet(Self.minISRKey) ?? defaultMinISR)
+            configs[.topic(topic.name)].numberIfSet(.minInsyncReplicas) ?? defaultMinISR)
         return min(minISR, topic[0]?.lists.replicas.count ?? minISR)
     }
 
     /// Returns whether a topic allows unclean leader election.
     func allowsUnclean(_ topic: TopicImage) -> Bool {
-        (configs[.topic(topic.name)].value(Self.uncleanKey) ?? defaultUnclean) == .boolean(true)
+        configs[.topic(topic.name)].flagIfSet(.uncleanLeaderElectionEnable) ?? defaultUnclean
     }
 
     /// Returns whether a broker may lead a partition: the broker must be eligible and the replica's

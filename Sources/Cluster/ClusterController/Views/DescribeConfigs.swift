@@ -91,8 +91,9 @@ private struct EffectiveGroupConfigs: ConfigValues {
     let own: ConfigSet
     let broker: EffectiveBrokerConfigs
 
-    func value(_ name: String) -> ConfigValue? {
-        own.value(name) ?? GroupConfigs.brokerSynonym(name).flatMap { broker.value($0) }
+    func value(named name: String) -> ConfigValue? {
+        own.value(named: name)
+            ?? GroupConfigs.brokerSynonym(name).flatMap { broker.value(named: $0) }
     }
 }
 
@@ -107,7 +108,7 @@ extension Controller {
         let shown = definitions.filter { !$0.isInternal || overrides[$0.name] != nil }
         return shown.map { definition in
             var synonyms: [Synonym] = []
-            if let value = overrides.value(definition.name)?.description {
+            if let value = overrides.value(named: definition.name)?.description {
                 synonyms.append(
                     .init(name: definition.name, value: value, source: source.rawValue))
             }
@@ -121,7 +122,7 @@ extension Controller {
             }
             return entry(
                 definition.name, definition,
-                value: values.value(definition.name)?.description ?? definition.defaultValue,
+                value: values.value(named: definition.name)?.description ?? definition.defaultValue,
                 synonyms: synonyms)
         }
     }
@@ -180,7 +181,7 @@ extension Controller {
                 let source = ConfigSource.dynamicDefaultBroker
                 return entry(
                     key, BrokerConfigs.definition(key),
-                    value: configs.value(key)?.description ?? text,
+                    value: configs.value(named: key)?.description ?? text,
                     synonyms: [.init(name: key, value: text, source: source.rawValue)],
                     readOnly: BrokerConfigs.changeEffect(key) != .atOnce)
             }
@@ -203,7 +204,8 @@ extension Controller {
             let definition = BrokerConfigs.definition(key)
             let synonyms = brokerSynonyms(of: key)
             return entry(
-                key, definition, value: configs.value(key)?.description ?? synonyms.first?.value,
+                key, definition,
+                value: configs.value(named: key)?.description ?? synonyms.first?.value,
                 synonyms: synonyms, readOnly: BrokerConfigs.changeEffect(key) != .atOnce)
         }
     }

@@ -83,74 +83,67 @@ public struct GroupSettings: Equatable, Sendable {
     /// Creates settings with Kafka's defaults.
     public init() {}
 
-    /// Reads every key through `value`, which returns `nil` for an unset key.
-    public init(_ value: (String) -> ConfigValue?) {
+    /// Reads the broker's configs. A key without a value keeps its default.
+    public init(_ configs: some ConfigValues) {
         self.init()
-        read(value("group.min.session.timeout.ms"), &minSessionTimeoutMs)
-        read(value("group.max.session.timeout.ms"), &maxSessionTimeoutMs)
-        read(value("group.initial.rebalance.delay.ms"), &initialRebalanceDelayMs)
-        read(value("group.max.size"), &maxSize)
-        read(value("offset.metadata.max.bytes"), &offsetMetadataMaxBytes)
-        if let minutes = value("offsets.retention.minutes")?.number {
+        configs.read(.groupMinSessionTimeoutMs, &minSessionTimeoutMs)
+        configs.read(.groupMaxSessionTimeoutMs, &maxSessionTimeoutMs)
+        configs.read(.groupInitialRebalanceDelayMs, &initialRebalanceDelayMs)
+        configs.read(.groupMaxSize, &maxSize)
+        configs.read(.offsetMetadataMaxBytes, &offsetMetadataMaxBytes)
+        if let minutes = configs.numberIfSet(.offsetsRetentionMinutes) {
             offsetsRetentionMs = minutes * 60_000
         }
-        read(value("offsets.retention.check.interval.ms"), &offsetsRetentionCheckIntervalMs)
-        read(value("group.coordinator.rebalance.protocols"), &rebalanceProtocols)
-        consumer.load { value("group.consumer.\($0)") }
-        read(value("group.consumer.assignors"), &consumerAssignors)
-        if let policy = value("group.consumer.migration.policy")?.text {
+        configs.read(.offsetsRetentionCheckIntervalMs, &offsetsRetentionCheckIntervalMs)
+        configs.read(.groupCoordinatorRebalanceProtocols, &rebalanceProtocols)
+        consumer.load(.consumer, configs)
+        configs.read(.groupConsumerAssignors, &consumerAssignors)
+        if let policy = configs.text(.groupConsumerMigrationPolicy) {
             migrationPolicy = policy.lowercased()
         }
-        read(value("group.consumer.regex.refresh.interval.ms"), &regexRefreshIntervalMs)
-        streams.load { value("group.streams.\($0)") }
-        streamsTasks.load { value("group.streams.\($0)") }
-        share.load { value("group.share.\($0)") }
-        read(value("group.share.initialize.retry.interval.ms"), &shareInitializeRetryMs)
-        shareState.load { value("share.coordinator.\($0)") }
+        configs.read(.groupConsumerRegexRefreshIntervalMs, &regexRefreshIntervalMs)
+        streams.load(.streams, configs)
+        streamsTasks.load(configs)
+        share.load(.share, configs)
+        configs.read(.groupShareInitializeRetryIntervalMs, &shareInitializeRetryMs)
+        shareState.load(configs)
     }
 }
 
 extension GroupSettings.ShareState {
-    fileprivate mutating func load(_ value: (String) -> ConfigValue?) {
-        read(value("snapshot.update.records.per.snapshot"), &updatesPerSnapshot)
-        read(value("cold.partition.snapshot.interval.ms"), &idleSnapshotIntervalMs)
-        read(value("state.topic.prune.interval.ms"), &pruneIntervalMs)
-        read(value("write.timeout.ms"), &writeTimeoutMs)
+    fileprivate mutating func load(_ configs: some ConfigValues) {
+        configs.read(.shareCoordinatorSnapshotUpdateRecordsPerSnapshot, &updatesPerSnapshot)
+        configs.read(.shareCoordinatorColdPartitionSnapshotIntervalMs, &idleSnapshotIntervalMs)
+        configs.read(.shareCoordinatorStateTopicPruneIntervalMs, &pruneIntervalMs)
+        configs.read(.shareCoordinatorWriteTimeoutMs, &writeTimeoutMs)
     }
 }
 
 extension GroupSettings.Membership {
-    fileprivate mutating func load(_ value: (String) -> ConfigValue?) {
-        func readBounded(_ key: String, _ number: inout Int32, _ range: inout ClosedRange<Int32>) {
+    fileprivate mutating func load(_ keys: MembershipKeys, _ configs: some ConfigValues) {
+        func read(_ key: BoundedGroupKey, _ number: inout Int32, _ range: inout ClosedRange<Int32>)
+        {
             var (low, high) = (range.lowerBound, range.upperBound)
-            read(value(key), &number)
-            read(value("min.\(key)"), &low)
-            read(value("max.\(key)"), &high)
+            configs.read(key.broker, &number)
+            configs.read(key.min, &low)
+            configs.read(key.max, &high)
             range = low...max(low, high)
         }
-        readBounded("session.timeout.ms", &sessionTimeoutMs, &sessionTimeoutRange)
-        readBounded("heartbeat.interval.ms", &heartbeatIntervalMs, &heartbeatIntervalRange)
-        readBounded("assignment.interval.ms", &assignmentIntervalMs, &assignmentIntervalRange)
-        read(value("max.size"), &maxSize)
+        read(keys.sessionTimeout, &sessionTimeoutMs, &sessionTimeoutRange)
+        read(keys.heartbeatInterval, &heartbeatIntervalMs, &heartbeatIntervalRange)
+        read(keys.assignmentInterval, &assignmentIntervalMs, &assignmentIntervalRange)
+        configs.read(keys.maxSize, &maxSize)
     }
 }
 
 extension GroupSettings.Tasks {
-    fileprivate mutating func load(_ value: (String) -> ConfigValue?) {
-        read(value("task.offset.interval.ms"), &offsetIntervalMs)
-        read(value("min.task.offset.interval.ms"), &minOffsetIntervalMs)
-        read(value("initial.rebalance.delay.ms"), &initialDelayMs)
-        read(value("acceptable.recovery.lag"), &acceptableLag)
-        read(value("num.standby.replicas"), &standbys)
-        read(value("max.standby.replicas"), &maxStandbys)
-        read(value("rack.aware.assignment.tags"), &tags)
+    fileprivate mutating func load(_ configs: some ConfigValues) {
+        configs.read(.groupStreamsTaskOffsetIntervalMs, &offsetIntervalMs)
+        configs.read(.groupStreamsMinTaskOffsetIntervalMs, &minOffsetIntervalMs)
+        configs.read(.groupStreamsInitialRebalanceDelayMs, &initialDelayMs)
+        configs.read(.groupStreamsAcceptableRecoveryLag, &acceptableLag)
+        configs.read(.groupStreamsNumStandbyReplicas, &standbys)
+        configs.read(.groupStreamsMaxStandbyReplicas, &maxStandbys)
+        configs.read(.groupStreamsRackAwareAssignmentTags, &tags)
     }
-}
-
-private func read<Number: FixedWidthInteger>(_ value: ConfigValue?, _ number: inout Number) {
-    if let value = value?.number { number = Number(clamping: value) }
-}
-
-private func read(_ value: ConfigValue?, _ list: inout [String]) {
-    if let value = value?.list { list = value }
 }

@@ -31,24 +31,16 @@ public struct TransactionSettings: Equatable, Sendable {
 
     /// Reads the settings from the broker's configs.
     ///
-    /// - Parameters:
-    ///   - version: The cluster's `transaction.version`.
-    ///   - config: Returns the value of a broker config key.
-    public init(version: Int16, _ config: (String) -> ConfigValue?) {
+    /// - Parameter version: The cluster's `transaction.version`.
+    public init(version: Int16, _ configs: some ConfigValues) {
         self.version = version
-        func read<Value: FixedWidthInteger>(_ key: String, _ value: inout Value) {
-            if let given = config(key)?.number { value = Value(clamping: given) }
-        }
-        func read(_ key: String, _ value: inout Bool) {
-            if case .boolean(let given) = config(key) { value = given }
-        }
-        read("transaction.max.timeout.ms", &maxTimeoutMs)
-        read("transactional.id.expiration.ms", &idExpirationMs)
-        read("transaction.abort.timed.out.transaction.cleanup.interval.ms", &abortCheckMs)
-        read("transaction.remove.expired.transaction.cleanup.interval.ms", &expiryCheckMs)
-        read("add.partitions.to.txn.retry.backoff.max.ms", &additionTimeoutMs)
-        read("transaction.partition.verification.enable", &verifiesPartitions)
-        read("transaction.two.phase.commit.enable", &allowsTwoPhaseCommit)
-        read("request.timeout.ms", &markerTimeoutMs)
+        configs.read(.transactionMaxTimeoutMs, &maxTimeoutMs)
+        configs.read(.transactionalIDExpirationMs, &idExpirationMs)
+        configs.read(.transactionAbortTimedOutTransactionCleanupIntervalMs, &abortCheckMs)
+        configs.read(.transactionRemoveExpiredTransactionCleanupIntervalMs, &expiryCheckMs)
+        configs.read(.addPartitionsToTxnRetryBackoffMaxMs, &additionTimeoutMs)
+        configs.read(.transactionPartitionVerificationEnable, &verifiesPartitions)
+        configs.read(.transactionTwoPhaseCommitEnable, &allowsTwoPhaseCommit)
+        configs.read(.requestTimeoutMs, &markerTimeoutMs)
     }
 }

@@ -76,7 +76,7 @@ public struct PluginKey: Sendable {
 }
 
 /// The parsed and validated values of a plugin's keys.
-public struct PluginConfig: Sendable, ConfigValues {
+public struct PluginConfig: Sendable, PluginValues {
     private let values: [String: ConfigValue]
 
     /// - Throws: `ConfigError` for the first key with an invalid or unsupported value. Unknown keys

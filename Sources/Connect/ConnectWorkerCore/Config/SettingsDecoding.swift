@@ -1,3 +1,4 @@
+import ConnectCore
 import KafkaConfig
 
 /// The properties of a settings type, discovered by running its `init(from:)`.
@@ -78,7 +79,7 @@ struct ShapeDecoder: Decoder {
 }
 
 /// Decodes settings from validated values.
-struct ValuesDecoder<Values: ConfigValues>: Decoder {
+struct ValuesDecoder<Values: PluginValues>: Decoder {
     let values: Values
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }

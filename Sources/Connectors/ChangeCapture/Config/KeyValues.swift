@@ -2,7 +2,7 @@ import ConnectCore
 import KafkaConfig
 
 /// The values of a connector's `otherKeys`, with an error for each one that is invalid.
-package struct KeyValues: ConfigValues {
+package struct KeyValues: PluginValues {
     /// The config as it was submitted.
     package let config: [String: String]
     package private(set) var errors: [(key: String, error: String)] = []

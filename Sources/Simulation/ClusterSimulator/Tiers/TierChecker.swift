@@ -71,7 +71,7 @@ final class TierChecker {
             for image in topic.partitions { update(image, of: topic) }
         }
         let name = TierPlan.Topic.switched.rawValue
-        if view.image.configs[.topic(name)].value("remote.storage.enable") == .boolean(false) {
+        if view.image.configs[.topic(name)].flagIfSet(.remoteStorageEnable) == false {
             if !isDisabled { world.tierCounts.count(.disabledTiering) }
             (isDisabled, untieredUntil) = (true, .max)
         } else {

@@ -12,7 +12,7 @@ extension ConnectionOptions {
     init(_ config: BrokerConfig, environment: [String: String]) throws(ConfigError) {
         self.init()
         timeout = .milliseconds(
-            min(config.number("martlet.remote.s3.timeout.ms"), Int64(Int32.max)))
+            min(config.number(.martletRemoteS3TimeoutMs), Int64(Int32.max)))
         let properties = JavaSystemProperties(environment: environment)
         if let host = properties["socksProxyHost"], !host.isEmpty {
             throw .invalidValue(
@@ -20,10 +20,10 @@ extension ConnectionOptions {
                 reason: "SOCKS proxies are not supported: use https.proxyHost and https.proxyPort")
         }
         proxy = { properties.proxy(for: $0) }
-        let key = "martlet.remote.s3.ca.location"
+        let key = ConfigKey.martletRemoteS3CaLocation
         guard let path = config.setting(key) else { return }
         do { tls = .client(trusted: try TrustStore(.file(path), password: nil)) } catch {
-            throw .invalidValue(name: key, value: path, reason: error.description)
+            throw .invalidValue(name: key.name, value: path, reason: error.description)
         }
     }
 

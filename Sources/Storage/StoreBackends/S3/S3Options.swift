@@ -14,11 +14,11 @@ struct S3Options: Sendable {
     /// The config keys that a remedy names.
     struct Keys: Sendable {
         var bucket: String
-        var endpoint = "martlet.remote.s3.endpoint"
-        var region = "martlet.remote.s3.region"
-        var pathStyle = "martlet.remote.s3.path.style.access"
-        var accessKey = "martlet.remote.s3.access.key.id"
-        var secretKey = "martlet.remote.s3.secret.access.key"
+        var endpoint = ConfigKey.martletRemoteS3Endpoint.name
+        var region = ConfigKey.martletRemoteS3Region.name
+        var pathStyle = ConfigKey.martletRemoteS3PathStyleAccess.name
+        var accessKey = ConfigKey.martletRemoteS3AccessKeyID.name
+        var secretKey = ConfigKey.martletRemoteS3SecretAccessKey.name
     }
 
     var bucket: BucketOptions
@@ -63,7 +63,7 @@ struct S3Options: Sendable {
         }
         // Of S3's checksum headers, Google Cloud Storage documents only Content-MD5.
         let usual: Checksum = host.lowercased().hasSuffix(".googleapis.com") ? .md5 : .crc32c
-        let chosen = config.setting("martlet.remote.s3.checksum")
+        let chosen = config.setting(.martletRemoteS3Checksum)
         checksum = chosen.flatMap { Checksum(rawValue: $0) } ?? usual
         bucket = BucketOptions(name: name, region: region, endpoint: address)
         // Amazon's wildcard certificate matches only names that are one label of a host name.
@@ -91,8 +91,8 @@ struct S3Options: Sendable {
     private static func encryption(
         _ config: BrokerConfig
     ) throws(ConfigError) -> BucketOptions.Encryption? {
-        let algorithm = config.text("martlet.remote.s3.sse") ?? "none"
-        let key = config.setting("martlet.remote.s3.sse.kms.key.id")
+        let algorithm = config.text(.martletRemoteS3Sse) ?? "none"
+        let key = config.setting(.martletRemoteS3SseKmsKeyID)
         guard key == nil || algorithm == "aws:kms" else {
             throw .conflict(
                 "martlet.remote.s3.sse.kms.key.id requires martlet.remote.s3.sse=aws:kms")

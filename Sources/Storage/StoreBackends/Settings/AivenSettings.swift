@@ -17,7 +17,7 @@ struct AivenSettings {
     /// - Throws: for a setting that changes the protection or format of the objects.
     init(_ config: BrokerConfig) throws(ConfigError) {
         self.config = config
-        prefix = config.text("remote.log.storage.manager.impl.prefix") ?? "rsm.config."
+        prefix = config.text(.remoteLogStorageManagerImplPrefix) ?? "rsm.config."
         if try flag("encryption.enabled") == true {
             throw unsupported(
                 "encryption.enabled",
@@ -93,7 +93,7 @@ struct AivenSettings {
             options.connections.disableCertificateVerification()
         }
         if try flag("storage.s3.legacy.md5.plugin.enabled") == true,
-            config.setting("martlet.remote.s3.checksum") == nil
+            config.setting(.martletRemoteS3Checksum) == nil
         {
             options.checksum = .md5
         }

@@ -123,6 +123,9 @@ extension BrokerConfig {
         return text
     }
 
+    /// Returns the trimmed value of one of the node's own keys; `nil` if it is unset or empty.
+    func setting(_ key: ConfigKey<String>) -> String? { setting(key.name) }
+
     /// Returns the value of a boolean key, which need not be defined; `nil` if it is unset.
     func switchSetting(_ key: String) throws(ConfigError) -> Bool? {
         guard let text = setting(key) else { return nil }

@@ -29,7 +29,7 @@ package struct StoreSettings: Sendable {
         source = try options("martlet.remote.source")
         source?.isReadOnly = true
         own = try options("martlet.remote.storage")
-        if config.flag("remote.log.storage.system.enable") {
+        if config.flag(.remoteLogStorageSystemEnable) {
             try readKafkaKeys(config, workingDirectory, environment())
         } else if own != nil {
             throw .conflict(

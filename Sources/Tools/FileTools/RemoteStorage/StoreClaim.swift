@@ -92,7 +92,7 @@ enum StoreClaim {
         var catalogs: [(key: String, bytes: [UInt8])] = []
         for topic in image.topics.sorted where withSegments[topic.id] == nil {
             let isTiered =
-                image.configs[.topic(topic.name)].value("remote.storage.enable") == .boolean(true)
+                image.configs[.topic(topic.name)].flagIfSet(.remoteStorageEnable) == true
             guard isTiered || TopicName.backedUp.contains(topic.name) else { continue }
             for partition in topic.partitions {
                 let layout = BucketLayout(topicID: topic.id, partition: partition.id)

@@ -54,7 +54,7 @@ package struct NodeProperties {
         staticVoters = properties["controller.quorum.voters"]?.trimmed ?? ""
         controllerListener = list("controller.listener.names").first ?? ""
         allowsUnstable =
-            ConfigSet(properties).value("unstable.feature.versions.enable") == .boolean(true)
+            ConfigSet(properties).flagIfSet(.unstableFeatureVersionsEnable) == true
         let name = controllerListener.uppercased()
         controllerAddress = (list("advertised.listeners") + list("listeners"))
             .compactMap { HostPort.parseListener($0) }.first { $0.name?.uppercased() == name }

@@ -12,6 +12,7 @@ struct ConnectAddOn: AddOn {
     static let command = "node-connect"
     static let name = "the Connect worker"
     static let label = "martlet.connect"
+    static let memoryKey = ConfigKey.martletConnectMemoryMax
     /// The uptime after which the worker's restart backoff is reset. It is long, because each
     /// restart rebalances the group of workers.
     static let stableAfter = Duration.seconds(30)
@@ -25,14 +26,14 @@ struct ConnectAddOn: AddOn {
     ///
     /// - Throws: `Failure` for an invalid key under `martlet.connect.`.
     init?(_ config: BrokerConfig) throws(Failure) {
-        guard config.flag("martlet.connect.enabled") else { return nil }
+        guard config.flag(.martletConnectEnabled) else { return nil }
         guard config.isBroker else {
             throw Failure(
                 "martlet.connect.enabled=true requires the broker role.",
                 remedy: "Set it only on a node whose process.roles includes broker.")
         }
         properties = config.staticConfigs.texts.filter {
-            $0.key.hasPrefix(Self.label + ".") && $0.key != Self.memoryKey
+            $0.key.hasPrefix(Self.label + ".") && $0.key != Self.memoryKey.name
         }
         // Validate the worker's configs now, so that an invalid key fails the node's startup
         // instead of every start of the child process.

@@ -11,7 +11,7 @@ extension BrokerConfig {
     func workerURL(
         forConsoleAt gateway: HTTPListenerAddress, authenticatesUsers: Bool, _ log: Logger
     ) -> String? {
-        guard flag("martlet.connect.enabled") else { return nil }
+        guard flag(.martletConnectEnabled) else { return nil }
         let key = "martlet.connect.listeners"
         let listeners = (staticConfigs.texts[key] ?? "http://localhost:8083").listParts()
             .compactMap { HTTPListenerAddress($0.javaTrimmed) }

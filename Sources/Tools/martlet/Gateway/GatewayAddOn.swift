@@ -18,6 +18,7 @@ struct GatewayAddOn: AddOn {
     static let command = "node-gateway"
     static let name = "the gateway"
     static let label = "martlet.gateway"
+    static let memoryKey = ConfigKey.martletGatewayMemoryMax
     /// The uptime after which the gateway's restart backoff is reset. It is short, because one
     /// client that can crash the gateway must not keep the others waiting.
     static let stableAfter = Duration.milliseconds(500)
@@ -40,7 +41,7 @@ struct GatewayAddOn: AddOn {
     /// - Parameter isDefault: whether the node was started without a config file.
     /// - Throws: `Failure` for an invalid address.
     init?(_ config: BrokerConfig, isDefault: Bool) throws(Failure) {
-        let key = "martlet.gateway.listener"
+        let key = ConfigKey.martletGatewayListener
         let text = config.text(key)
         var address = HTTPListenerAddress.gatewayDefault
         if let text {
@@ -54,7 +55,7 @@ struct GatewayAddOn: AddOn {
         }
         (host, port, isEncrypted) = (address.host, address.port, address.isEncrypted)
         acceptsAnyPort = text == nil
-        allowedOrigins = config.listIfSet("martlet.gateway.allowed.origins") ?? []
+        allowedOrigins = config.listIfSet(.martletGatewayAllowedOrigins) ?? []
     }
 
     private var address: HTTPListenerAddress {
@@ -75,8 +76,7 @@ struct GatewayAddOn: AddOn {
         var addOn = self
         let clients: @Sendable () -> [String: String] = {
             var properties = (server.securityConfig ?? config).clientProperties(listener)
-            let level = "schema.compatibility.level"
-            properties[level] = config.text("martlet.\(level)")
+            properties["schema.compatibility.level"] = config.text(.martletSchemaCompatibilityLevel)
             return properties
         }
         addOn.clientProperties = clients()

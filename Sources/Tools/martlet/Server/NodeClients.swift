@@ -19,18 +19,19 @@ extension BrokerConfig {
             "security.protocol": securityProtocol(listener).rawValue,
         ]
         let known = ["PLAIN", "SCRAM-SHA-512", "SCRAM-SHA-256"]
-        let enabled = values.list("sasl.enabled.mechanisms")
+        let enabled = values.list(.saslEnabledMechanisms)
         properties["sasl.mechanism"] = known.first { enabled.contains($0) }
-        for key in ["location", "password", "certificates"] {
-            let key = "ssl.truststore.\(key)"
-            properties[key] = values.text(key)
+        for key: ConfigKey<String> in [
+            .sslTruststoreLocation, .sslTruststorePassword, .sslTruststoreCertificates,
+        ] {
+            properties[key.name] = values.text(key)
         }
         // As for the listener itself, its own file overrides inline certificates without a prefix.
-        let inline = "ssl.truststore.certificates"
-        if values.ownValue("ssl.truststore.location")?.text?.isEmpty == false,
-            values.ownValue(inline) == nil
+        let inline = ConfigKey.sslTruststoreCertificates
+        if values.ownText(.sslTruststoreLocation)?.isEmpty == false,
+            values.ownText(inline) == nil
         {
-            properties[inline] = nil
+            properties[inline.name] = nil
         }
         return properties
     }

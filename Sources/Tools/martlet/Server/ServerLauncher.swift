@@ -30,7 +30,7 @@ enum ServerLauncher {
             file: container?.entries ?? file, environment: environment,
             overrides: overrides.map { .init(key: $0.key, value: $0.value) },
             files: ProvidedFiles())
-        LoggingSystem.bootstrap(format: settings.text("martlet.log.format"))
+        LoggingSystem.bootstrap(format: settings.text(.martletLogFormat))
         let logger = Logger(label: "martlet")
         let ignored = container?.warnings ?? KafkaVariables(environment).warningsIfIgnored
         for warning in ignored + settings.warnings { logger.warning("\(warning)") }

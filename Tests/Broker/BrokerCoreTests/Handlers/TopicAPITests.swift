@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import Testing
@@ -62,8 +63,8 @@ import Testing
         let created = try #require(response.topics.first { $0.name == names[0] })
         #expect(created.partitions.count == 3 && created.isInternal)
         #expect(
-            node.view.controller.topicConfigs(of: names[0]).list("cleanup.policy") == ["compact"])
-        #expect(node.view.controller.topicConfigs(of: names[1]).number("retention.ms") == -1)
+            node.view.controller.topicConfigs(of: names[0]).list(.cleanupPolicy) == ["compact"])
+        #expect(node.view.controller.topicConfigs(of: names[1]).number(.retentionMs) == -1)
     }
 
     @Test func returnsAuthorizedOperationsOnRequest() throws {

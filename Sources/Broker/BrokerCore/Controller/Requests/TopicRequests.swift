@@ -42,7 +42,7 @@ extension CreateTopicsResponse.CreatableTopicResult: ResponseItem {}
 
 extension DeleteTopicsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        guard active.decider.brokerConfigs.flag("delete.topic.enable") else {
+        guard active.decider.brokerConfigs.flag(.deleteTopicEnable) else {
             // Versions before 3 do not support TOPIC_DELETION_DISABLED.
             return errorResponse(
                 context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)

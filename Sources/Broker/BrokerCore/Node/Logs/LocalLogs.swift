@@ -28,7 +28,7 @@ final class LocalLogs {
         let configs = metadata.controller.brokerConfigs
         table = PartitionTable(
             nodeID: context.options.nodeID, durability: context.options.durability,
-            fetchersPerLeader: Int32(clamping: configs.number("num.replica.fetchers")),
+            fetchersPerLeader: Int32(clamping: configs.number(.numReplicaFetchers)),
             environment: context.environment)
     }
 

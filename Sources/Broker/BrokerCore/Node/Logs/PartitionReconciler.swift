@@ -100,7 +100,7 @@ final class PartitionReconciler {
     }
 
     private func cordonDirectories() {
-        directoryReports.cordon(metadata.controller.brokerConfigs.list("cordoned.log.dirs"))
+        directoryReports.cordon(metadata.controller.brokerConfigs.list(.cordonedLogDirs))
     }
 
     /// Reconciles one partition with the image.

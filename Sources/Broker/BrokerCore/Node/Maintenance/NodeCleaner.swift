@@ -97,14 +97,14 @@ public final class NodeCleaner: @unchecked Sendable {
     /// Returns the time until `log.cleaner.backoff.ms` have passed since the last round began.
     public func remainingBackoffMs(_ view: BrokerView, now: Int64) -> Int64 {
         guard let lastRound, now >= lastRound else { return 0 }
-        let backoffMs = view.controller.brokerConfigs.number("log.cleaner.backoff.ms")
+        let backoffMs = view.controller.brokerConfigs.number(.logCleanerBackoffMs)
         return max(0, backoffMs - (now - lastRound))
     }
 
     /// Records a round without any I/O, for a node that has no compacted logs.
     public func recordEmptyRound(_ view: BrokerView, now: Int64) {
         lastRound = now
-        guard view.controller.brokerConfigs.flag("log.cleaner.enable") else { return }
+        guard view.controller.brokerConfigs.flag(.logCleanerEnable) else { return }
         report.begin(now: now, uncleanable: uncleanable(view))
     }
 
@@ -116,7 +116,7 @@ public final class NodeCleaner: @unchecked Sendable {
         guard current == nil, isDue(view, now: now) else { return false }
         let configs = view.controller.brokerConfigs
         lastRound = now
-        guard configs.flag("log.cleaner.enable") else { return false }
+        guard configs.flag(.logCleanerEnable) else { return false }
         settings = CleanerSettings(configs, cleaners: share.count)
         report.begin(now: now, uncleanable: uncleanable(view))
         current = Round(view, now: now, expiryMs: expiryMs ?? now)
@@ -306,9 +306,9 @@ extension CleanerSettings {
     /// One cleaner's share of the `log.cleaner.*` keys in force.
     fileprivate init(_ configs: EffectiveBrokerConfigs, cleaners: Int) {
         self.init()
-        dedupeBufferBytes = Int(configs.number("log.cleaner.dedupe.buffer.size")) / cleaners
-        ioBufferBytes = Int(configs.number("log.cleaner.io.buffer.size")) / cleaners
-        dedupeBufferLoadFactor = configs.real("log.cleaner.io.buffer.load.factor")
+        dedupeBufferBytes = Int(configs.number(.logCleanerDedupeBufferSize)) / cleaners
+        ioBufferBytes = Int(configs.number(.logCleanerIOBufferSize)) / cleaners
+        dedupeBufferLoadFactor = configs.real(.logCleanerIOBufferLoadFactor)
     }
 }
 

@@ -42,7 +42,7 @@ struct StoredMetadata {
             }
         case .configRecord(let config)
         where config.resourceType == ConfigResourceType.topic.rawValue
-            && config.name == TieredTopics.configKey:
+            && config.name == TieredTopics.configKey.name:
             remoteStorage[config.resourceName] = config.value.map { [config.name: $0] }
         case .featureLevelRecord(let feature): featureLevels[feature.name] = feature.featureLevel
         default: break
@@ -71,7 +71,7 @@ struct StoredMetadata {
                 return environment.stores.source == nil
                     && (tiered.traces.checkpointedTopics.contains(topic) || wasTiered(replica))
             }
-            guard remoteStorage[topic]?.value(TieredTopics.configKey) == .boolean(true) else {
+            guard remoteStorage[topic]?.flagIfSet(TieredTopics.configKey) == true else {
                 return false
             }
             return tiered.contains(topic) { remoteStorage[$0] ?? [:] } || wasTiered(replica)

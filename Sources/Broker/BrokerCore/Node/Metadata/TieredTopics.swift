@@ -11,7 +11,7 @@ import LogStorage
 /// Martlet 0.1.0 accepted that config and kept all records locally.
 struct TieredTopics {
     /// The topic config that enables tiered storage.
-    static let configKey = "remote.storage.enable"
+    static let configKey = ConfigKey.remoteStorageEnable
     /// The topic in which Kafka tracks remote segments.
     static let metadataTopic = TopicName.remoteLogMetadata
 
@@ -34,7 +34,7 @@ struct TieredTopics {
     ///
     /// - Parameter configs: returns the configs that are set for a topic.
     func contains(_ topic: String, configs: (String) -> ConfigSet) -> Bool {
-        guard configs(topic).value(Self.configKey) == .boolean(true) else { return false }
+        guard configs(topic).flagIfSet(Self.configKey) == true else { return false }
         // Kafka creates its metadata topic with the key set to false; a client that auto-creates a
         // topic of that name does not.
         return configs(Self.metadataTopic)[Self.configKey] != nil || traces.hasIndexCache
@@ -55,11 +55,11 @@ struct TieredTopics {
     /// Returns whether `topic` needs a remote store that this node does not have.
     func lacksStore(for topic: String, in image: MetadataImage, _ stores: RemoteStores) -> Bool {
         let configs = image.configs[.topic(topic)]
-        if configs["martlet.remote.source.topic"] != nil { return stores.source == nil }
+        if configs[.martletRemoteSourceTopic] != nil { return stores.source == nil }
         guard stores.own == nil else { return false }
         // The controller sets the owner before any broker uploads a segment.
-        if image.configs[.allBrokers]["martlet.remote.owner"] != nil {
-            return configs.value(Self.configKey) == .boolean(true)
+        if image.configs[.allBrokers][.martletRemoteOwner] != nil {
+            return configs.flagIfSet(Self.configKey) == true
         }
         return contains(topic) { image.configs[.topic($0)] }
     }

@@ -8,7 +8,7 @@ extension Controller {
     func logConfig(of topic: String, stores: RemoteStores = RemoteStores()) -> LogConfig {
         let configs = topicConfigs(of: topic)
         var config = LogConfig(
-            configs, producerIDExpirationMs: brokerConfigs.number("producer.id.expiration.ms"))
+            configs, producerIDExpirationMs: brokerConfigs.number(.producerIDExpirationMs))
         guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
         let store = if case .readOnly = mode { stores.source } else { stores.own }
         if store != nil { config.tiering = TieringConfig(mode, configs) }
@@ -20,69 +20,73 @@ extension Controller {
         if TopicName.backedUp.contains(topic) { return .backup }
         if TopicName.neverTiered.contains(topic) { return nil }
         let configs = topicConfigs(of: topic)
-        if let source = configs.text("martlet.remote.source.topic") {
+        if let source = configs.text(.martletRemoteSourceTopic) {
             return .readOnly(sourceTopic: source)
         }
-        guard configs.flag("remote.storage.enable") else { return nil }
-        return configs.list("cleanup.policy").contains("compact") ? .backup : .tiered
+        guard configs.flag(.remoteStorageEnable) else { return nil }
+        return configs.list(.cleanupPolicy).contains("compact") ? .backup : .tiered
     }
 }
 
 extension TieringConfig {
     fileprivate init(_ mode: Mode, _ configs: EffectiveTopicConfigs) {
         self.init()
-        func local(_ unit: String) -> Int64 {
-            let limit = configs.number("local.retention.\(unit)")
-            return limit == -2 ? configs.number("retention.\(unit)") : limit
+        func local(_ key: ConfigKey<Int64>, or total: ConfigKey<Int64>) -> Int64 {
+            let limit = configs.number(key)
+            return limit == -2 ? configs.number(total) : limit
         }
         self.mode = mode
-        localRetentionMs = local("ms")
-        localRetentionBytes = Int(local("bytes"))
-        copyLagMs = configs.number("remote.copy.lag.ms")
-        copyLagBytes = Int(configs.number("remote.copy.lag.bytes"))
-        isCopyDisabled = configs.flag("remote.log.copy.disable")
-        uploadIntervalMs = configs.number("martlet.remote.upload.interval.ms")
+        localRetentionMs = local(.localRetentionMs, or: .retentionMs)
+        localRetentionBytes = Int(local(.localRetentionBytes, or: .retentionBytes))
+        copyLagMs = configs.number(.remoteCopyLagMs)
+        copyLagBytes = Int(configs.number(.remoteCopyLagBytes))
+        isCopyDisabled = configs.flag(.remoteLogCopyDisable)
+        uploadIntervalMs = configs.number(.martletRemoteUploadIntervalMs)
     }
 }
 
 extension LogConfig {
     fileprivate init(_ configs: EffectiveTopicConfigs, producerIDExpirationMs: Int64) {
         self.init()
-        func bytes(_ key: String) -> Int { Int(configs.number(key)) }
-        let policies = configs.list("cleanup.policy")
+        func bytes(_ key: ConfigKey<Int64>) -> Int { Int(configs.number(key)) }
+        let policies = configs.list(.cleanupPolicy)
         delete = policies.contains("delete")
         compact = policies.contains("compact")
-        isReadOnly = configs.text("martlet.remote.source.topic") != nil
+        isReadOnly = configs.text(.martletRemoteSourceTopic) != nil
         segmentBytes =
-            configs.numberIfSet("internal.segment.bytes").map { Int($0) } ?? bytes("segment.bytes")
-        segmentMs = configs.number("segment.ms")
-        segmentJitterMs = configs.number("segment.jitter.ms")
-        segmentIndexBytes = bytes("segment.index.bytes")
-        indexIntervalBytes = bytes("index.interval.bytes")
-        retentionMs = configs.number("retention.ms")
-        retentionBytes = bytes("retention.bytes")
-        maxMessageBytes = bytes("max.message.bytes")
-        minInSyncReplicas = bytes("min.insync.replicas")
-        minCleanableDirtyRatio = configs.real("min.cleanable.dirty.ratio")
-        deleteRetentionMs = configs.number("delete.retention.ms")
-        fileDeleteDelayMs = configs.number("file.delete.delay.ms")
-        minCompactionLagMs = configs.number("min.compaction.lag.ms")
-        maxCompactionLagMs = configs.number("max.compaction.lag.ms")
-        leaderThrottled = ThrottledReplicas(configs.list("leader.replication.throttled.replicas"))
+            configs.numberIfSet(.internalSegmentBytes).map { Int($0) } ?? bytes(.segmentBytes)
+        segmentMs = configs.number(.segmentMs)
+        segmentJitterMs = configs.number(.segmentJitterMs)
+        segmentIndexBytes = bytes(.segmentIndexBytes)
+        indexIntervalBytes = bytes(.indexIntervalBytes)
+        retentionMs = configs.number(.retentionMs)
+        retentionBytes = bytes(.retentionBytes)
+        maxMessageBytes = bytes(.maxMessageBytes)
+        minInSyncReplicas = bytes(.minInsyncReplicas)
+        minCleanableDirtyRatio = configs.real(.minCleanableDirtyRatio)
+        deleteRetentionMs = configs.number(.deleteRetentionMs)
+        fileDeleteDelayMs = configs.number(.fileDeleteDelayMs)
+        minCompactionLagMs = configs.number(.minCompactionLagMs)
+        maxCompactionLagMs = configs.number(.maxCompactionLagMs)
+        leaderThrottled = ThrottledReplicas(configs.list(.leaderReplicationThrottledReplicas))
         followerThrottled = ThrottledReplicas(
-            configs.list("follower.replication.throttled.replicas"))
+            configs.list(.followerReplicationThrottledReplicas))
         timestampType =
-            configs.text("message.timestamp.type") == "LogAppendTime" ? .logAppendTime : .createTime
-        timestampBeforeMaxMs = configs.number("message.timestamp.before.max.ms")
-        timestampAfterMaxMs = configs.number("message.timestamp.after.max.ms")
+            configs.text(.messageTimestampType) == "LogAppendTime" ? .logAppendTime : .createTime
+        timestampBeforeMaxMs = configs.number(.messageTimestampBeforeMaxMs)
+        timestampAfterMaxMs = configs.number(.messageTimestampAfterMaxMs)
         self.producerIDExpirationMs = producerIDExpirationMs
         readCompression(configs)
     }
 
     private mutating func readCompression(_ configs: EffectiveTopicConfigs) {
-        guard let name = configs.text("compression.type"), name != "producer" else { return }
+        guard let name = configs.text(.compressionType), name != "producer" else { return }
         compressionType = name == "uncompressed" ? CompressionType.none : .init(name: name)
-        guard let type = compressionType, type != .none, type != .snappy else { return }
-        compressionLevel = Int(configs.number("compression.\(name).level"))
+        switch compressionType {
+        case .gzip: compressionLevel = Int(configs.number(.compressionGzipLevel))
+        case .lz4: compressionLevel = Int(configs.number(.compressionLz4Level))
+        case .zstd: compressionLevel = Int(configs.number(.compressionZstdLevel))
+        default: break
+        }
     }
 }

@@ -37,8 +37,8 @@ final class ViewBuilder {
         let (configs, environment) = (metadata.controller.brokerConfigs, context.environment)
         shares = ShareRegistry(configs, makeLock: environment.makeLock)
         clientQuotas = ClientQuotas(
-            windows: max(1, configs.number("quota.window.num") - 1),
-            windowSeconds: configs.number("quota.window.size.seconds"),
+            windows: max(1, configs.number(.quotaWindowNum) - 1),
+            windowSeconds: configs.number(.quotaWindowSizeSeconds),
             makeLock: environment.makeLock)
         expiryClock = ExpiryClock(environment, now: context.clock())
     }
@@ -118,13 +118,13 @@ final class ViewBuilder {
 
     private func makeSettings(_ brokerEpoch: Int64) -> BrokerSettings {
         let configs = metadata.controller.brokerConfigs
-        func number(_ key: String) -> Int32 { Int32(clamping: configs.number(key)) }
+        func number(_ key: ConfigKey<Int64>) -> Int32 { Int32(clamping: configs.number(key)) }
         var settings = BrokerSettings(
             nodeID: context.options.nodeID, clusterID: metadata.controller.settings.clusterID,
             durability: context.options.durability,
-            fetchMaxBytes: number("fetch.max.bytes"),
-            autoCreateTopics: configs.flag("auto.create.topics.enable"),
-            maxPartitionsPerResponse: number("max.request.partition.size.limit"),
+            fetchMaxBytes: number(.fetchMaxBytes),
+            autoCreateTopics: configs.flag(.autoCreateTopicsEnable),
+            maxPartitionsPerResponse: number(.maxRequestPartitionSizeLimit),
             replication: ReplicationSettings(metadata.controller, brokerEpoch: brokerEpoch),
             supportedFeatures: metadata.supportedFeatures.map {
                 .init(name: $0.name, minimum: $0.min, maximum: $0.max)

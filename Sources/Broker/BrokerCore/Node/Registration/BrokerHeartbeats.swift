@@ -40,7 +40,7 @@ final class BrokerHeartbeats {
         self.quorum = quorum
         self.channel = channel
         self.directoryReports = directoryReports
-        intervalMs = metadata.controller.brokerConfigs.number("broker.heartbeat.interval.ms")
+        intervalMs = metadata.controller.brokerConfigs.number(.brokerHeartbeatIntervalMs)
     }
 
     var isInFlight: Bool { target != nil }

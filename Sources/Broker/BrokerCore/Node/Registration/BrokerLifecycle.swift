@@ -68,7 +68,7 @@ final class BrokerLifecycle {
             partitions.unopenedPlans, configuredDirectories: context.options.logDirectories.count)
         let (configs, now) = (metadata.controller.brokerConfigs, context.clock().monotonicMs)
         nextAttempt = now
-        registrationTimeoutMs = configs.number("initial.broker.registration.timeout.ms")
+        registrationTimeoutMs = configs.number(.initialBrokerRegistrationTimeoutMs)
         registrationDeadline = now + registrationTimeoutMs
     }
 

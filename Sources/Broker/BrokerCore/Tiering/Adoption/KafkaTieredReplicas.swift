@@ -54,10 +54,10 @@ private struct StoredTopics {
             enabled[name] = nil
         case .configRecord(let config)
         where config.resourceType == ConfigResourceType.topic.rawValue
-            && config.name == TieredTopics.configKey:
+            && config.name == TieredTopics.configKey.name:
             enabled[config.resourceName] = config.value.map { text in
                 let configs: ConfigSet = [config.name: text]
-                return configs.value(config.name) == .boolean(true)
+                return configs.flagIfSet(TieredTopics.configKey) == true
             }
         case .partitionRecord(let partition):
             assign(partition.replicas, partition.topicID, partition.partitionID)

@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import RemoteLog
@@ -46,7 +47,7 @@ final class MetadataBackups {
     private var backupDelayMs: Int64? {
         guard let last else { return 0 }
         guard last.view.imageOffset != context.view.imageOffset else { return nil }
-        var interval = context.number("martlet.remote.backup.interval.ms")
+        var interval = context.number(.martletRemoteBackupIntervalMs)
         if isUrgent(since: last.view.image) { interval = min(interval, Self.promptMs) }
         return max(0, interval - (context.scheduler.monotonicMs - lastStartMs))
     }
@@ -107,7 +108,7 @@ final class MetadataBackups {
                 report(.topicRemoved(id: "\(removal.topicID)", objects: removal.objects))
             }
             (last, failures) = ((view, backup), 0)
-            let interval = context.number("remote.log.manager.task.interval.ms")
+            let interval = context.number(.remoteLogManagerTaskIntervalMs)
             schedule(afterMs: interval.saturatingProduct(idleIntervals))
         case .failure(let error):
             failures += 1

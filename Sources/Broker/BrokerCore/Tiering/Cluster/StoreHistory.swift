@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import RemoteLog
@@ -31,7 +32,7 @@ final class StoreHistory {
 
     private var client: StoreClient { context.scheduler.client() }
     private var isActive: Bool { context.view.activeController == .here }
-    private var intervalMs: Int64 { context.number("remote.log.manager.task.interval.ms") }
+    private var intervalMs: Int64 { context.number(.remoteLogManagerTaskIntervalMs) }
     private var probeMs: Int64 { min(intervalMs, Self.maxProbeMs) }
 
     init(_ context: TieringContext) { self.context = context }

@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import KafkaConfig
 import KafkaWire
 import RemoteLog
 
@@ -59,7 +60,7 @@ final class StoreOwnership {
 
     private var client: StoreClient { context.scheduler.client() }
     private var location: String { context.environment.stores.own ?? "" }
-    private var intervalMs: Int64 { context.number("remote.log.manager.task.interval.ms") }
+    private var intervalMs: Int64 { context.number(.remoteLogManagerTaskIntervalMs) }
 
     init(_ context: TieringContext) {
         self.context = context

@@ -22,24 +22,25 @@ final class NodeCacheHost: CacheHost {
 
     init(_ context: TieringContext) {
         self.context = context
-        let key = "remote.log.manager.fetch.quota.window."
         quota = RateBucket(
             lock: context.environment.makeLock(),
-            seconds: Double(context.number(key + "num") * context.number(key + "size.seconds")))
+            seconds: Double(
+                context.number(.remoteLogManagerFetchQuotaWindowNum)
+                    * context.number(.remoteLogManagerFetchQuotaWindowSizeSeconds)))
     }
 
     /// The limits of the cache. It may use a quarter of the process's file descriptors.
     var settings: CacheSettings {
         CacheSettings(
-            capacity: Int(context.number("martlet.remote.cache.bytes")),
-            readAheadBytes: Int(context.number("martlet.remote.read.ahead.bytes")),
+            capacity: Int(context.number(.martletRemoteCacheBytes)),
+            readAheadBytes: Int(context.number(.martletRemoteReadAheadBytes)),
             maxFiles: context.environment.fileSystem.maxOpenFilesPerOperation.saturatingProduct(16))
     }
 
-    var maxDownloads: Int { Int(context.number("remote.log.reader.threads")) }
+    var maxDownloads: Int { Int(context.number(.remoteLogReaderThreads)) }
 
     var maxBytesPerSecond: Int {
-        Int(context.number("remote.log.manager.fetch.max.bytes.per.second"))
+        Int(context.number(.remoteLogManagerFetchMaxBytesPerSecond))
     }
 
     private var rate: Int64? { maxBytesPerSecond == .max ? nil : Int64(maxBytesPerSecond) }
@@ -69,7 +70,7 @@ final class NodeCacheHost: CacheHost {
 
     private var latestFile: CacheFile {
         CacheFile(
-            directory: context.view.controller.brokerConfigs.text("martlet.remote.cache.dir"),
+            directory: context.view.controller.brokerConfigs.text(.martletRemoteCacheDir),
             logDirectories: context.view.directories,
             hasOwnStore: context.environment.stores.own != nil, node: context.view.settings.nodeID,
             number: fileCount, fileSystem: context.environment.fileSystem)

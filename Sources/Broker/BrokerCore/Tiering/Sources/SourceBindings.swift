@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import RemoteLog
@@ -59,7 +60,7 @@ final class SourceBindings {
                 case .failure(let error): report(error.description, of: topic)
                 }
             }
-            var delay = context.number("martlet.remote.source.poll.ms")
+            var delay = context.number(.martletRemoteSourcePollMs)
             if topics.contains(where: { $0.source.id == nil }) {
                 delay = min(delay, Self.maxRetryMs)
             }

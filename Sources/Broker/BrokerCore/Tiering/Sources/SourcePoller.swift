@@ -1,4 +1,5 @@
 import BrokerMetrics
+import KafkaConfig
 import KafkaWire
 import LogStorage
 import RemoteLog
@@ -141,7 +142,7 @@ final class SourcePoller {
 
     private func finish(_ result: Result<Void, StoreError>, startedAt startMs: Int64) {
         var failure: StoreError?
-        let interval = context.number("martlet.remote.source.poll.ms")
+        let interval = context.number(.martletRemoteSourcePollMs)
         switch result {
         case .success: (failures, dueMs) = (0, startMs.saturatingSum(interval))
         case .failure(let error):

@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import KafkaConfig
 import KafkaWire
 import LogStorage
 import RemoteLog
@@ -102,7 +103,7 @@ final class SourceTopics {
         isTicking = !ordered.isEmpty
         guard isTicking else { return }
         for poller in ordered { poller.pollIfRead() }
-        let interval = min(context.number("martlet.remote.source.poll.ms"), Self.maxTickMs)
+        let interval = min(context.number(.martletRemoteSourcePollMs), Self.maxTickMs)
         context.scheduler.after(ms: interval) { [self] in tick() }
     }
 }

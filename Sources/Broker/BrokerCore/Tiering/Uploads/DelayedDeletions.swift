@@ -1,5 +1,6 @@
 import BrokerMetrics
 import DequeModule
+import KafkaConfig
 import KafkaWire
 import RemoteLog
 
@@ -48,7 +49,7 @@ final class DelayedDeletions {
     }
 
     /// `martlet.remote.delete.delay.ms`.
-    var delayMs: Int64 { context.number("martlet.remote.delete.delay.ms") }
+    var delayMs: Int64 { context.number(.martletRemoteDeleteDelayMs) }
 
     /// Deletes segments that a confirmed catalog has dropped.
     func delete(_ segments: [RemoteSegment], lag: Lag, after evidence: Evidence) {
@@ -110,7 +111,7 @@ final class DelayedDeletions {
         guard !isBusy, !due.isEmpty else { return }
         isBusy = true
         guard ownership.generation != nil else {
-            return resume(afterMs: context.number("remote.log.manager.task.interval.ms"))
+            return resume(afterMs: context.number(.remoteLogManagerTaskIntervalMs))
         }
         var batch: [Item] = []
         var keys: [String] = []

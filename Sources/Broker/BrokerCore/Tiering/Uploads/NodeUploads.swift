@@ -98,7 +98,7 @@ final class NodeUploads {
         var (names, disabled) = (TopicName.backedUp, [String]())
         for resource in configs.resources where resource.type == .topic {
             let own = configs[resource]
-            if own.value("remote.storage.enable") == .boolean(true) || own.deletesOnDisable {
+            if own.flagIfSet(.remoteStorageEnable) == true || own.deletesOnDisable {
                 names.append(resource.name)
             } else if own.disablesTiering {
                 disabled.append(resource.name)
@@ -111,7 +111,7 @@ final class NodeUploads {
 
 extension ConfigSet {
     /// Whether a topic with these configs sets `remote.log.delete.on.disable=true`.
-    var deletesOnDisable: Bool { value("remote.log.delete.on.disable") == .boolean(true) }
+    var deletesOnDisable: Bool { flagIfSet(.remoteLogDeleteOnDisable) == true }
     /// Whether a topic with these configs sets `remote.storage.enable=false`.
-    var disablesTiering: Bool { value("remote.storage.enable") == .boolean(false) }
+    var disablesTiering: Bool { flagIfSet(.remoteStorageEnable) == false }
 }

@@ -1,5 +1,6 @@
 import BrokerMetrics
 import DequeModule
+import KafkaConfig
 import KafkaWire
 import RemoteLog
 
@@ -25,12 +26,13 @@ final class UploadServices {
     init(_ context: TieringContext, ownership: StoreOwnership) {
         (self.context, self.ownership) = (context, ownership)
         deletions = DelayedDeletions(context, ownership: ownership)
-        intervalMs = context.number("remote.log.manager.task.interval.ms")
-        let window = "remote.log.manager.copy.quota.window."
-        let seconds = context.number(window + "num") * context.number(window + "size.seconds")
+        intervalMs = context.number(.remoteLogManagerTaskIntervalMs)
+        let seconds =
+            context.number(.remoteLogManagerCopyQuotaWindowNum)
+            * context.number(.remoteLogManagerCopyQuotaWindowSizeSeconds)
         quota = RateBucket(lock: context.environment.makeLock(), seconds: Double(seconds))
         uploads = WorkSlots { running in
-            let limit = Int(context.number("remote.log.manager.copier.thread.pool.size"))
+            let limit = Int(context.number(.remoteLogManagerCopierThreadPoolSize))
             context.metrics.setUploads(running: running, limit: limit)
             return limit
         }
@@ -52,7 +54,7 @@ final class UploadServices {
 
     /// Calls `then` once `remote.log.manager.copy.max.bytes.per.second` admits another segment.
     func awaitQuota(bytes: Int, waitedMs: Int64 = 0, then: @escaping () -> Void) {
-        let limit = context.number("remote.log.manager.copy.max.bytes.per.second")
+        let limit = context.number(.remoteLogManagerCopyMaxBytesPerSecond)
         let rate = limit == .max ? nil : limit
         let wallMs = context.scheduler.wallMs
         let now = ClockReading(wallMs: wallMs, monotonicNs: nowMs.saturatingProduct(1_000_000))

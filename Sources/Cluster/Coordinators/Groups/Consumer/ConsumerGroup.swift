@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaText
 import KafkaWire
 
@@ -14,6 +15,7 @@ extension ConsumerGroupDetails: GroupDetails {
     typealias Transient = Void
 
     static var typeName: String { "consumer" }
+    static var configKeys: MembershipKeys { .consumer }
     static var emptyTarget: PartitionsByTopic { [:] }
     static var initialTransient: Void { () }
     static func settings(in settings: GroupSettings) -> GroupSettings.Membership {

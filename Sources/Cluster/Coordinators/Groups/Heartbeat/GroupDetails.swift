@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaText
 import KafkaWire
 
@@ -17,8 +18,10 @@ protocol GroupDetails {
     /// State that is not in the log, and is lost when the coordinator moves.
     associatedtype Transient
 
-    /// The group type as ListGroups and config keys spell it, such as `consumer`.
+    /// The group type as ListGroups spells it, such as `consumer`.
     static var typeName: String { get }
+    /// The config keys for groups of this type.
+    static var configKeys: MembershipKeys { get }
     static var emptyTarget: Target { get }
     static var initialTransient: Transient { get }
     /// Returns the broker's configs for groups of this type.

@@ -14,19 +14,18 @@ extension GroupMachine {
     func intervals<Details: GroupDetails>(of groupID: String, _: Details.Type) -> GroupIntervals {
         let configs = environment.metadata.groupConfigs(of: groupID)
         let broker = Details.settings(in: settings)
-        func value(_ key: String, _ default: Int32, _ range: ClosedRange<Int32>) -> Int32 {
-            guard let own = configs.numberIfSet("\(Details.typeName).\(key)") else {
-                return `default`
-            }
+        let keys = Details.configKeys
+        func value(_ key: BoundedGroupKey, _ default: Int32, _ range: ClosedRange<Int32>) -> Int32 {
+            guard let own = configs.numberIfSet(key.group) else { return `default` }
             return min(max(Int32(clamping: own), range.lowerBound), range.upperBound)
         }
         return GroupIntervals(
             sessionTimeoutMs: value(
-                "session.timeout.ms", broker.sessionTimeoutMs, broker.sessionTimeoutRange),
+                keys.sessionTimeout, broker.sessionTimeoutMs, broker.sessionTimeoutRange),
             heartbeatIntervalMs: value(
-                "heartbeat.interval.ms", broker.heartbeatIntervalMs, broker.heartbeatIntervalRange),
+                keys.heartbeatInterval, broker.heartbeatIntervalMs, broker.heartbeatIntervalRange),
             assignmentIntervalMs: value(
-                "assignment.interval.ms", broker.assignmentIntervalMs,
+                keys.assignmentInterval, broker.assignmentIntervalMs,
                 broker.assignmentIntervalRange))
     }
 }

@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaText
 import KafkaWire
@@ -42,6 +43,7 @@ struct ShareGroupDetails: GroupDetails {
     private var changedTopics: UTF8Set = []
 
     static var typeName: String { "share" }
+    static var configKeys: MembershipKeys { .share }
     static var emptyTarget: PartitionsByTopic { [:] }
     static var initialTransient: ShareGroupTransient { ShareGroupTransient() }
     static var ownsPartitions: Bool { false }

@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaText
 
@@ -29,6 +30,7 @@ extension StreamsGroupDetails: GroupDetails {
     }
 
     static var typeName: String { "streams" }
+    static var configKeys: MembershipKeys { .streams }
     static var emptyTarget: StreamsTasks { StreamsTasks() }
     static var initialTransient: Transient { Transient() }
     static func settings(in settings: GroupSettings) -> GroupSettings.Membership {

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaConfig
 import KafkaWire
 import LogStorage
 import RemoteLog
@@ -39,9 +40,9 @@ enum ExpiredRecords: String {
             let catalogs = survey.topics[topic.id]?.partitions.values.compactMap(\.catalog) ?? []
             let configs = controller.topicConfigs(of: topic.name)
             var config = LogConfig()
-            config.delete = configs.list("cleanup.policy").contains("delete")
-            config.retentionMs = configs.number("retention.ms")
-            config.retentionBytes = Int(configs.number("retention.bytes"))
+            config.delete = configs.list(.cleanupPolicy).contains("delete")
+            config.retentionMs = configs.number(.retentionMs)
+            config.retentionBytes = Int(configs.number(.retentionBytes))
             var (expired, total) = (Int64(0), Int64(0))
             for catalog in catalogs {
                 let start = catalog.logStartOffset

@@ -1,5 +1,6 @@
 import ClusterController
 import Coordinators
+import KafkaConfig
 import KafkaRecords
 import KafkaWire
 import LogStorage
@@ -70,11 +71,11 @@ final class ReplicaRestore {
     private static func config(of topic: String, _ controller: Controller) -> LogConfig {
         let configs = controller.topicConfigs(of: topic)
         var config = LogConfig()
-        config.compact = configs.list("cleanup.policy").contains("compact")
+        config.compact = configs.list(.cleanupPolicy).contains("compact")
         config.segmentBytes = Int(
-            configs.numberIfSet("internal.segment.bytes") ?? configs.number("segment.bytes"))
+            configs.numberIfSet(.internalSegmentBytes) ?? configs.number(.segmentBytes))
         config.segmentMs = .max
-        config.indexIntervalBytes = Int(configs.number("index.interval.bytes"))
+        config.indexIntervalBytes = Int(configs.number(.indexIntervalBytes))
         config.tiering = TieringConfig()
         if config.compact || TopicName.backedUp.contains(topic) { config.tiering?.mode = .backup }
         return config

@@ -230,7 +230,7 @@ extension ClusterBackup.Topic {
     /// Whether the topic's segments are uploaded.
     var isUploaded: Bool {
         TopicName.backedUp.contains(name)
-            || ConfigSet(configs).value("remote.storage.enable") == .boolean(true)
+            || ConfigSet(configs).flagIfSet(.remoteStorageEnable) == true
     }
 
     /// Whether the topic serves the records of another cluster's store.

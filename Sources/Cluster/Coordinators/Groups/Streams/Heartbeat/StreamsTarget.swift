@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaProtocol
 import KafkaText
 import KafkaWire
@@ -113,19 +114,19 @@ extension GroupMachine {
     func streamsConfig(of group: String) -> StreamsConfig {
         let configs = environment.metadata.groupConfigs(of: group)
         let broker = settings.streamsTasks
-        func own(_ key: String, _ default: Int32) -> Int32 {
-            configs.numberIfSet("streams.\(key)").map { Int32(clamping: $0) } ?? `default`
+        func own(_ key: ConfigKey<Int64>, _ default: Int32) -> Int32 {
+            configs.numberIfSet(key).map { Int32(clamping: $0) } ?? `default`
         }
         return StreamsConfig(
             intervals: intervals(of: group, StreamsGroupDetails.self),
             offsetIntervalMs: max(
-                own("task.offset.interval.ms", broker.offsetIntervalMs),
+                own(.streamsTaskOffsetIntervalMs, broker.offsetIntervalMs),
                 broker.minOffsetIntervalMs),
-            initialDelayMs: own("initial.rebalance.delay.ms", broker.initialDelayMs),
-            acceptableLag: configs.numberIfSet("streams.acceptable.recovery.lag")
+            initialDelayMs: own(.streamsInitialRebalanceDelayMs, broker.initialDelayMs),
+            acceptableLag: configs.numberIfSet(.streamsAcceptableRecoveryLag)
                 ?? broker.acceptableLag,
             standbys: Int(
-                min(own("num.standby.replicas", broker.standbys), broker.maxStandbys)),
-            tags: configs.value("streams.rack.aware.assignment.tags")?.list ?? broker.tags)
+                min(own(.streamsNumStandbyReplicas, broker.standbys), broker.maxStandbys)),
+            tags: configs.listIfSet(.streamsRackAwareAssignmentTags) ?? broker.tags)
     }
 }
