@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// Counts and times the requests and connections of one event loop, which is its only caller.
 ///
 /// The clock is read between requests rather than at each phase: one reading ends the work on one

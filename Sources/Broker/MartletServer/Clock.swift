@@ -1,5 +1,6 @@
 import BrokerCore
 import Glibc
+import KafkaWire
 
 /// The system's wall and monotonic clocks.
 struct Clock: Sendable {

@@ -35,7 +35,7 @@ public final class QuorumReplica {
     /// Only `enter` changes it.
     private(set) var role: QuorumRole
     /// The time of the current call.
-    private(set) var now: QuorumTime
+    private(set) var now: ClockReading
     /// The number of role changes so far, used to detect whether a step changed the role.
     private(set) var transitions = 0
     private var effects: [QuorumEffect] = []
@@ -57,7 +57,7 @@ public final class QuorumReplica {
     public init(
         logDirectory: String, nodeID: BrokerID, directoryID: KafkaUUID, clusterID: String,
         settings: QuorumSettings, fileSystem: any FileSystem,
-        random: any RandomNumberGenerator, now: QuorumTime
+        random: any RandomNumberGenerator, now: ClockReading
     ) throws(QuorumError) {
         self.nodeID = nodeID
         self.directoryID = directoryID
@@ -65,10 +65,10 @@ public final class QuorumReplica {
         self.settings = settings
         self.random = random
         self.now = now
-        contact = LeaderContact(openedAt: now.monotonic)
+        contact = LeaderContact(openedAt: now.monotonicMs)
         commits = CommitState(staticVoters: settings.staticVoters)
         log = try MetadataLog(
-            logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wall)
+            logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wallMs)
         election = try ElectionState(in: log.directory, fileSystem)
         role = .unattached(UnattachedRole(electionDeadline: .max))
         reportedLeadership = (nil, LeaderEpoch(election.stored.leaderEpoch))
@@ -132,16 +132,16 @@ public final class QuorumReplica {
     // MARK: Events
 
     /// Starts the member. A sole voter is the leader when this returns.
-    public func start(now: QuorumTime) throws(QuorumError) {
+    public func start(now: ClockReading) throws(QuorumError) {
         perform(now) { () throws(QuorumError) in try self.enterFirstRole() }
         if let failure { throw .corrupt(directory, failure) }
     }
 
     /// Runs the timers that are due. Call it at `nextDeadline`; calls at other times are harmless.
-    public func tick(now: QuorumTime) { perform(now) {} }
+    public func tick(now: ClockReading) { perform(now) {} }
 
     /// Handles the outcome of an outgoing request.
-    public func answered(_ id: UInt64, _ outcome: QuorumOutcome, now: QuorumTime) {
+    public func answered(_ id: UInt64, _ outcome: QuorumOutcome, now: ClockReading) {
         perform(now) { () throws(QuorumError) in
             guard let ended = self.requests.end(id) else { return }
             try self.take(outcome, of: ended)
@@ -149,7 +149,7 @@ public final class QuorumReplica {
     }
 
     /// Resigns leadership, so that a successor can be elected immediately.
-    public func resign(now: QuorumTime) {
+    public func resign(now: ClockReading) {
         perform(now) { if let leader = self.role.leader { self.becomeResigned(from: leader) } }
     }
 
@@ -159,16 +159,16 @@ public final class QuorumReplica {
     ///
     /// - Returns: The offset of the last record.
     public func append(
-        _ records: [MetadataRecord], now: QuorumTime, version: (MetadataRecord) -> Int16
+        _ records: [MetadataRecord], now: ClockReading, version: (MetadataRecord) -> Int16
     ) throws(QuorumError) -> Offset {
         precondition(!records.isEmpty, "a metadata batch must not be empty")
         guard failure == nil, role.leader != nil else { throw .notLeader }
         let last = endOffset + Int64(records.count - 1)
         try performAppend(now) { () throws(QuorumError) in
             let bytes = try MetadataBatch.data(
-                records, at: endOffset, epoch: epoch, now: now.wall, version: version)
+                records, at: endOffset, epoch: epoch, now: now.wallMs, version: version)
             let batch = MetadataBatch(
-                baseOffset: endOffset, lastOffset: last, epoch: epoch, timestamp: now.wall,
+                baseOffset: endOffset, lastOffset: last, epoch: epoch, timestamp: now.wallMs,
                 byteCount: bytes.count, records: records)
             try appendAsLeader(bytes, [batch])
         }
@@ -180,7 +180,7 @@ public final class QuorumReplica {
     public func beginGroup() { isGrouping = true }
 
     /// Flushes the records that the group has appended, and sends them to the voters.
-    public func commitGroup(now: QuorumTime) {
+    public func commitGroup(now: ClockReading) {
         isGrouping = false
         guard role.leader != nil || (settings.mayVote && log.hasUnflushedRecords) else { return }
         perform(now) { () throws(QuorumError) in
@@ -200,7 +200,7 @@ public final class QuorumReplica {
     public func close() throws(LogError) { try log.close() }
 
     /// Runs one event, then polls the current role.
-    func perform(_ now: QuorumTime, _ event: () throws(QuorumError) -> Void) {
+    func perform(_ now: ClockReading, _ event: () throws(QuorumError) -> Void) {
         guard failure == nil else { return }
         self.now = now
         do throws(QuorumError) {
@@ -213,7 +213,7 @@ public final class QuorumReplica {
 
     /// Runs a leader's append like `perform`, but passes its error to the caller.
     func performAppend(
-        _ now: QuorumTime, _ append: () throws(QuorumError) -> Void
+        _ now: ClockReading, _ append: () throws(QuorumError) -> Void
     ) throws(QuorumError) {
         self.now = now
         try append()
@@ -278,6 +278,6 @@ public final class QuorumReplica {
     func electionDeadline() -> QuorumInstant {
         let span = settings.electionTimeoutMs
         let extra = span > 0 ? Int64.random(in: 0..<span, using: &random) : 0
-        return now.monotonic + span + extra
+        return now.monotonicMs + span + extra
     }
 }

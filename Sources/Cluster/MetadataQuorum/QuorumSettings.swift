@@ -76,15 +76,3 @@ public struct QuorumSettings: Sendable {
         self.mayVote = mayVote
     }
 }
-
-/// The current time, as passed to a quorum member.
-public struct QuorumTime: Equatable, Sendable {
-    /// Monotonic milliseconds since an arbitrary instant, used for timeouts.
-    public var monotonic: Int64
-    /// Milliseconds since 1970, used for record timestamps and DescribeQuorum.
-    public var wall: Int64
-    public init(monotonic: Int64, wall: Int64) {
-        self.monotonic = monotonic
-        self.wall = wall
-    }
-}

@@ -41,8 +41,9 @@ public struct SharePartition {
     /// - Parameters:
     ///   - startOffset: at least 0 and below `Int64.max`.
     ///   - stored: the stored ranges, which must end below `Int64.max`.
-    public init(startOffset: Int64, stored: [StoredRange], settings: ShareSettings, now: ShareTime)
-    {
+    public init(
+        startOffset: Int64, stored: [StoredRange], settings: ShareSettings, now: ClockReading
+    ) {
         self.settings = settings
         var window = RecordWindow(startOffset: startOffset)
         let nowMs = now.monotonicMs
@@ -104,7 +105,7 @@ public struct SharePartition {
     }
 
     /// Ends the locks and waits that are due, and drops the records below the log start offset.
-    public mutating func advance(now: ShareTime, logStartOffset: Int64) {
+    public mutating func advance(now: ClockReading, logStartOffset: Int64) {
         let nowMs = now.monotonicMs
         if logStartOffset > window.startOffset {
             let deleted = window.startOffset..<logStartOffset
@@ -161,7 +162,8 @@ public struct SharePartition {
     /// - Parameter releasing: whether its session has ended, so that its records are released. A
     ///   member that only stops fetching from this partition can still acknowledge them.
     @discardableResult
-    public mutating func leave(_ member: ShareMemberID, releasing: Bool, now: ShareTime) -> Bool {
+    public mutating func leave(_ member: ShareMemberID, releasing: Bool, now: ClockReading) -> Bool
+    {
         shares.remove(member)
         revision += 1
         guard releasing else { return false }
@@ -197,7 +199,7 @@ public struct SharePartition {
     /// - Parameter records: the batch's records in offset order, which is an empty list for an
     ///   aborted batch; `nil` to treat every offset of the batch as a record.
     public mutating func admit(
-        _ batch: IndexedBatch, records: [InspectedRecord]?, now: ShareTime
+        _ batch: IndexedBatch, records: [InspectedRecord]?, now: ClockReading
     ) -> Bool {
         if settings.delayMs > 0, records?.isEmpty != true {
             let from = delayStart(of: batch, now)
@@ -239,7 +241,7 @@ public struct SharePartition {
 
     /// Returns the wall time in ms from which a batch's fixed delay counts. A future timestamp is
     /// replaced with the time of the first read, so that it cannot stop the partition for long.
-    private mutating func delayStart(of batch: IndexedBatch, _ now: ShareTime) -> Int64 {
+    private mutating func delayStart(of batch: IndexedBatch, _ now: ClockReading) -> Int64 {
         if let known = futureBatch, known.endOffset == batch.offsets.upperBound {
             return known.readAtMs
         }
@@ -249,13 +251,13 @@ public struct SharePartition {
     }
 
     /// Finishes available records whose batches compaction has removed since they were read.
-    public mutating func dropCompacted(_ offsets: Range<Int64>, now: ShareTime) {
+    public mutating func dropCompacted(_ offsets: Range<Int64>, now: ClockReading) {
         skip(offsets, now)
         writes.startOffsetMoved()
         revision += 1
     }
 
-    private mutating func skip(_ offsets: Range<Int64>, _ now: ShareTime) {
+    private mutating func skip(_ offsets: Range<Int64>, _ now: ClockReading) {
         if !offsets.isEmpty { window.finish(offsets, in: .available, nowMs: now.monotonicMs) }
     }
 
@@ -308,8 +310,9 @@ public struct SharePartition {
     }
 
     /// Locks the selected records for `member`. Nothing is written.
-    public mutating func acquire(_ selection: Selection, for member: ShareMemberID, now: ShareTime)
-    {
+    public mutating func acquire(
+        _ selection: Selection, for member: ShareMemberID, now: ClockReading
+    ) {
         let deadline = now.monotonicMs + settings.lockDurationMs
         for part in selection.parts {
             if let end = part.cohortEnd { window.formCohort(part.offsets.lowerBound..<end) }
@@ -330,7 +333,7 @@ public struct SharePartition {
     /// - Throws: INVALID_RECORD_STATE if the member does not hold a record, or INVALID_REQUEST for
     ///   an offset that has never been in flight.
     public mutating func acknowledge(
-        _ acknowledgements: Acknowledgements, from member: ShareMemberID, now: ShareTime
+        _ acknowledgements: Acknowledgements, from member: ShareMemberID, now: ClockReading
     ) throws(ShareError) -> Bool {
         let (settings, nowMs) = (settings, now.monotonicMs)
         try acknowledgements.check(
@@ -360,13 +363,13 @@ public struct SharePartition {
 
     /// Returns the next write for the share coordinator, unless one is in flight or none is due.
     /// The owner must report its result with `writeFinished`.
-    public mutating func takeWrite(now: ShareTime) -> StateWrite? {
+    public mutating func takeWrite(now: ClockReading) -> StateWrite? {
         writes.take(window, joinsFinished: settings.countsOnlyLocks, nowMs: now.monotonicMs)
     }
 
     /// Applies the result of the write in flight. After a failure, acknowledged records are
     /// acquired again until their original lock expires.
-    public mutating func writeFinished(isCommitted: Bool, now: ShareTime) {
+    public mutating func writeFinished(isCommitted: Bool, now: ClockReading) {
         let (settings, nowMs) = (settings, now.monotonicMs)
         for change in writes.finish(isCommitted: isCommitted, nowMs: nowMs) {
             let offsets = change.range.offsets

@@ -2,19 +2,7 @@ public import KafkaConfig
 import KafkaText
 import KafkaWire
 
-/// The clock readings at the time of an event, in ms.
-public struct ShareTime: Equatable, Sendable {
-    /// The time since 1970, which record timestamps are compared with.
-    public var wallMs: Int64
-    /// The time since an arbitrary origin, for locks and backoff.
-    public var monotonicMs: Int64
-
-    /// Creates a reading.
-    public init(wallMs: Int64, monotonicMs: Int64) {
-        self.wallMs = wallMs
-        self.monotonicMs = monotonicMs
-    }
-
+extension ClockReading {
     /// Returns the monotonic time by which the wall clock has reached `instant`, or 0 if it already
     /// has. The extra millisecond covers the rounding of both clocks.
     func dueMs(forWall instant: Int64) -> Int64 {

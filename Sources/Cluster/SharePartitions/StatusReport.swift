@@ -5,8 +5,9 @@ extension SharePartition {
     /// Fills in `status` for operators.
     ///
     /// - Parameter logEndOffset: the end of the records that the group may read.
-    public func report(into status: inout SharePartitionStatus, logEndOffset: Int64, now: ShareTime)
-    {
+    public func report(
+        into status: inout SharePartitionStatus, logEndOffset: Int64, now: ClockReading
+    ) {
         let runs = window.runs
         status.startOffset = startOffset
         status.inFlight = window.lockedCount

@@ -80,12 +80,12 @@ private func fuzzReplay<Machine: CoordinatorMachine>(_ bytes: RawSpan, _ machine
         require(next > start, "replay makes no progress")
     }
     var monotonic: Int64 = 0
-    machine.loaded(Moment(wallMs: 1_700_000_000_000, monotonicMs: monotonic))
+    machine.loaded(ClockReading(wallMs: 1_700_000_000_000, monotonicMs: monotonic))
     for _ in 0..<16 {
         guard let deadline = machine.nextDeadline else { break }
-        monotonic = max(monotonic, min(deadline, 1 << 50))
-        machine.timersDue(
-            Moment(wallMs: 1_700_000_000_000 + monotonic, monotonicMs: monotonic))
+        monotonic = max(monotonic, min(deadline, 1 << 43))
+        let now = ClockReading(wallMs: 1_700_000_000_000 + monotonic, monotonicMs: monotonic)
+        machine.timersDue(now, expiryMs: now.wallMs)
     }
     machine.unload(.notCoordinator)
 }

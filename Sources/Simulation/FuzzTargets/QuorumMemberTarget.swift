@@ -26,7 +26,7 @@ private func fuzzMember(_ bytes: RawSpan) {
 private struct MemberRun {
     private var disk = MemoryFileSystem()
     private var member: QuorumReplica
-    private var now = QuorumTime(monotonic: 1000, wall: 1_700_000_000_000)
+    private var now = ClockReading(wallMs: 1_700_000_000_000, monotonicMs: 1000)
     private var pending: [QuorumRequest] = []
     private var tickets: UInt64 = 0
     private var epoch = LeaderEpoch(0)
@@ -54,7 +54,7 @@ private struct MemberRun {
     var isAlive: Bool { member.failure == nil }
 
     private static func open(
-        _ disk: MemoryFileSystem, _ now: QuorumTime
+        _ disk: MemoryFileSystem, _ now: ClockReading
     ) throws(QuorumError) -> QuorumReplica {
         let voters = (Int32(1)...3).map { id in
             Voter(
@@ -85,8 +85,8 @@ private struct MemberRun {
     }
 
     private mutating func pass(ms: Int64) {
-        now.monotonic += ms
-        now.wall += ms
+        now.monotonicNs += ms * 1_000_000
+        now.wallMs += ms
         member.tick(now: now)
     }
 
@@ -186,7 +186,7 @@ private struct MemberRun {
                 .init(
                     baseOffset: member.endOffset + input.number() % 3,
                     partitionLeaderEpoch: LeaderEpoch(epoch.rawValue - Int32(input.byte() % 2))))
-            builder.append(timestamp: now.wall, key: nil, value: [1, 2, 0, 2, 0x74])
+            builder.append(timestamp: now.wallMs, key: nil, value: [1, 2, 0, 2, 0x74])
             partition.records = .bytes((try? builder.finish()) ?? [])
         }
         var response = FetchResponse()

@@ -7,7 +7,7 @@ import Testing
 /// Tests the runtime shared by all coordinators: when responses are released, and which state a
 /// failure discards.
 @Suite struct CoordinatorShardTests {
-    let now = Moment(wallMs: 1000, monotonicMs: 5)
+    let now = ClockReading(wallMs: 1000, monotonicMs: 5)
     let shard = CoordinatorShard<CounterMachine>()
     var log = MemoryCoordinatorLog()
 
@@ -107,8 +107,8 @@ import Testing
     @Test mutating func shardRunsTimers() {
         activate()
         #expect(shard.nextDeadline == 15)
-        let due = Moment(wallMs: 1010, monotonicMs: 15)
-        _ = run { $0.timersDue(due) }
+        let due = ClockReading(wallMs: 1010, monotonicMs: 15)
+        _ = run { $0.timersDue(due, expiryMs: due.wallMs) }
         #expect(shard.nextDeadline == nil)
         #expect(log.endOffset == Offset(1))
     }

@@ -37,9 +37,9 @@ final class CounterMachine: CoordinatorMachine {
         pending = 0
     }
 
-    func loaded(_ now: Moment) { deadline = now.monotonicMs + 10 }
+    func loaded(_ now: ClockReading) { deadline = now.monotonicMs + 10 }
     func unload(_ error: KafkaError) { unloadedWith = error }
-    func timersDue(_ now: Moment) {
+    func timersDue(_ now: ClockReading, expiryMs: Int64) {
         deadline = nil
         write([Added(amount: 100)])
     }

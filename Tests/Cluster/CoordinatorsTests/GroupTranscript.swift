@@ -48,7 +48,7 @@ struct TranscriptTopics: GroupMetadataSource {
 final class GroupTranscript {
     private var log = MemoryCoordinatorLog()
     private let shard = CoordinatorShard<GroupMachine>()
-    private var now = Moment(wallMs: 1_000_000, monotonicMs: 0)
+    private var now = ClockReading(wallMs: 1_000_000, monotonicMs: 0)
     private var epoch: Int32 = 5
     private var topics = TranscriptTopics()
     private var configs: ConfigSet = [:]
@@ -186,9 +186,9 @@ final class GroupTranscript {
     }
 
     private func wait(_ ms: Int64) {
-        now = Moment(wallMs: now.wallMs + ms, monotonicMs: now.monotonicMs + ms)
+        now = ClockReading(wallMs: now.wallMs + ms, monotonicMs: now.monotonicMs + ms)
         while let due = shard.nextDeadline, due <= now.monotonicMs {
-            operate { machine, _ in machine.timersDue(self.now) }
+            operate { machine, _ in machine.timersDue(self.now, expiryMs: self.now.wallMs) }
         }
     }
 

@@ -16,7 +16,7 @@ import KafkaWire
 final class TransactionTranscript {
     private var log = MemoryCoordinatorLog()
     private var shard = CoordinatorShard<TransactionMachine>()
-    private var now = Moment(wallMs: 1_000_000, monotonicMs: 0)
+    private var now = ClockReading(wallMs: 1_000_000, monotonicMs: 0)
     private var epoch: Int32 = 5
     private var settings = TransactionSettings()
     /// While true, written records are not committed.
@@ -132,9 +132,9 @@ final class TransactionTranscript {
     }
 
     private func wait(_ ms: Int64) {
-        now = Moment(wallMs: now.wallMs + ms, monotonicMs: now.monotonicMs + ms)
+        now = ClockReading(wallMs: now.wallMs + ms, monotonicMs: now.monotonicMs + ms)
         while let due = shard.nextDeadline, due <= now.monotonicMs {
-            operate { $0.timersDue(self.now) }
+            operate { $0.timersDue(self.now, expiryMs: self.now.wallMs) }
         }
     }
 

@@ -129,7 +129,7 @@ private let decomposed = "Jose\u{301}"
     private func load(_ records: [TransactionRecord]) -> (TransactionMachine, [String]) {
         let machine = TransactionMachine(coordinatorEpoch: LeaderEpoch(1))
         for record in records { machine.replay(record, at: .zero, by: .coordinator) }
-        machine.loaded(Moment(wallMs: 0, monotonicMs: 0))
+        machine.loaded(ClockReading(wallMs: 0, monotonicMs: 0))
         var tombstones: [String] = []
         for case .append(let written, _) in machine.outbox.takeItems() {
             tombstones += written.filter { $0.value == nil }.map(\.key.transactionalID)

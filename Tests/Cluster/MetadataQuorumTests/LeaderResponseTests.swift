@@ -14,7 +14,7 @@ private final class IsolatedMember {
 
     let disk = MemoryFileSystem()
     let member: QuorumReplica
-    private(set) var now = QuorumTime(monotonic: 0, wall: 5)
+    private(set) var now = ClockReading(wallMs: 5, monotonicMs: 0)
     private(set) var reports: [String] = []
     private(set) var failure: String?
     private(set) var installed: [SnapshotID] = []
@@ -90,14 +90,14 @@ private final class IsolatedMember {
             if let index = sent.firstIndex(where: { $0.apiKey == key }) {
                 return sent.remove(at: index)
             }
-            let due = member.nextDeadline ?? now.monotonic + 20
-            now.monotonic = max(now.monotonic + 1, due)
+            let due = member.nextDeadline ?? now.monotonicMs + 20
+            now.monotonicNs = max(now.monotonicMs + 1, due) * 1_000_000
             member.tick(now: now)
             drain()
         }
         struct NothingSent: Error { var state: String }
         throw NothingSent(
-            state: "\(member.role) at \(now.monotonic) with \(sent.map(\.apiKey)): \(reports)")
+            state: "\(member.role) at \(now.monotonicMs) with \(sent.map(\.apiKey)): \(reports)")
     }
 
     func answer(_ request: QuorumRequest, _ outcome: QuorumOutcome) {

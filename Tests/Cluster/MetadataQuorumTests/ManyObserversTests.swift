@@ -9,7 +9,7 @@ import Testing
 private final class ObservedLeader {
     let disk = MemoryFileSystem()
     let member: QuorumReplica
-    private(set) var now = QuorumTime(monotonic: 0, wall: 5)
+    private(set) var now = ClockReading(wallMs: 5, monotonicMs: 0)
     /// The log end offset of each observer.
     private(set) var offsets: [Int64]
     private(set) var responses = 0
@@ -59,8 +59,8 @@ private final class ObservedLeader {
     func append() throws { _ = try member.append([.noOpRecord(NoOpRecord())], now: now) { _ in 0 } }
 
     func advance(ms: Int64) throws {
-        now.monotonic += ms
-        if let due = member.nextDeadline, due <= now.monotonic { member.tick(now: now) }
+        now.monotonicNs += ms * 1_000_000
+        if let due = member.nextDeadline, due <= now.monotonicMs { member.tick(now: now) }
         try deliver()
     }
 }

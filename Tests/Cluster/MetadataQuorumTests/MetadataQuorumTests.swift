@@ -11,7 +11,7 @@ import Testing
     private static let logPath = "/meta/__cluster_metadata-0"
 
     private static let directoryID = KafkaUUID(high: 3, low: 300)
-    private static let now = QuorumTime(monotonic: 0, wall: 5)
+    private static let now = ClockReading(wallMs: 5, monotonicMs: 0)
 
     /// The state that a restarted node loads.
     private struct Found {
@@ -144,7 +144,7 @@ import Testing
     ) throws -> (quorum: QuorumReplica, ends: [Int64]) {
         let quorum = try open(disk, tune).quorum
         for round in 1...rounds {
-            let now = QuorumTime(monotonic: 0, wall: Int64(round) * 1000)
+            let now = ClockReading(wallMs: Int64(round) * 1000, monotonicMs: 0)
             for number in (round - 1) * 2..<round * 2 {
                 _ = try quorum.append([topic(number)], now: now) { _ in 0 }
             }

@@ -60,7 +60,7 @@ private final class QuorumScenario {
     /// possible until it is durable.
     private var topics: [[String]] = [[]]
     private var states: [QuorumState] = [QuorumState()]
-    private static let now = QuorumTime(monotonic: 0, wall: 5)
+    private static let now = ClockReading(wallMs: 5, monotonicMs: 0)
     private static let root = "/meta"
     private static let directory = "/meta/__cluster_metadata-0"
 
@@ -128,7 +128,7 @@ private final class QuorumScenario {
     func follow() throws {
         let log = try MetadataLog(
             logDirectory: Self.root, settings: settings(voters: [1, 2, 3]), fileSystem: files,
-            now: Self.now.wall)
+            now: Self.now.wallMs)
         for epoch in Int32(1)...3 {
             try vote(QuorumState(leaderEpoch: epoch, votedID: 2, dataVersion: 0))
             try vote(QuorumState(leaderID: 2, leaderEpoch: epoch, votedID: 2, dataVersion: 0))
@@ -152,7 +152,7 @@ private final class QuorumScenario {
 
     private func copy(_ names: [String], _ epoch: Int32, to log: MetadataLog) throws {
         let bytes = try MetadataBatch.data(
-            names.map(record), at: log.endOffset, epoch: LeaderEpoch(epoch), now: Self.now.wall
+            names.map(record), at: log.endOffset, epoch: LeaderEpoch(epoch), now: Self.now.wallMs
         ) { _ in 0 }
         try change(to: current + names) {
             try log.append(bytes)
@@ -163,7 +163,7 @@ private final class QuorumScenario {
     private func takeSnapshot(_ id: SnapshotID, _ log: MetadataLog) throws {
         let names = current + ["s\(id.endOffset)"]
         let bytes = try SnapshotContents(records: names.map(record)).encoded(
-            epoch: id.epoch, now: Self.now.wall
+            epoch: id.epoch, now: Self.now.wallMs
         ) { _ in 0 }
         try change(to: names) {
             let partial = try PartialSnapshot(id, in: log)
@@ -172,7 +172,7 @@ private final class QuorumScenario {
             _ = try partial.finish(in: log) { _ in }
             try log.start(behind: id)
         }
-        try log.clean(now: Self.now.wall)
+        try log.clean(now: Self.now.wallMs)
     }
 
     // MARK: Checks

@@ -183,7 +183,7 @@ final class SimulatedQuorum {
         node.disk = losingPower ? node.disk.afterPowerCut(seed: seed()) : node.disk.afterKill()
     }
 
-    var time: QuorumTime { QuorumTime(monotonic: now, wall: now + 1_000_000) }
+    var time: ClockReading { ClockReading(wallMs: now + 1_000_000, monotonicMs: now) }
 
     // MARK: Events
 

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaWire
 import ShareStatus
 import Testing
 
@@ -161,7 +162,7 @@ import Testing
         }
         var settings = ShareSettings()
         settings.backoffMs = 1
-        let now = ShareTime(wallMs: 0, monotonicMs: 0)
+        let now = ClockReading(wallMs: 0, monotonicMs: 0)
         var core = SharePartition(startOffset: 0, stored: stored, settings: settings, now: now)
         let batch = IndexedBatch(offsets: 0..<3 * count, byteCount: 1, maxTimestamp: 0)
         let isAdmitted = core.admit(batch, records: nil, now: now)

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaWire
 import ShareStatus
 
 @testable import SharePartitions
@@ -6,7 +7,7 @@ import ShareStatus
 /// A share-partition with a log, a clock and a share coordinator that stores each offset singly.
 final class Queue {
     private(set) var core: SharePartition
-    private(set) var now = ShareTime(wallMs: 1_000_000, monotonicMs: 1000)
+    private(set) var now = ClockReading(wallMs: 1_000_000, monotonicMs: 1000)
     private(set) var log: [(batch: IndexedBatch, records: [InspectedRecord]?)] = []
     private(set) var logEnd: Int64 = 0
     private var logStart: Int64 = 0
@@ -65,7 +66,7 @@ final class Queue {
 
     func advance(_ ms: Int64) {
         now.wallMs += ms
-        now.monotonicMs += ms
+        now.monotonicNs += ms * 1_000_000
         core.advance(now: now, logStartOffset: logStart)
         write()
     }

@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaSecurity
+import KafkaWire
 
 /// The SASL authentication state of one connection.
 ///

@@ -1,4 +1,5 @@
 import KafkaSecurity
+import KafkaWire
 
 /// The connections of an event loop, and the rules by which idle and unauthenticated ones are
 /// evicted.

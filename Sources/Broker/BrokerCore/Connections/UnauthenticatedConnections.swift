@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The unauthenticated connections of an event loop. Beyond the limit, the connection that has been
 /// idle longest is evicted.
 struct UnauthenticatedConnections {

@@ -130,7 +130,7 @@ final class ActiveController {
         let version = metadataVersion(for: records)
         let lastOffset: Offset
         do throws(QuorumError) {
-            lastOffset = try quorum.append(records, now: clock().quorumTime) {
+            lastOffset = try quorum.append(records, now: clock()) {
                 version.version(of: $0)
             }
         } catch .notLeader {

@@ -16,7 +16,7 @@ extension ActiveController {
         guard raises, !request.validateOnly, response.errorCode == KafkaError.none.rawValue
         else { return response }
         do throws(QuorumError) {
-            try quorum.raiseKRaftVersion(now: clock().quorumTime)
+            try quorum.raiseKRaftVersion(now: clock())
         } catch {
             report(.controller(.metadataNotWritten(what: "kraft.version", reason: "\(error)")))
             return request.errorResponse(.notController)

@@ -18,7 +18,7 @@ protocol CoordinatorServices: RequestServices {
     func coordinate<Machine>(
         _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
         check: TransactionCheck, failed: (KafkaError) -> any KafkaMessage,
-        _ operation: (Machine, Caller, Moment) -> Void
+        _ operation: (Machine, Caller, ClockReading) -> Void
     )
 
     /// Runs an operation on each of several coordinator partitions (shards) and responds with the
@@ -55,7 +55,8 @@ extension CoordinatorServices {
     /// Runs a coordinator operation that appends no transactional records.
     func coordinate<Machine>(
         _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
-        failed: (KafkaError) -> any KafkaMessage, _ operation: (Machine, Caller, Moment) -> Void
+        failed: (KafkaError) -> any KafkaMessage,
+        _ operation: (Machine, Caller, ClockReading) -> Void
     ) {
         coordinate(found, context, check: .none, failed: failed, operation)
     }

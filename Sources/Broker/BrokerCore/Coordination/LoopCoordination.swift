@@ -9,7 +9,7 @@ extension BrokerLoop: CoordinatorServices {
     func coordinate<Machine>(
         _ found: Result<ShardCell<Machine>, KafkaError>, _ context: RequestContext,
         check: TransactionCheck, failed: (KafkaError) -> any KafkaMessage,
-        _ operation: (Machine, Caller, Moment) -> Void
+        _ operation: (Machine, Caller, ClockReading) -> Void
     ) {
         let cell: ShardCell<Machine>
         switch found {
@@ -102,7 +102,7 @@ extension BrokerLoop: CoordinatorServices {
     /// the state machine replies, or the error with which the coordinator failed.
     func consult<Machine, Value: Sendable>(
         _ cell: ShardCell<Machine>?, now: ClockReading,
-        _ operation: (Machine, Respondent<Value>, Moment) -> Void,
+        _ operation: (Machine, Respondent<Value>, ClockReading) -> Void,
         then: @escaping (Result<Value, KafkaError>, ClockReading) -> Void
     ) {
         guard let cell else { return then(.failure(.notCoordinator), now) }

@@ -35,5 +35,5 @@ struct GatheredPart<Machine: HostedMachine> {
     var cell: Result<ShardCell<Machine>, KafkaError>
     /// Builds the partial response for an operation that did not run or was lost.
     var failed: (KafkaError) -> any KafkaMessage
-    var operation: (Machine, Caller, Moment) -> Void
+    var operation: (Machine, Caller, ClockReading) -> Void
 }

@@ -61,16 +61,16 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
     /// - Parameter check: the check that the log applies to transactional records.
     func run(
         on loop: BrokerLoop, now: ClockReading, check: TransactionCheck = .none,
-        _ operation: (Machine, Moment) -> Void
+        _ operation: (Machine, ClockReading) -> Void
     ) -> KafkaError? {
         var error: KafkaError?
         let outcome = locked(loop, now) { outcome in
             error = shard.refusal
             guard error == nil else { return }
             outcome.log.check = check
-            outcome.output = shard.run(&outcome.log, now: now.moment) {
+            outcome.output = shard.run(&outcome.log, now: now) {
                 $0.adopt(loop.view)
-                operation($0, now.moment)
+                operation($0, now)
             }
         }
         deliver(outcome, on: loop, now)
@@ -90,15 +90,14 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
             // Clear the registered high watermark wait and an expired timer. `locked` registers
             // them again if the coordinator still needs them.
             awaited = nil
-            if let due = armed, due <= now.moment.monotonicMs { armed = nil }
+            if let due = armed, due <= now.monotonicMs { armed = nil }
             guard shard.isActive else { return }
-            let due = shard.nextDeadline.map { $0 <= now.moment.monotonicMs } ?? false
+            let due = shard.nextDeadline.map { $0 <= now.monotonicMs } ?? false
             if due {
-                var moment = now.moment
-                moment.expiryMs = loop.view.expiryTime(of: partition, now)
-                outcome.output = shard.run(&outcome.log, now: now.moment) {
+                let expiryMs = loop.view.expiryTime(of: partition, now)
+                outcome.output = shard.run(&outcome.log, now: now) {
                     $0.adopt(loop.view)
-                    $0.timersDue(moment)
+                    $0.timersDue(now, expiryMs: expiryMs)
                 }
             } else {
                 outcome.output = shard.committed(upTo: outcome.log.highWatermark)
@@ -175,12 +174,8 @@ final class ShardCell<Machine: HostedMachine>: Resumable, @unchecked Sendable {
         machine.adopt(loop.view)
         let outcome = locked(loop, now) { outcome in
             outcome.output = shard.finishLoading(
-                epoch, machine, &outcome.log, now: now.moment)
+                epoch, machine, &outcome.log, now: now)
         }
         deliver(outcome, on: loop, now)
     }
-}
-
-extension ClockReading {
-    var moment: Moment { Moment(wallMs: wallMs, monotonicMs: monotonicMs) }
 }

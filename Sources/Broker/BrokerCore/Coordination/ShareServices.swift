@@ -8,7 +8,8 @@ protocol ShareServices: CoordinatorServices {
     /// Runs an operation on a local coordinator. `then` receives its result once the coordinator's
     /// log is committed up to that point, or the error with which the coordinator failed.
     func afterCommit<Machine, Value: Sendable>(
-        _ cell: ShardCell<Machine>?, now: ClockReading, _ operation: (Machine, Moment) -> Value,
+        _ cell: ShardCell<Machine>?, now: ClockReading,
+        _ operation: (Machine, ClockReading) -> Value,
         then: @escaping (Result<Value, KafkaError>, ClockReading) -> Void
     )
 
@@ -57,7 +58,8 @@ func collect<Item, Value>(
 
 extension BrokerLoop: ShareServices {
     func afterCommit<Machine, Value: Sendable>(
-        _ cell: ShardCell<Machine>?, now: ClockReading, _ operation: (Machine, Moment) -> Value,
+        _ cell: ShardCell<Machine>?, now: ClockReading,
+        _ operation: (Machine, ClockReading) -> Value,
         then: @escaping (Result<Value, KafkaError>, ClockReading) -> Void
     ) {
         consult(

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaWire
 
 /// A client request that waits for a partition, a timer, the controller or background work.
 final class PendingRequest {

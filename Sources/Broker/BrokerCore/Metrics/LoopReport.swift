@@ -1,5 +1,6 @@
 import BrokerMetrics
 import KafkaText
+import KafkaWire
 
 /// The metrics that one event loop reports for a scrape.
 public struct LoopReport: Sendable {

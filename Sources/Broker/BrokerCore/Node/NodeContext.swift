@@ -57,7 +57,6 @@ final class NodeContext {
     /// `node.id`, as metadata records and requests hold it.
     var nodeID: Int32 { options.nodeID.rawValue }
     var fileSystem: any FileSystem { environment.fileSystem }
-    var quorumTime: QuorumTime { clock().quorumTime }
 
     func randomUUID() -> KafkaUUID { KafkaUUID.random(using: &random) }
 

@@ -172,7 +172,7 @@ public enum NodeStart {
             logDirectory: options.metadataDirectory, nodeID: options.nodeID,
             directoryID: directoryID, clusterID: clusterID, settings: options.quorumSettings,
             fileSystem: environment.fileSystem, random: SplitMix64(seed: seed),
-            now: now.quorumTime)
+            now: now)
     }
 }
 

@@ -1,5 +1,6 @@
 import Coordinators
 import KafkaProtocol
+import KafkaWire
 import LogStorage
 
 /// The reason why a produce request cannot append its next batch yet.

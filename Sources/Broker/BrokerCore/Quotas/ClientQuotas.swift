@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaText
+import KafkaWire
 import LogStorage
 
 /// The kinds of client quota. The raw values are their config keys.

@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaText
+import KafkaWire
 
 /// One event loop's quota state: the cached limits of its clients, and the time being charged to
 /// the current request (KIP-124).

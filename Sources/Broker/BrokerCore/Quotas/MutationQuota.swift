@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaWire
 
 /// A client's remaining quota for creating and deleting partitions (`controller_mutation_rate`,
 /// KIP-599).

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// A token bucket shared by the node's event loops.
 ///
 /// It refills at the given rate, up to a few seconds' worth. One use may overdraw it, so that a

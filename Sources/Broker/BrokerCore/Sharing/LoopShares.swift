@@ -78,8 +78,3 @@ extension BrokerLoop {
         }
     }
 }
-
-extension ClockReading {
-    /// This reading in the form that share-partitions use.
-    var shareTime: ShareTime { ShareTime(wallMs: wallMs, monotonicMs: monotonicMs) }
-}

@@ -63,7 +63,7 @@ final class ShareLeader {
         self.partition = partition
         self.leaderEpoch = leaderEpoch
         self.registry = registry
-        core = SharePartition(startOffset: 0, stored: [], settings: .init(), now: now.shareTime)
+        core = SharePartition(startOffset: 0, stored: [], settings: .init(), now: now)
         log = ShareLog(partition, hashSeed: hashSeed)
         position = ShareLogBounds(epoch: leaderEpoch)
         schedule.idleSinceMs = now.monotonicMs
@@ -113,7 +113,7 @@ final class ShareLeader {
             var steps = 0
             while !selection.isComplete, steps < Self.maxReadSteps {
                 do throws(ShareReadFailure) {
-                    guard try log.readAhead(&core, below: position.end, now: now.shareTime) else {
+                    guard try log.readAhead(&core, below: position.end, now: now) else {
                         break
                     }
                 } catch {
@@ -134,9 +134,9 @@ final class ShareLeader {
             }
             let records = try log.records(
                 of: &selection, in: &core, maxBytes: attempt.maxBytes,
-                mayExceed: attempt.mayExceedMaxBytes, now: now.shareTime)
+                mayExceed: attempt.mayExceedMaxBytes, now: now)
             guard let records else { return .none(isBusy: false) }
-            core.acquire(selection, for: attempt.request.member, now: now.shareTime)
+            core.acquire(selection, for: attempt.request.member, now: now)
             return .acquired(records, selection)
         } catch {
             return recover(from: error)
@@ -222,7 +222,7 @@ final class ShareLeader {
     /// which the next write then stores.
     @discardableResult
     func leave(_ member: ShareMemberID, releasing: Bool, now: ClockReading) -> Bool {
-        let hasReleased = isLoaded && core.leave(member, releasing: releasing, now: now.shareTime)
+        let hasReleased = isLoaded && core.leave(member, releasing: releasing, now: now)
         if core.memberCount == 0 { stored.mayBeOutdated = true }
         return hasReleased
     }
@@ -232,7 +232,7 @@ final class ShareLeader {
         _ acknowledgements: Acknowledgements, from member: ShareMemberID, now: ClockReading
     ) throws(ShareError) -> Bool {
         guard isLoaded else { throw .locksLost }
-        return try core.acknowledge(acknowledgements, from: member, now: now.shareTime)
+        return try core.acknowledge(acknowledgements, from: member, now: now)
     }
 
     /// Registers a request for the result of the next write, in the event that made its change.
@@ -250,7 +250,7 @@ final class ShareLeader {
         case .success(let state):
             core = SharePartition(
                 startOffset: state.startOffset, stored: state.ranges, settings: settings,
-                now: now.shareTime)
+                now: now)
             stored.stateEpoch = state.stateEpoch
             stored.startOffset = state.startOffset
             loadMs = now.monotonicMs - schedule.idleSinceMs
@@ -273,7 +273,7 @@ final class ShareLeader {
         guard isLoaded else { return }
         if let fence = error.flatMap(ShareError.init(fencedBy:)) { return unload(fence) }
         if error == nil { stored.startOffset = min(write.startOffset, core.startOffset) }
-        core.writeFinished(isCommitted: error == nil, now: now.shareTime)
+        core.writeFinished(isCommitted: error == nil, now: now)
         complete(acknowledgers.writing, error.map { ShareError($0.code, $0.message) })
         acknowledgers.writing = []
     }
@@ -324,7 +324,7 @@ final class ShareLeader {
         else { return unload(nil) }
         if next.end != position.end { logRevision += 1 }
         position = next
-        if isLoaded { core.advance(now: now.shareTime, logStartOffset: next.start) }
+        if isLoaded { core.advance(now: now, logStartOffset: next.start) }
     }
 
     /// Returns the event's effects, followed by those for the work that has become due.
@@ -339,7 +339,7 @@ final class ShareLeader {
 
     private func startDueWork(_ now: ClockReading) {
         startDeadLetters(now)
-        if let write = core.takeWrite(now: now.shareTime) {
+        if let write = core.takeWrite(now: now) {
             acknowledgers = ([], acknowledgers.queued)
             effects.append(
                 .writeState(ShareStateWrite(write, stateEpoch: stored.stateEpoch, leaderEpoch)))
@@ -403,7 +403,7 @@ final class ShareLeader {
         do throws(ShareReadFailure) {
             // Read the oldest record's batch even if no member fetches, to report its age.
             if core.readOffset == core.startOffset {
-                _ = try log.readAhead(&core, below: position.end, now: now.shareTime)
+                _ = try log.readAhead(&core, below: position.end, now: now)
             }
         } catch {
             recover(from: error)
@@ -421,7 +421,7 @@ final class ShareLeader {
         else { return nil }
         var status = SharePartitionStatus(
             topic: partition.topicPartition.topic, partition: key.partition)
-        core.report(into: &status, logEndOffset: current.end, now: now.shareTime)
+        core.report(into: &status, logEndOffset: current.end, now: now)
         status.deadLetterError = deadLetters.failure
         return ShareReport(
             group: key.groupID, status: status, rangeCount: core.rangeCount,

@@ -117,7 +117,7 @@ struct ShareLog {
 
     /// Passes the next batches below `end` to `core`. Returns whether it admitted any.
     mutating func readAhead(
-        _ core: inout SharePartition, below end: Int64, now: ShareTime
+        _ core: inout SharePartition, below end: Int64, now: ClockReading
     ) throws(ShareReadFailure) -> Bool {
         let (start, settings) = (core.readOffset, core.settings)
         guard start < end, core.mayReadAhead else { return false }
@@ -153,7 +153,7 @@ struct ShareLog {
     /// Passes one batch to `core`. Returns its size, or `nil` if it is not due yet.
     private mutating func admit(
         _ bytes: [UInt8], at position: Int, _ aborted: [AbortedTransaction],
-        to core: inout SharePartition, _ now: ShareTime
+        to core: inout SharePartition, _ now: ClockReading
     ) throws(BatchError) -> Int? {
         // Bytes have no padding.
         let header = try RecordBatchHeader(unsafe bytes.span.bytes, at: position)
@@ -189,7 +189,7 @@ struct ShareLog {
     /// - Parameter mayExceed: whether the first batch is returned even if it exceeds `maxBytes`.
     mutating func records(
         of selection: inout Selection, in core: inout SharePartition, maxBytes: Int,
-        mayExceed: Bool, now: ShareTime
+        mayExceed: Bool, now: ClockReading
     ) throws(ShareReadFailure) -> ShareRecords? {
         guard let start = selection.parts.first?.offsets.lowerBound,
             let end = selection.parts.last?.offsets.upperBound,
@@ -214,7 +214,8 @@ struct ShareLog {
 
     /// Returns only the batches that contain selected records, reduced to those records.
     private mutating func collect(
-        _ selection: inout Selection, _ core: inout SharePartition, maxBytes: Int, _ now: ShareTime
+        _ selection: inout Selection, _ core: inout SharePartition, maxBytes: Int,
+        _ now: ClockReading
     ) throws(ShareReadFailure) -> [UInt8] {
         var collected: [UInt8] = []
         for (batch, offsets) in core.batches.divide(selection) {
@@ -235,7 +236,7 @@ struct ShareLog {
 
     private mutating func bytes(
         of offsets: [Range<Int64>], in batch: IndexedBatch, _ core: inout SharePartition,
-        _ now: ShareTime
+        _ now: ClockReading
     ) throws(ShareReadFailure) -> [UInt8] {
         if let rebuilt = try? cache[batch]?.rebuilt(with: offsets) { return rebuilt }
         let wanted = offsets[0].lowerBound..<batch.offsets.upperBound

@@ -1,3 +1,5 @@
+import KafkaWire
+
 extension NodeTiering {
     /// Work for the tiering thread, with the receiver of its result.
     typealias Call<Value> = @Sendable (NodeTiering, @escaping (Value) -> Void) -> Void

@@ -57,7 +57,7 @@ public final class GroupMachine: CoordinatorMachine {
 
     // MARK: Lifecycle
 
-    public func loaded(_ now: Moment) {
+    public func loaded(_ now: ClockReading) {
         // Create an empty group for committed offsets that have none, so that they can be listed,
         // deleted and expired. Martlet 0.1.0 could leave such offsets: it deleted a group but wrote
         // the tombstones of its offsets under a different, Unicode-equivalent id.
@@ -87,13 +87,13 @@ public final class GroupMachine: CoordinatorMachine {
 
     public var nextDeadline: Int64? { timers.next }
 
-    public func timersDue(_ now: Moment) {
+    public func timersDue(_ now: ClockReading, expiryMs: Int64) {
         while let timer = timers.popDue(by: now.monotonicMs) {
             switch timer.kind {
             case .classicSession: classicSessionExpired(timer, now)
             case .classicJoin: classicJoinExpired(timer, now)
             case .classicSync: classicSyncExpired(timer, now)
-            case .offsetExpiry: expireOffsets(now)
+            case .offsetExpiry: expireOffsets(now, expiryMs: expiryMs)
             case .memberSession, .memberRevocation, .consumerJoin, .consumerSync:
                 memberTimerExpired(timer, now)
             case .streamsDelay: streamsDelayExpired(timer.group, now)

@@ -25,13 +25,16 @@ public protocol CoordinatorMachine: AnyObject, SendableMetatype {
     func replay(_ marker: CoordinatorMarker)
 
     /// Called once the log has been replayed. Starts the timers.
-    func loaded(_ now: Moment)
+    func loaded(_ now: ClockReading)
 
     /// Called when the partition moves or its log fails. Fails all pending requests with `error`.
     func unload(_ error: KafkaError)
 
     /// Runs the timers that are due.
-    func timersDue(_ now: Moment)
+    ///
+    /// - Parameter expiryMs: the time since 1970 by which stored state expires. It differs from
+    ///   `now.wallMs` if the node does not trust its wall clock.
+    func timersDue(_ now: ClockReading, expiryMs: Int64)
 
     /// When `timersDue` is to be called next, in monotonic milliseconds.
     var nextDeadline: Int64? { get }

@@ -78,7 +78,8 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     /// Activates `machine`, into which the log has been replayed. Does nothing if leadership has
     /// changed since.
     public func finishLoading(
-        _ epoch: LeaderEpoch, _ machine: Machine, _ log: inout some CoordinatorLog, now: Moment
+        _ epoch: LeaderEpoch, _ machine: Machine, _ log: inout some CoordinatorLog,
+        now: ClockReading
     ) -> Output {
         guard state == .loading(epoch) else { return Output() }
         state = .active(epoch)
@@ -103,7 +104,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     ///
     /// - Precondition: The shard is active (`refusal` is `nil`).
     public func run(
-        _ log: inout some CoordinatorLog, now: Moment, _ operation: (Machine) -> Void
+        _ log: inout some CoordinatorLog, now: ClockReading, _ operation: (Machine) -> Void
     ) -> Output {
         guard let machine, isActive else {
             preconditionFailure("the coordinator shard must be active")
@@ -141,7 +142,7 @@ public final class CoordinatorShard<Machine: CoordinatorMachine> {
     ///   replaces the next response.
     private func take(
         _ item: CoordinatorOutbox<Machine.Record, Machine.Command>.Item, _ machine: Machine,
-        _ log: inout some CoordinatorLog, _ now: Moment, _ rejected: inout KafkaError?
+        _ log: inout some CoordinatorLog, _ now: ClockReading, _ rejected: inout KafkaError?
     ) -> KafkaError? {
         do {
             switch item {

@@ -115,8 +115,8 @@ private final class CommittedOffsetsMachine: CoordinatorMachine {
         store.end(marker.producerID, isCommit: marker.marker.isCommit)
     }
 
-    func loaded(_ now: Moment) {}
+    func loaded(_ now: ClockReading) {}
     func unload(_ error: KafkaError) {}
-    func timersDue(_ now: Moment) {}
+    func timersDue(_ now: ClockReading, expiryMs: Int64) {}
     var nextDeadline: Int64? { nil }
 }

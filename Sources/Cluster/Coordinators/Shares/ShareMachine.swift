@@ -41,7 +41,7 @@ public final class ShareMachine: CoordinatorMachine {
 
     public func replay(_ marker: CoordinatorMarker) {}
 
-    public func loaded(_ now: Moment) {
+    public func loaded(_ now: ClockReading) {
         nextSnapshots = now.monotonicMs + settings.idleSnapshotIntervalMs
         nextPruning = now.monotonicMs + settings.pruneIntervalMs
     }
@@ -50,7 +50,7 @@ public final class ShareMachine: CoordinatorMachine {
 
     public var nextDeadline: Int64? { min(nextSnapshots, nextPruning) }
 
-    public func timersDue(_ now: Moment) {
+    public func timersDue(_ now: ClockReading, expiryMs: Int64) {
         if now.monotonicMs >= nextSnapshots {
             nextSnapshots = now.monotonicMs + settings.idleSnapshotIntervalMs
             snapshotIdleStates(now)
@@ -69,7 +69,7 @@ public final class ShareMachine: CoordinatorMachine {
     }
 
     /// Repeats old snapshots, so that they do not prevent pruning.
-    private func snapshotIdleStates(_ now: Moment) {
+    private func snapshotIdleStates(_ now: ClockReading) {
         guard !states.values.allSatisfy(\.isIdle) else { return }
         for (key, stored) in states.sorted(by: { $0.key < $1.key }) {
             let age = now.wallMs.saturatingDifference(stored.writtenMs)

@@ -11,7 +11,7 @@ extension ShareMachine {
     /// Errors: INVALID_REQUEST for a negative number, an invalid range, or a read or write of state
     /// that was never initialized; FENCED_LEADER_EPOCH; FENCED_STATE_EPOCH;
     /// UNKNOWN_TOPIC_OR_PARTITION; MESSAGE_TOO_LARGE beyond `maxBatches` ranges.
-    public func perform(_ operation: ShareStateOperation, _ now: Moment) -> ShareStateResult {
+    public func perform(_ operation: ShareStateOperation, _ now: ClockReading) -> ShareStateResult {
         let key = operation.key
         do throws(ShareStateError) {
             try checkArguments(operation)
@@ -69,7 +69,7 @@ extension ShareMachine {
         }
     }
 
-    private func initialize(_ key: SharePartitionKey, _ initial: ShareState, _ now: Moment) {
+    private func initialize(_ key: SharePartitionKey, _ initial: ShareState, _ now: ClockReading) {
         let offset = initial.startOffset
         // A repeated request must not discard the progress since the first one (KAFKA-20910).
         // Kafka 4.4 reuses an epoch for successive resets, so compare the start offset too.
@@ -85,7 +85,7 @@ extension ShareMachine {
     }
 
     private func read(
-        _ key: SharePartitionKey, _ leaderEpoch: Int32, _ now: Moment
+        _ key: SharePartitionKey, _ leaderEpoch: Int32, _ now: ClockReading
     ) throws(ShareStateError) -> ShareState {
         var state = states[key]?.state ?? ShareState()
         if state.leaderEpoch != leaderEpoch {
@@ -99,7 +99,8 @@ extension ShareMachine {
     ///
     /// - Parameter leaderEpoch: The leader epoch to store, or `nil` to keep the current one.
     private func merge(
-        _ change: ShareStateWrite, into key: SharePartitionKey, leaderEpoch: Int32?, _ now: Moment
+        _ change: ShareStateWrite, into key: SharePartitionKey, leaderEpoch: Int32?,
+        _ now: ClockReading
     ) throws(ShareStateError) {
         guard let record = try record(of: change, key, leaderEpoch, now) else { return }
         write([record])
@@ -108,7 +109,8 @@ extension ShareMachine {
     /// This is separate from `merge` so that no copy of the ranges is alive during the replay,
     /// which can then change them in place.
     private func record(
-        of change: ShareStateWrite, _ key: SharePartitionKey, _ leaderEpoch: Int32?, _ now: Moment
+        of change: ShareStateWrite, _ key: SharePartitionKey, _ leaderEpoch: Int32?,
+        _ now: ClockReading
     ) throws(ShareStateError) -> ShareRecord? {
         guard let stored = states[key] else { return nil }
         var next = stored.state
@@ -148,7 +150,7 @@ extension ShareMachine {
     }
 
     private func snapshot(
-        _ state: ShareState, of key: SharePartitionKey, _ now: Moment
+        _ state: ShareState, of key: SharePartitionKey, _ now: ClockReading
     ) -> ShareRecord {
         let epoch = states[key].map { $0.snapshotEpoch &+ 1 } ?? 0
         return .snapshot(

@@ -33,7 +33,7 @@ extension TransactionMachine {
     }
 
     /// Handles the controller's response to `allocateProducerID`.
-    public func producerIDAllocated(_ result: Result<ProducerID, KafkaError>, _ now: Moment) {
+    public func producerIDAllocated(_ result: Result<ProducerID, KafkaError>, _ now: ClockReading) {
         if case .success(let id) = result { spareProducerIDs.append(id) }
         // No operation is waiting if the coordinator was reloaded since it requested the producer
         // id. The id is then kept for a later operation.
@@ -66,7 +66,8 @@ extension TransactionMachine {
     /// Returns a producer's id with a bumped epoch, which fences earlier producers. If a
     /// transaction is open, it is aborted and the client must retry.
     public func initProducerID(
-        _ request: InitTransactionalID, _ respondent: Respondent<ProducerIdentity>, _ now: Moment
+        _ request: InitTransactionalID, _ respondent: Respondent<ProducerIdentity>,
+        _ now: ClockReading
     ) {
         guard request.timeoutMs > 0, request.timeoutMs <= settings.maxTimeoutMs else {
             return outbox.reply(respondent.reply(.failure(.invalidTransactionTimeout)))
@@ -104,7 +105,8 @@ extension TransactionMachine {
 
     private func begin(
         _ id: String, _ present: Transaction, as producer: ProducerIdentity, last: Int16,
-        _ request: InitTransactionalID, _ respondent: Respondent<ProducerIdentity>, _ now: Moment
+        _ request: InitTransactionalID, _ respondent: Respondent<ProducerIdentity>,
+        _ now: ClockReading
     ) {
         step(
             id,

@@ -13,7 +13,7 @@ struct ParkedAddition {
 extension TransactionMachine {
     /// Adds partitions to the producer's transaction, which begins with the first.
     public func addPartitions(
-        _ addition: PartitionAddition, _ respondent: Respondent<Void>, _ now: Moment
+        _ addition: PartitionAddition, _ respondent: Respondent<Void>, _ now: ClockReading
     ) {
         let id = addition.transactionalID
         guard let present = transactions[id] else {
@@ -72,7 +72,7 @@ extension TransactionMachine {
 
     /// Resumes the requests to add partitions that waited for this transactional id's previous
     /// transaction to complete.
-    func resumeParked(_ id: String, _ now: Moment) {
+    func resumeParked(_ id: String, _ now: ClockReading) {
         guard parked.contains(where: { $0.addition.transactionalID.hasSameBytes(as: id) }) else {
             return
         }
@@ -81,7 +81,7 @@ extension TransactionMachine {
         for one in ready { addPartitions(one.addition, one.respondent, now) }
     }
 
-    func expireParked(_ now: Moment) {
+    func expireParked(_ now: ClockReading) {
         while let first = parked.first, first.deadlineMs <= now.monotonicMs {
             parked.removeFirst()
             outbox.reply(first.respondent.reply(.failure(.concurrentTransactions)))

@@ -15,7 +15,8 @@ extension TransactionMachine {
     /// Commits or aborts a transaction. Once the decision is durable, responds with the producer
     /// identity to use next.
     public func endTransaction(
-        _ outcome: TransactionOutcome, _ respondent: Respondent<ProducerIdentity>, _ now: Moment
+        _ outcome: TransactionOutcome, _ respondent: Respondent<ProducerIdentity>,
+        _ now: ClockReading
     ) {
         let id = outcome.transactionalID
         guard let present = transactions[id] else {
@@ -119,7 +120,7 @@ extension TransactionMachine {
     /// - Parameter respondent: The requester, which gets `CONCURRENT_TRANSACTIONS` and retries.
     func fence(
         _ id: String, _ present: Transaction, for respondent: Respondent<ProducerIdentity>?,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         sometimes(.transactionFenced, when: respondent != nil)
         var fenced = present
@@ -148,7 +149,7 @@ extension TransactionMachine {
     // MARK: Markers
 
     /// Sends the markers of a transaction whose outcome is decided.
-    func beginCompletion(of id: String, _ now: Moment) {
+    func beginCompletion(of id: String, _ now: ClockReading) {
         guard let transaction = transactions[id] else { return }
         guard !transaction.partitions.isEmpty else { return complete(id, now) }
         completions[id] = Completion(remaining: transaction.partitions)
@@ -171,7 +172,7 @@ extension TransactionMachine {
     /// Handles the per-partition results of writing the markers of `order`. Deleted partitions
     /// report `none`.
     public func markersWritten(
-        _ order: MarkerWriteRequest, _ results: [TopicPartition: KafkaError], _ now: Moment
+        _ order: MarkerWriteRequest, _ results: [TopicPartition: KafkaError], _ now: ClockReading
     ) {
         let id = order.transactionalID
         guard let transaction = transactions[id], transaction.state.isPrepared,
@@ -207,7 +208,7 @@ extension TransactionMachine {
         }
     }
 
-    private func complete(_ id: String, _ now: Moment) {
+    private func complete(_ id: String, _ now: ClockReading) {
         completions[id] = nil
         guard let transaction = transactions[id] else { return }
         step(id, to: transaction.completed(now: now.wallMs), now)

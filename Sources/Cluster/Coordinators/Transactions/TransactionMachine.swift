@@ -61,7 +61,7 @@ public final class TransactionMachine: CoordinatorMachine {
     public func replay(_ marker: CoordinatorMarker) {}
 
     /// Writes the next state of a transactional id.
-    func step(_ id: String, to next: Transaction, _ now: Moment) {
+    func step(_ id: String, to next: Transaction, _ now: ClockReading) {
         write([TransactionRecord(id, next, level: settings.version)])
         transactions[id]?.lastEpoch = next.lastEpoch
         // Restore the fields that replay drops when the record has version 0, which cannot store
@@ -74,7 +74,7 @@ public final class TransactionMachine: CoordinatorMachine {
 
     // MARK: Lifetime
 
-    public func loaded(_ now: Moment) {
+    public func loaded(_ now: ClockReading) {
         let superseded = mergedIDs?.superseded ?? []
         mergedIDs = nil
         // Write tombstones for the transactional ids that a Unicode-equivalent spelling has
@@ -99,7 +99,7 @@ public final class TransactionMachine: CoordinatorMachine {
             .compactMap { $0 }.min()
     }
 
-    public func timersDue(_ now: Moment) {
+    public func timersDue(_ now: ClockReading, expiryMs: Int64) {
         if let due = markerRetryMs, due <= now.monotonicMs { retryMarkers() }
         expireParked(now)
         if let due = abortCheckMs, due <= now.monotonicMs {
@@ -108,12 +108,12 @@ public final class TransactionMachine: CoordinatorMachine {
         }
         if let due = expiryCheckMs, due <= now.monotonicMs {
             expiryCheckMs = nil
-            forgetExpired(now)
+            forgetExpired(by: expiryMs)
         }
         watchTimeouts(now)
     }
 
-    private func watchTimeouts(_ now: Moment) {
+    private func watchTimeouts(_ now: ClockReading) {
         if abortCheckMs == nil, !open.isEmpty {
             abortCheckMs = now.monotonicMs + settings.abortCheckMs
         }
@@ -122,7 +122,7 @@ public final class TransactionMachine: CoordinatorMachine {
         }
     }
 
-    private func abortTimedOut(_ now: Moment) {
+    private func abortTimedOut(_ now: ClockReading) {
         for id in open.sortedByBytes() where !PlantedBug.noTimeout.isPlanted {
             guard let transaction = transactions[id], transaction.isTimedOut(now.wallMs) else {
                 continue
@@ -133,10 +133,10 @@ public final class TransactionMachine: CoordinatorMachine {
     }
 
     /// Writes tombstones for ids that were idle for `transactional.id.expiration.ms`.
-    private func forgetExpired(_ now: Moment) {
+    private func forgetExpired(by expiryMs: Int64) {
         let expired = transactions.filter {
             $0.value.state != .ongoing && !$0.value.state.isPrepared
-                && $0.value.lastUpdateMs <= (now.expiryMs ?? now.wallMs) - settings.idExpirationMs
+                && $0.value.lastUpdateMs <= expiryMs - settings.idExpirationMs
         }.keys.sortedByBytes()
         writeTombstones(of: expired)
     }

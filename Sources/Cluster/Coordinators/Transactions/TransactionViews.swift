@@ -52,7 +52,7 @@ extension TransactionMachine {
     /// Responds with the transactions that match `filter`, sorted by id.
     public func list(
         _ filter: TransactionFilter,
-        _ respondent: Respondent<[ListTransactionsResponse.TransactionState]>, _ now: Moment
+        _ respondent: Respondent<[ListTransactionsResponse.TransactionState]>, _ now: ClockReading
     ) {
         let found = transactions.filter { filter.admits($0.value, now: now.wallMs) }
             .sortedByKey()

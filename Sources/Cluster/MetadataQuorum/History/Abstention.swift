@@ -46,7 +46,7 @@ extension QuorumReplica {
         // Records that are not known to be committed rule out only an empty leader.
         let required = Offset(max(min(end, 1), highWatermark == .max ? 0 : highWatermark))
         guard node >= 0, role.leader == nil else { return }
-        abstention.require(required, reportedBy: BrokerID(node), now: now.monotonic)
+        abstention.require(required, reportedBy: BrokerID(node), now: now.monotonicMs)
     }
 
     /// Returns why this member must not help to elect a log that ends at `end`, or `nil` if it may.
@@ -59,7 +59,7 @@ extension QuorumReplica {
             return "its metadata log ends at offset \(end), but was committed up to offset "
                 + "\(log.committed.offset)"
         }
-        guard let longerLog = abstention.longerLog(now: now.monotonic), end < longerLog.end else {
+        guard let longerLog = abstention.longerLog(now: now.monotonicMs), end < longerLog.end else {
             return nil
         }
         return "its metadata log ends at offset \(end), and node \(longerLog.node.rawValue) has "
@@ -74,7 +74,7 @@ extension QuorumReplica {
         else { return false }
         if abstention.skipElection() { emit(.report(.abstains(reason))) }
         election.forgetLeaderEndpoint()
-        let deadline = max(electionDeadline(), now.monotonic + 1)
+        let deadline = max(electionDeadline(), now.monotonicMs + 1)
         enter(.unattached(UnattachedRole(electionDeadline: deadline)))
         return true
     }

@@ -129,7 +129,7 @@ extension QuorumReplica {
         guard state.leaderEpoch > epoch, committedEnd > .zero,
             case let committed = log.epoch(before: committedEnd), epoch < committed.rawValue,
             history.countOutdatedLeader(
-                of: epoch, now: now.monotonic, fetchTimeoutMs: settings.fetchTimeoutMs)
+                of: epoch, now: now.monotonicMs, fetchTimeoutMs: settings.fetchTimeoutMs)
         else { return }
         throw conflict(
             "it leads epoch \(epoch), but records of epoch \(committed) are committed", with: leader

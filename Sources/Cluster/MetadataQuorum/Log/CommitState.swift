@@ -52,7 +52,7 @@ struct CommitState {
     ///
     /// - Parameter epoch: the epoch that this member leads, whose batches count toward `latency`.
     mutating func commit(
-        upTo offset: Offset, leading epoch: LeaderEpoch?, now: QuorumTime
+        upTo offset: Offset, leading epoch: LeaderEpoch?, now: ClockReading
     ) -> [MetadataBatch] {
         precondition(offset > highWatermark, "the high watermark must advance")
         highWatermark = offset
@@ -63,7 +63,7 @@ struct CommitState {
             lastTimestamp = max(lastTimestamp, batch.timestamp)
             if batch.epoch == epoch {
                 latency.count += 1
-                latency.waitedMs += max(0, now.wall - batch.timestamp)
+                latency.waitedMs += max(0, now.wallMs - batch.timestamp)
             }
         }
         return batches

@@ -13,11 +13,11 @@ public struct SnapshotDraft: Sendable {
     private let directory: String
     private let fileSystem: any FileSystem
     private let contents: SnapshotContents
-    private let now: QuorumTime
+    private let now: ClockReading
     /// The number of log bytes that the snapshot covers since the previous one.
     let byteCount: Int
 
-    fileprivate init(_ quorum: QuorumReplica, upTo end: Offset, now: QuorumTime) {
+    fileprivate init(_ quorum: QuorumReplica, upTo end: Offset, now: ClockReading) {
         id = SnapshotID(endOffset: end, epoch: quorum.log.epoch(before: end))
         path = quorum.log.path(of: id)
         directory = quorum.log.directory
@@ -38,7 +38,7 @@ public struct SnapshotDraft: Sendable {
     ) throws(QuorumError) {
         var contents = contents
         contents.records = records
-        let bytes = try contents.encoded(epoch: id.epoch, now: now.wall, version: version)
+        let bytes = try contents.encoded(epoch: id.epoch, now: now.wallMs, version: version)
         do throws(FileError) {
             try fileSystem.replaceFile(path, with: bytes, syncingDirectory: directory)
         } catch {
@@ -50,7 +50,7 @@ public struct SnapshotDraft: Sendable {
 extension QuorumReplica {
     /// Begins a snapshot of the committed records below `end`. Returns `nil` if one already covers
     /// them.
-    public func draftSnapshot(upTo end: Offset, now: QuorumTime) -> SnapshotDraft? {
+    public func draftSnapshot(upTo end: Offset, now: ClockReading) -> SnapshotDraft? {
         precondition(end <= highWatermark, "a snapshot must not include uncommitted records")
         guard end > latestSnapshot?.endOffset ?? .zero else { return nil }
         return SnapshotDraft(self, upTo: end, now: now)
@@ -58,7 +58,7 @@ extension QuorumReplica {
 
     /// Registers a written snapshot, then deletes older snapshots and log segments as retention
     /// allows. A snapshot that a newer one has superseded is deleted immediately.
-    public func adopt(_ draft: SnapshotDraft, now: QuorumTime) throws(QuorumError) {
+    public func adopt(_ draft: SnapshotDraft, now: ClockReading) throws(QuorumError) {
         guard draft.id.endOffset > latestSnapshot?.endOffset ?? .zero else {
             return try log.onDisk { () throws(FileError) in
                 try log.fileSystem.remove(log.path(of: draft.id))
@@ -66,13 +66,13 @@ extension QuorumReplica {
         }
         log.note(draft.id)
         commits.snapshotWritten(covering: draft.byteCount)
-        try log.clean(now: now.wall)
+        try log.clean(now: now.wallMs)
         commits.trim(before: log.startOffset)
     }
 
     /// Writes a snapshot synchronously.
     public func writeSnapshot(
-        of records: [MetadataRecord], upTo end: Offset, now: QuorumTime,
+        of records: [MetadataRecord], upTo end: Offset, now: ClockReading,
         version: (MetadataRecord) -> Int16
     ) throws(QuorumError) {
         guard let draft = draftSnapshot(upTo: end, now: now) else { return }

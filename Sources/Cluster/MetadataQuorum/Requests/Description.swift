@@ -26,7 +26,7 @@ extension QuorumReplica {
             return DescribeQuorumResponse(
                 topics: [.init(topicName: Self.topicPartition.topic, partitions: [partition])])
         }
-        role.forgetObservers(before: now.monotonic - LeaderRole.observerSessionMs)
+        role.forgetObservers(before: now.monotonicMs - LeaderRole.observerSessionMs)
         partition.leaderID = nodeID.rawValue
         partition.leaderEpoch = state.leaderEpoch
         partition.highWatermark = role.highWatermark?.rawValue ?? -1
@@ -46,7 +46,7 @@ extension QuorumReplica {
     ) -> DescribeQuorumResponse.ReplicaState {
         let isOwn = progress.key.matches(key)
         func wall(_ instant: QuorumInstant?) -> Int64 {
-            isOwn ? now.wall : instant.map { now.wall - (now.monotonic - $0) } ?? -1
+            isOwn ? now.wallMs : instant.map { now.wallMs - (now.monotonicMs - $0) } ?? -1
         }
         return DescribeQuorumResponse.ReplicaState(
             replicaID: progress.key.id.rawValue,

@@ -171,7 +171,7 @@ extension QuorumReplica {
             if version == 0 {
                 successors = reported.preferredSuccessors.map { MemberKey(BrokerID($0)) }
             }
-            role.fetchDeadline = now.monotonic + turn(among: successors)
+            role.fetchDeadline = now.monotonicMs + turn(among: successors)
         }
         return endEpochResponse(.none, version)
     }

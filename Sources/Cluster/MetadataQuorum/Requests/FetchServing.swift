@@ -70,14 +70,14 @@ extension QuorumReplica {
         let offset = Offset(requested.fetchOffset)
         let isVoter = role.isVoter(key)
         if position == .valid, replica >= 0 {
-            role.recordFetch(key, offset, leaderEnd: endOffset, now: now.monotonic)
+            role.recordFetch(key, offset, leaderEnd: endOffset, now: now.monotonicMs)
             recordContact(key, role)
             if isVoter { try advance(role) }
         }
         let parked = ParkedFetch(
             ticket: ticket, replica: key, version: version, partition: requested,
             maxBytes: request.maxBytes,
-            deadline: now.monotonic + Int64(min(request.maxWaitMs, Self.waitLimitMs)),
+            deadline: now.monotonicMs + Int64(min(request.maxWaitMs, Self.waitLimitMs)),
             highWatermark: role.highWatermark)
         let mayWait =
             request.maxWaitMs > 0
@@ -93,7 +93,7 @@ extension QuorumReplica {
     }
 
     func recordContact(_ key: MemberKey, _ role: LeaderRole) {
-        if role.recordContact(key) { role.quorumDeadline = now.monotonic + checkQuorumMs }
+        if role.recordContact(key) { role.quorumDeadline = now.monotonicMs + checkQuorumMs }
     }
 
     /// Responds to the parked fetches that have new data or have timed out.
@@ -108,8 +108,8 @@ extension QuorumReplica {
             role.parked = held
         }
         role.observerFetches.release(
-            role.highWatermark, observers: role.observers.count, now: now.monotonic)
-        while let fetch = role.observerFetches.takeDue(now: now.monotonic) {
+            role.highWatermark, observers: role.observers.count, now: now.monotonicMs)
+        while let fetch = role.observerFetches.takeDue(now: now.monotonicMs) {
             if let bytes = try serve(fetch, role, &reads) {
                 role.observerFetches.sent(bytes: bytes)
             } else {
@@ -124,7 +124,7 @@ extension QuorumReplica {
         _ fetch: ParkedFetch, _ role: LeaderRole, _ reads: inout SharedReads
     ) throws(QuorumError) -> Int? {
         guard let answer = try news(for: fetch, role, &reads) else {
-            guard now.monotonic >= fetch.deadline else { return nil }
+            guard now.monotonicMs >= fetch.deadline else { return nil }
             emit(.answer(fetch.ticket, nothing(for: fetch, role)))
             return 0
         }

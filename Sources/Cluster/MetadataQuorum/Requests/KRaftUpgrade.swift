@@ -27,7 +27,7 @@ extension QuorumReplica {
     /// Writes `kraft.version` 1 and the voters, in one batch; committed once a majority has it.
     ///
     /// - Precondition: `upgradeBlocker` is `nil`.
-    public func raiseKRaftVersion(now: QuorumTime) throws(QuorumError) {
+    public func raiseKRaftVersion(now: ClockReading) throws(QuorumError) {
         guard failure == nil, let role = role.leader else { throw .notLeader }
         guard !controls.isReconfigurable else { return }
         precondition(

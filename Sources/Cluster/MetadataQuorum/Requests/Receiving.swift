@@ -7,7 +7,7 @@ extension QuorumReplica {
     /// Handles a request of the given version. Exactly one response is emitted as an effect. It is
     /// delayed for a fetch with no new data and for a voter change.
     public func receive(
-        _ message: QuorumMessage, version: Int16, ticket: QuorumTicket, now: QuorumTime
+        _ message: QuorumMessage, version: Int16, ticket: QuorumTicket, now: ClockReading
     ) {
         if failure != nil { return emit(.answer(ticket, message.failure(.kafkaStorageError))) }
         perform(now) { () throws(QuorumError) in

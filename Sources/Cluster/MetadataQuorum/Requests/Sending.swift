@@ -12,7 +12,7 @@ extension QuorumReplica {
         lane: QuorumLane = .control, timeoutMs: Int64? = nil
     ) -> Bool {
         let target = OutgoingRequests.Target(endpoint: endpoint, lane: lane)
-        guard requests.isReady(target, now: now.monotonic) else { return false }
+        guard requests.isReady(target, now: now.monotonicMs) else { return false }
         let id = requests.begin(purpose, target, node)
         emit(
             .send(
@@ -52,7 +52,7 @@ extension QuorumReplica {
         // any.
         guard transitions == before else { return }
         let backoff = retryBackoff()
-        requests.pause(ended.target.endpoint, until: now.monotonic + backoff)
+        requests.pause(ended.target.endpoint, until: now.monotonicMs + backoff)
     }
 
     /// Decodes and handles a response. Returns `false` if the endpoint should go into backoff.
@@ -183,7 +183,7 @@ extension QuorumReplica {
                     mayStartElection ? role.fetchDeadline : .max)
             case .leader(let role): role.nextDeadline
             }
-        let next = min(roleDeadline, requests.nextPauseEnd(after: now.monotonic) ?? .max)
+        let next = min(roleDeadline, requests.nextPauseEnd(after: now.monotonicMs) ?? .max)
         return next == .max ? nil : next
     }
 }

@@ -45,7 +45,7 @@ extension QuorumReplica {
         sometimes(.voterAdditionBegun)
         role.change = VoterChange(
             kind: .add, ticket: ticket, voter: voter, ackWhenCommitted: request.ackWhenCommitted,
-            deadline: now.monotonic + settings.requestTimeoutMs)
+            deadline: now.monotonicMs + settings.requestTimeoutMs)
         return nil
     }
 
@@ -69,7 +69,7 @@ extension QuorumReplica {
         sometimes(.leaderRemoved, when: key == self.key)
         role.change = VoterChange(
             kind: .remove, ticket: ticket, offset: endOffset,
-            deadline: now.monotonic + settings.requestTimeoutMs)
+            deadline: now.monotonicMs + settings.requestTimeoutMs)
         try appendControls([.voters(next.record)])
         return nil
     }
@@ -133,7 +133,7 @@ extension QuorumReplica {
                 "The new voter does not support kraft.version \(kraftVersion).")
             return true
         }
-        let since = now.monotonic - LeaderRole.joinWindowMs
+        let since = now.monotonicMs - LeaderRole.joinWindowMs
         guard let progress = role.progress(of: key), progress.lastCaughtUp != nil,
             progress.lastFetch ?? .min > since
         else {
@@ -171,7 +171,7 @@ extension QuorumReplica {
     }
 
     func expireVoterChange(_ role: LeaderRole) {
-        guard let change = role.change, now.monotonic >= change.deadline else { return }
+        guard let change = role.change, now.monotonicMs >= change.deadline else { return }
         sometimes(.voterChangeExpired)
         endVoterChange(
             role, .requestTimedOut, "The voter change was not committed before the timeout.")

@@ -16,7 +16,7 @@ extension QuorumReplica {
             wasSent = joinVoters(role, leader)
         }
         role.voterUpdateDue =
-            now.monotonic + (wasSent ? settings.fetchTimeoutMs : settings.retryBackoffMs)
+            now.monotonicMs + (wasSent ? settings.fetchTimeoutMs : settings.retryBackoffMs)
     }
 
     private func needsUpdate(_ role: FollowerRole) -> Bool {
@@ -61,7 +61,7 @@ extension QuorumReplica {
     /// Handles an AddRaftVoter or RemoveRaftVoter response. A failed change is retried at the next
     /// voter update.
     func handleVoterResponse(_ errorCode: Int16, besides expected: KafkaError) -> Bool {
-        role.follower?.voterUpdateDue = now.monotonic + settings.fetchTimeoutMs
+        role.follower?.voterUpdateDue = now.monotonicMs + settings.fetchTimeoutMs
         switch KafkaError(rawValue: errorCode) {
         case .none?, .requestTimedOut?, expected?: return true
         default: return false

@@ -43,19 +43,19 @@ extension QuorumReplica {
         enter(
             .follower(
                 FollowerRole(
-                    leader: leader, fetchDeadline: now.monotonic + timeout,
-                    voterUpdateDue: settings.mayVote ? now.monotonic + timeout : .max)))
+                    leader: leader, fetchDeadline: now.monotonicMs + timeout,
+                    voterUpdateDue: settings.mayVote ? now.monotonicMs + timeout : .max)))
     }
 
     func poll(_ role: FollowerRole) throws(QuorumError) {
-        if mayStartElection, now.monotonic >= role.fetchDeadline {
+        if mayStartElection, now.monotonicMs >= role.fetchDeadline {
             sometimes(.followerLosesLeader)
             return try becomeProspective()
         }
-        if now.monotonic >= leaderCheckDue(role) { checkLeader(role) }
+        if now.monotonicMs >= leaderCheckDue(role) { checkLeader(role) }
         guard let leaderEndpoint else { return try fetchFromRandomEndpoint() }
-        if now.monotonic >= role.voterUpdateDue { maintainOwnVoterEntry(role, leaderEndpoint) }
-        if requests.isPausing(leaderEndpoint, now: now.monotonic) {
+        if now.monotonicMs >= role.voterUpdateDue { maintainOwnVoterEntry(role, leaderEndpoint) }
+        if requests.isPausing(leaderEndpoint, now: now.monotonicMs) {
             // A request to the leader has just failed, so fetch from another member, which may know
             // of a newer leader.
             return try fetchFromRandomEndpoint()
@@ -85,7 +85,7 @@ extension QuorumReplica {
     func fetchFromRandomEndpoint() throws(QuorumError) {
         guard !requests.isBusy(.fetch) else { return }
         let ready = discoveryEndpoints.filter {
-            requests.isReady(.init(endpoint: $0.endpoint, lane: .fetch), now: now.monotonic)
+            requests.isReady(.init(endpoint: $0.endpoint, lane: .fetch), now: now.monotonicMs)
         }
         guard !ready.isEmpty else { return }
         let (node, endpoint) = ready[Int.random(in: 0..<ready.count, using: &random)]
@@ -172,7 +172,7 @@ extension QuorumReplica {
         sometimes(.leaderConnectionLost)
         let grace = settings.disconnectGraceMs
         let extra = grace > 0 ? Int64.random(in: 0..<grace, using: &random) : 0
-        role.fetchDeadline = min(role.fetchDeadline, now.monotonic + grace + extra)
+        role.fetchDeadline = min(role.fetchDeadline, now.monotonicMs + grace + extra)
     }
 
     func recordSuccessfulFetch(_ role: FollowerRole) {
@@ -180,7 +180,7 @@ extension QuorumReplica {
         role.isFetching = true
         history.forgetOutdatedLeader()
         contact.responded(at: now)
-        role.fetchDeadline = now.monotonic + settings.fetchTimeoutMs
+        role.fetchDeadline = now.monotonicMs + settings.fetchTimeoutMs
     }
 
     private func handleFetchedLog(

@@ -87,7 +87,7 @@ extension QuorumReplica {
         role.snapshot = nil
         try log.start(behind: id)
         install(contents, id)
-        try log.clean(now: now.wall)
+        try log.clean(now: now.wallMs)
         return true
     }
 }

@@ -175,7 +175,7 @@ extension QuorumReplica {
         try election.lead(as: nodeID, at: settings.listeners.first?.endpoint, controls)
         let role = LeaderRole(
             own: key, voters: self.voters, epochStart: endOffset,
-            quorumDeadline: now.monotonic + checkQuorumMs, now: now.monotonic)
+            quorumDeadline: now.monotonicMs + checkQuorumMs, now: now.monotonicMs)
         enter(.leader(role))
         emit(.report(.leads(epoch, from: endOffset)))
         try appendControls(firstControls(grantedBy: voters))
@@ -212,10 +212,10 @@ extension QuorumReplica {
 
     func appendControls(_ controls: [QuorumControlRecord]) throws(QuorumError) {
         let bytes = try MetadataBatch.control(
-            controls, at: endOffset, epoch: epoch, now: now.wall)
+            controls, at: endOffset, epoch: epoch, now: now.wallMs)
         let batch = MetadataBatch(
             baseOffset: endOffset, lastOffset: endOffset + Int64(controls.count - 1),
-            epoch: epoch, timestamp: now.wall, byteCount: bytes.count, controls: controls)
+            epoch: epoch, timestamp: now.wallMs, byteCount: bytes.count, controls: controls)
         try appendAsLeader(bytes, [batch])
     }
 
@@ -231,7 +231,7 @@ extension QuorumReplica {
         role.adopt(voters)
         // Restart the check-quorum timer if the leader was the only voter until now, because it
         // needed no fetches from others.
-        if wasAlone { role.quorumDeadline = now.monotonic + checkQuorumMs }
+        if wasAlone { role.quorumDeadline = now.monotonicMs + checkQuorumMs }
         if batches.contains(where: { !$0.controls.isEmpty }) {
             // A new voter needs uncommitted records, starting with the one that adds it.
             let voters = self.voters
@@ -261,16 +261,16 @@ extension QuorumReplica {
 
     func poll(_ role: LeaderRole) throws(QuorumError) {
         if role.mustResign { return becomeResigned(from: role) }
-        if !role.isOnlyVoter, now.monotonic >= role.quorumDeadline {
+        if !role.isOnlyVoter, now.monotonicMs >= role.quorumDeadline {
             sometimes(.leaderLosesMajority)
             emit(.report(.lostMajority(silentMs: checkQuorumMs)))
             return becomeResigned(from: role)
         }
         expireVoterChange(role)
         try serveParked(role)
-        guard now.monotonic >= role.announcementDue else { return }
-        role.announcementDue = now.monotonic + announcementMs
-        for id in role.inactiveVoters(since: now.monotonic - announcementMs) { announce(to: id) }
+        guard now.monotonicMs >= role.announcementDue else { return }
+        role.announcementDue = now.monotonicMs + announcementMs
+        for id in role.inactiveVoters(since: now.monotonicMs - announcementMs) { announce(to: id) }
     }
 
     /// Sends BeginQuorumEpoch to a voter.

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// When a member last had a response from a leader. It is kept across role changes.
 struct LeaderContact {
     /// When the member was created.
@@ -13,8 +15,8 @@ struct LeaderContact {
     var silentSince: QuorumInstant { last ?? openedAt }
 
     /// Records a successful fetch or heartbeat.
-    mutating func responded(at now: QuorumTime) { last = now.monotonic }
+    mutating func responded(at now: ClockReading) { last = now.monotonicMs }
 
     /// Records that the leader has no committed record that the member lacks.
-    mutating func caughtUp(at now: QuorumTime) { caughtUpMs = now.wall }
+    mutating func caughtUp(at now: ClockReading) { caughtUpMs = now.wallMs }
 }

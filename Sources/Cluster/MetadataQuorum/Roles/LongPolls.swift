@@ -14,16 +14,16 @@ extension QuorumReplica {
     private static let maxRetryBackoffMs: Int64 = 1000
 
     /// Records that this node has sent a broker heartbeat to the leader.
-    public func heartbeatSent(now: QuorumTime) {
+    public func heartbeatSent(now: ClockReading) {
         guard !settings.mayVote, let role = role.follower else { return }
-        role.nextLeaderCheck = min(role.nextLeaderCheck, now.monotonic + Self.overdueMs)
+        role.nextLeaderCheck = min(role.nextLeaderCheck, now.monotonicMs + Self.overdueMs)
     }
 
     /// Records that `leader` has accepted a heartbeat.
     ///
     /// - Parameter intervalMs: The time until the next heartbeat, or `nil` if the leader does not
     ///   support long polls.
-    public func heartbeatAccepted(by leader: BrokerID, intervalMs: Int64?, now: QuorumTime) {
+    public func heartbeatAccepted(by leader: BrokerID, intervalMs: Int64?, now: ClockReading) {
         guard !settings.mayVote, let role = role.follower, role.leader == leader else { return }
         role.nextLeaderCheck = .max
         role.mayLongPoll = role.isFetching && (intervalMs ?? .max) <= settings.fetchTimeoutMs
@@ -34,7 +34,7 @@ extension QuorumReplica {
 
     /// Records that a heartbeat has failed. A long poll is replaced with a short one, because its
     /// connection may be broken as well.
-    public func heartbeatFailed(now: QuorumTime) {
+    public func heartbeatFailed(now: ClockReading) {
         guard let role = role.follower else { return }
         role.mayLongPoll = false
         guard role.isLongPolling else { return }
@@ -51,11 +51,11 @@ extension QuorumReplica {
 
     /// Queries a random voter other than the leader.
     func checkLeader(_ role: FollowerRole) {
-        role.nextLeaderCheck = now.monotonic + Self.leaderCheckMs
+        role.nextLeaderCheck = now.monotonicMs + Self.leaderCheckMs
         let others = discoveryEndpoints.filter {
             $0.endpoint != leaderEndpoint
                 && requests.isReady(
-                    .init(endpoint: $0.endpoint, lane: .control), now: now.monotonic)
+                    .init(endpoint: $0.endpoint, lane: .control), now: now.monotonicMs)
         }
         guard !others.isEmpty else { return }
         let (node, endpoint) = others[Int.random(in: 0..<others.count, using: &random)]
@@ -82,7 +82,7 @@ extension QuorumReplica {
         guard !settings.mayVote, !settings.isRetryBackoffExplicit else { return base }
         let since = contact.last.map { $0 + 3 * settings.fetchTimeoutMs } ?? contact.openedAt
         let longest = min(
-            Self.maxRetryBackoffMs, max(Int64(brokerCount / 4), (now.monotonic - since) / 8))
+            Self.maxRetryBackoffMs, max(Int64(brokerCount / 4), (now.monotonicMs - since) / 8))
         guard longest > base else { return base }
         return Int64.random(in: max(base, longest / 2)...longest, using: &random)
     }

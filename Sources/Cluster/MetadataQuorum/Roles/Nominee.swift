@@ -39,7 +39,7 @@ extension QuorumReplica {
     func poll(prospective role: NomineeRole) throws(QuorumError) {
         guard mayStartElection else { return try becomeUnattached(in: epoch) }
         if abstains() { return }
-        if now.monotonic >= role.electionDeadline || role.votes.isLost {
+        if now.monotonicMs >= role.electionDeadline || role.votes.isLost {
             return try endLostPreVote(role)
         }
         requestVotes(role, isPreVote: true)
@@ -50,7 +50,7 @@ extension QuorumReplica {
         if abstains() { return }
         // Start over with a pre-vote only once the election times out, even if it is already lost.
         // The rest of the timeout serves as the backoff.
-        if now.monotonic >= role.electionDeadline {
+        if now.monotonicMs >= role.electionDeadline {
             sometimes(.candidateTimesOut)
             return try becomeProspective()
         }

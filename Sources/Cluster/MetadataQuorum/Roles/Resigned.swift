@@ -50,7 +50,7 @@ extension QuorumReplica {
     func poll(_ role: ResignedRole) throws(QuorumError) {
         // Move to the next epoch after the election timeout. The current epoch still names this
         // member as leader, although it has resigned.
-        if now.monotonic >= role.electionDeadline {
+        if now.monotonicMs >= role.electionDeadline {
             sometimes(.resignedLeaderMovesOn)
             return try becomeUnattached(in: nextEpoch())
         }

@@ -49,7 +49,7 @@ extension QuorumReplica {
     }
 
     func poll(_ role: UnattachedRole) throws(QuorumError) {
-        if mayStartElection, now.monotonic >= role.electionDeadline {
+        if mayStartElection, now.monotonicMs >= role.electionDeadline {
             return try becomeProspective()
         }
         try fetchFromRandomEndpoint()

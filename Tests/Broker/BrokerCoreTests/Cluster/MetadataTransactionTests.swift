@@ -21,7 +21,7 @@ import Testing
     private func append(_ records: [MetadataRecord]) throws -> Offset {
         let node = cluster[active]
         let version = node.controller.controller.image.metadataVersion
-        return try node.controller.quorum.append(records, now: node.clock.now.quorumTime) {
+        return try node.controller.quorum.append(records, now: node.clock.now) {
             version.version(of: $0)
         }
     }

@@ -65,7 +65,7 @@ final class GroupHarness {
         activate()
     }
 
-    var now: Moment { Moment(wallMs: nowMs, monotonicMs: nowMs) }
+    var now: ClockReading { ClockReading(wallMs: nowMs, monotonicMs: nowMs) }
 
     private func activate() {
         epoch += 1
@@ -123,7 +123,7 @@ final class GroupHarness {
         let end = nowMs + ms
         while let due = shard.nextDeadline, due <= end {
             nowMs = max(nowMs, due)
-            step { $0.timersDue(now) }
+            step { $0.timersDue(now, expiryMs: now.wallMs) }
         }
         nowMs = end
     }
@@ -165,9 +165,9 @@ private final class RecordCollector: CoordinatorMachine {
         records.append(record)
     }
     func replay(_ marker: CoordinatorMarker) {}
-    func loaded(_ now: Moment) {}
+    func loaded(_ now: ClockReading) {}
     func unload(_ error: KafkaError) {}
-    func timersDue(_ now: Moment) {}
+    func timersDue(_ now: ClockReading, expiryMs: Int64) {}
     var nextDeadline: Int64? { nil }
 }
 

@@ -21,7 +21,7 @@ private final class ShareHarness {
         try reload()
     }
 
-    private var now: Moment { Moment(wallMs: nowMs, monotonicMs: nowMs) }
+    private var now: ClockReading { ClockReading(wallMs: nowMs, monotonicMs: nowMs) }
 
     /// Replays the records that have not been pruned into a new machine.
     func reload() throws {
@@ -44,7 +44,7 @@ private final class ShareHarness {
     func tick(_ count: Int) {
         for _ in 0..<count {
             nowMs += 300_000
-            step { $0.timersDue(now) }
+            step { $0.timersDue(now, expiryMs: now.wallMs) }
         }
     }
 
@@ -245,7 +245,8 @@ private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16)
                     if timeMs > 0 { settings.shareState.updatesPerSnapshot = 0 }
                     machine.environment = GroupEnvironment(settings: settings, metadata: metadata)
                     #expect(operation.key.statePartition(of: 3) == number)
-                    _ = try machine.perform(operation, Moment(wallMs: timeMs, monotonicMs: 0)).get()
+                    _ = try machine.perform(operation, ClockReading(wallMs: timeMs, monotonicMs: 0))
+                        .get()
                     guard case .append(let written, _)? = machine.outbox.takeItems().first else {
                         Issue.record("nothing was written for offset \(record.offset)")
                         continue

@@ -32,10 +32,10 @@ final class MetadataSnapshots {
 
     /// Takes a snapshot once the size or time limit since the last one is reached.
     func writeIfDue() {
-        let (now, options) = (context.quorumTime, context.options)
-        let isOld = options.snapshotMs > 0 && now.monotonic >= lastSnapshotMs + options.snapshotMs
+        let (now, options) = (context, context.options)
+        let isOld = options.snapshotMs > 0 && now.monotonicMs >= lastSnapshotMs + options.snapshotMs
         guard isOld || quorum.bytesSinceSnapshot >= options.snapshotBytes,
-            now.monotonic >= nextAttempt, !isWriting,
+            now.monotonicMs >= nextAttempt, !isWriting,
             let draft = quorum.draftSnapshot(upTo: metadata.end, now: now)
         else { return }
         isWriting = true
@@ -50,15 +50,15 @@ final class MetadataSnapshots {
     /// Adopts a written snapshot, or handles the failure to write it.
     func finished(_ draft: SnapshotDraft, _ error: QuorumError?) {
         isWriting = false
-        let now = context.quorumTime
+        let now = context
         do throws(QuorumError) {
             if let error { throw error }
             try quorum.adopt(draft, now: now)
-            lastSnapshotMs = now.monotonic
+            lastSnapshotMs = now.monotonicMs
         } catch {
             // Wait before the next snapshot attempt. Otherwise every new record would trigger one,
             // and a full disk stays full for a while.
-            nextAttempt = now.monotonic + Self.retryMs
+            nextAttempt = now.monotonicMs + Self.retryMs
             context.report(.controller(.snapshotNotWritten(reason: "\(error)")))
         }
     }

@@ -227,14 +227,14 @@ final class ClassicGroup {
 
     // MARK: States
 
-    func transition(to next: ClassicGroupState, _ now: Moment) {
+    func transition(to next: ClassicGroupState, _ now: ClockReading) {
         previousState = state
         state = next
         stateSinceMs = now.wallMs
     }
 
     /// Starts the next generation with the current members.
-    func beginGeneration(_ now: Moment) {
+    func beginGeneration(_ now: ClockReading) {
         generation &+= 1
         protocolName = members.isEmpty ? nil : selectProtocol()
         subscribedTopics = readSubscribedTopics()
@@ -244,7 +244,7 @@ final class ClassicGroup {
 
     /// Becomes stable at the epoch of a downgraded consumer group, whose members keep their
     /// assignments.
-    func resumeAfterDowngrade(generation: Int32, _ now: Moment) {
+    func resumeAfterDowngrade(generation: Int32, _ now: ClockReading) {
         self.generation = generation
         protocolName = selectProtocol()
         subscribedTopics = readSubscribedTopics()

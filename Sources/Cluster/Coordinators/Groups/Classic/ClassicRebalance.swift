@@ -6,7 +6,7 @@ import KafkaWire
 extension GroupMachine {
     /// Starts a rebalance, or completes the join phase of the current one if all members have
     /// joined.
-    func rebalanceOrCompleteJoin(_ group: ClassicGroup, _ now: Moment) {
+    func rebalanceOrCompleteJoin(_ group: ClassicGroup, _ now: ClockReading) {
         switch group.state {
         case .empty, .completingRebalance, .stable: prepareRebalance(group, now)
         case .preparingRebalance: completeJoinIfAllJoined(group, now)
@@ -16,7 +16,7 @@ extension GroupMachine {
     /// Starts a rebalance, which requires all members to rejoin.
     ///
     /// - Precondition: The group is not already preparing a rebalance.
-    func prepareRebalance(_ group: ClassicGroup, _ now: Moment) {
+    func prepareRebalance(_ group: ClassicGroup, _ now: ClockReading) {
         if group.state == .completingRebalance {
             for member in group.sortedMembers {
                 member.assignment = []
@@ -47,21 +47,21 @@ extension GroupMachine {
 
     /// Completes the join phase if all members have joined. A first generation waits for its
     /// initial delay instead.
-    func completeJoinIfAllJoined(_ group: ClassicGroup, _ now: Moment) {
+    func completeJoinIfAllJoined(_ group: ClassicGroup, _ now: ClockReading) {
         guard group.state == .preparingRebalance, group.previousState != .empty,
             group.hasAllJoined
         else { return }
         completeJoin(group, now)
     }
 
-    private func setJoinTimer(_ group: ClassicGroup, afterMs delay: Int32, _ now: Moment) {
+    private func setJoinTimer(_ group: ClassicGroup, afterMs delay: Int32, _ now: ClockReading) {
         timers.set(
             GroupTimer(kind: .classicJoin, group: group.groupID),
             at: now.monotonicMs + Int64(delay))
     }
 
     /// Starts the next generation, removing the dynamic members that have not rejoined.
-    private func completeJoin(_ group: ClassicGroup, _ now: Moment) {
+    private func completeJoin(_ group: ClassicGroup, _ now: ClockReading) {
         timers.cancel(GroupTimer(kind: .classicJoin, group: group.groupID))
         group.initialDelay = nil
         for member in group.sortedMembers where !member.isAwaitingJoin && member.instanceID == nil {
@@ -97,7 +97,8 @@ extension GroupMachine {
 
     /// Restarts a member's session timer, with `timeoutMs` or else its session timeout.
     func scheduleSession(
-        _ member: ClassicMember, of group: ClassicGroup, _ now: Moment, timeoutMs: Int32? = nil
+        _ member: ClassicMember, of group: ClassicGroup, _ now: ClockReading,
+        timeoutMs: Int32? = nil
     ) {
         timers.set(
             GroupTimer(kind: .classicSession, group: group.groupID, member: member.memberID),
@@ -110,7 +111,7 @@ extension GroupMachine {
     }
 
     /// Handles the expired session of a member, or of a pending member id that never joined.
-    func classicSessionExpired(_ timer: GroupTimer, _ now: Moment) {
+    func classicSessionExpired(_ timer: GroupTimer, _ now: ClockReading) {
         guard case .classic(let group) = groups[timer.group] else { return }
         if group.pendingJoinMembers.contains(timer.member) {
             group.remove(timer.member)
@@ -128,7 +129,7 @@ extension GroupMachine {
 
     /// Handles the timeout of a rebalance's join phase by starting the next generation. During the
     /// initial rebalance delay, waits again instead if a member has joined and time remains.
-    func classicJoinExpired(_ timer: GroupTimer, _ now: Moment) {
+    func classicJoinExpired(_ timer: GroupTimer, _ now: ClockReading) {
         guard case .classic(let group) = groups[timer.group], group.state == .preparingRebalance
         else { return }
         guard let delay = group.initialDelay, delay.memberAdded, delay.remainingMs > 0 else {
@@ -141,7 +142,7 @@ extension GroupMachine {
     }
 
     /// Removes the members that joined a generation but did not send SyncGroup in time.
-    func classicSyncExpired(_ timer: GroupTimer, _ now: Moment) {
+    func classicSyncExpired(_ timer: GroupTimer, _ now: ClockReading) {
         guard case .classic(let group) = groups[timer.group],
             group.state == .completingRebalance || group.state == .stable,
             !group.pendingSyncMembers.isEmpty

@@ -15,7 +15,7 @@ extension GroupMachine {
     }
 
     /// Starts the members' sessions once the log is loaded.
-    func classicLoaded(_ group: ClassicGroup, _ now: Moment) {
+    func classicLoaded(_ group: ClassicGroup, _ now: ClockReading) {
         for member in group.sortedMembers { scheduleSession(member, of: group, now) }
         // The size limit may have been lowered; a rebalance enforces it.
         if group.members.count > Int(settings.maxSize) { prepareRebalance(group, now) }

@@ -7,7 +7,7 @@ extension GroupMachine {
     /// Adds or updates a member, starting a rebalance if needed. The response is sent when the join
     /// phase completes.
     public func joinGroup(
-        _ request: JoinGroupRequest, from client: GroupClient, _ caller: Caller, _ now: Moment
+        _ request: JoinGroupRequest, from client: GroupClient, _ caller: Caller, _ now: ClockReading
     ) {
         let join = JoinAttempt(request, client, caller)
         guard !request.groupID.isEmpty else { return refuse(join, .invalidGroupID) }
@@ -32,7 +32,7 @@ extension GroupMachine {
     /// - Parameter former: An empty group of another protocol with the same id, which the new group
     ///   replaces.
     private func joinNewClassicGroup(
-        _ join: JoinAttempt, _ now: Moment, former: (any CoordinatedGroup)? = nil
+        _ join: JoinAttempt, _ now: ClockReading, former: (any CoordinatedGroup)? = nil
     ) {
         guard join.request.memberID.isEmpty else { return refuse(join, .unknownMemberID) }
         if let former { write(former.tombstones()) }
@@ -43,7 +43,7 @@ extension GroupMachine {
         joinClassicGroup(join, group, now)
     }
 
-    private func joinClassicGroup(_ join: JoinAttempt, _ group: ClassicGroup, _ now: Moment) {
+    private func joinClassicGroup(_ join: JoinAttempt, _ group: ClassicGroup, _ now: ClockReading) {
         let memberID = join.request.memberID
         guard hasRoom(group, for: memberID) else {
             group.remove(memberID)
@@ -79,7 +79,7 @@ extension GroupMachine {
 
     // MARK: New members
 
-    private func joinUnknown(_ join: JoinAttempt, _ group: ClassicGroup, _ now: Moment) {
+    private func joinUnknown(_ join: JoinAttempt, _ group: ClassicGroup, _ now: ClockReading) {
         if let instance = join.request.groupInstanceID {
             let memberID = newMemberID(instance)
             if let old = group.staticMembers[instance].flatMap({ group.members[$0] }) {
@@ -105,7 +105,7 @@ extension GroupMachine {
     static var newMemberJoinTimeoutMs: Int32 { 5 * 60 * 1000 }
 
     private func addMember(
-        _ memberID: String, _ join: JoinAttempt, _ group: ClassicGroup, _ now: Moment
+        _ memberID: String, _ join: JoinAttempt, _ group: ClassicGroup, _ now: ClockReading
     ) {
         let request = join.request
         let member = ClassicMember(
@@ -133,7 +133,7 @@ extension GroupMachine {
 
     // MARK: Known members
 
-    private func rejoin(_ join: JoinAttempt, _ group: ClassicGroup, _ now: Moment) {
+    private func rejoin(_ join: JoinAttempt, _ group: ClassicGroup, _ now: ClockReading) {
         let request = join.request
         let rejection = group.rejection(of: request.memberID, instanceID: request.groupInstanceID)
         guard rejection == .none, let member = group.members[request.memberID] else {
@@ -168,7 +168,7 @@ extension GroupMachine {
     /// keeps its assignment and its position in the join order.
     private func replaceStaticMember(
         _ old: ClassicMember, by memberID: String, _ join: JoinAttempt, _ group: ClassicGroup,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         let formerLeader = group.leaderID ?? ""
         // Fence any request pending under the old member id: it is from another process with the

@@ -6,7 +6,7 @@ import KafkaWire
 extension GroupMachine {
     /// Removes members from a group and rebalances the rest.
     public func leaveGroup(
-        _ request: LeaveGroupRequest, version: Int16, _ caller: Caller, _ now: Moment
+        _ request: LeaveGroupRequest, version: Int16, _ caller: Caller, _ now: ClockReading
     ) {
         let response = leave(request, version: version, now)
         reply(to: caller, response) { LeaveGroupResponse(errorCode: $0.rawValue) }
@@ -15,7 +15,7 @@ extension GroupMachine {
     private typealias Result = LeaveGroupResponse.MemberResponse
 
     private func leave(
-        _ request: LeaveGroupRequest, version: Int16, _ now: Moment
+        _ request: LeaveGroupRequest, version: Int16, _ now: ClockReading
     ) -> LeaveGroupResponse {
         guard !request.groupID.isEmpty else {
             return LeaveGroupResponse(errorCode: KafkaError.invalidGroupID.rawValue)

@@ -6,7 +6,7 @@ import KafkaWire
 extension GroupMachine {
     /// Responds with the member's assignment once the leader has submitted it and it is in the log.
     public func syncGroup(
-        _ request: SyncGroupRequest, version: Int16, _ caller: Caller, _ now: Moment
+        _ request: SyncGroupRequest, version: Int16, _ caller: Caller, _ now: ClockReading
     ) {
         if let refusal = refusal(of: request, version) {
             return respondToSync(caller, SyncGroupResponse(errorCode: refusal.rawValue))
@@ -57,7 +57,7 @@ extension GroupMachine {
     /// record is committed.
     private func assign(
         _ assignments: [SyncGroupRequest.SyncGroupRequestAssignment], _ group: ClassicGroup,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         let byMember = UTF8Dictionary(assignments.map { ($0.memberID, $0.assignment) })
         for member in group.members.values { member.assignment = byMember[member.memberID] ?? [] }

@@ -43,7 +43,8 @@ extension ConsumerGroupDetails: GroupDetails {
     }
 
     static func convert(
-        _ state: ConsumerGroupState, without ids: [String], in machine: GroupMachine, now: Moment
+        _ state: ConsumerGroupState, without ids: [String], in machine: GroupMachine,
+        now: ClockReading
     ) -> Bool {
         guard machine.shouldDowngrade(state, without: UTF8Set(ids)) else { return false }
         machine.downgrade(state, to: state, without: UTF8Set(ids), isRebalancing: true, now: now)

@@ -95,7 +95,7 @@ protocol GroupDetails {
     /// whether it did, which it never does by default.
     static func convert(
         _ state: HeartbeatGroupState<Self>, without ids: [String], in machine: GroupMachine,
-        now: Moment
+        now: ClockReading
     ) -> Bool
     /// Writes the next group epoch after members of `former` were removed from `draft`.
     static func bumpEpoch(
@@ -122,6 +122,6 @@ extension GroupDetails {
 
     static func convert(
         _ state: HeartbeatGroupState<Self>, without ids: [String], in machine: GroupMachine,
-        now: Moment
+        now: ClockReading
     ) -> Bool { false }
 }

@@ -8,7 +8,9 @@ extension GroupMachine {
     ///
     /// A static member that leaves temporarily keeps its assignment until its session expires. The
     /// assignment epochs are reset to 0, so that it can commit under its next member id.
-    func leave<Request: GroupHeartbeatRequest>(_ request: Request, now: Moment) throws(GroupError) {
+    func leave<Request: GroupHeartbeatRequest>(_ request: Request, now: ClockReading)
+        throws(GroupError)
+    {
         guard let group = groups[request.groupID].flatMap(Request.Details.unwrap) else {
             throw Request.Details.wrongType(request.groupID)
         }
@@ -21,7 +23,7 @@ extension GroupMachine {
     }
 
     /// Removes members from the group and bumps its epoch.
-    func fence<Details>(_ ids: [String], of group: HeartbeatGroup<Details>, now: Moment) {
+    func fence<Details>(_ ids: [String], of group: HeartbeatGroup<Details>, now: ClockReading) {
         let former = group.state
         guard !ids.isEmpty, !Details.convert(former, without: ids, in: self, now: now) else {
             return
@@ -45,7 +47,7 @@ extension GroupMachine {
     /// Restarts the member's session after a heartbeat, and starts or cancels its revocation timer.
     func setTimers<Details>(
         of member: HeartbeatMember<Details>, changedFrom before: HeartbeatMember<Details>,
-        in groupID: String, _ intervals: GroupIntervals, now: Moment
+        in groupID: String, _ intervals: GroupIntervals, now: ClockReading
     ) {
         restartSession(of: member.id, in: groupID, timeoutMs: intervals.sessionTimeoutMs, now)
         let revocation = GroupTimer(kind: .memberRevocation, group: groupID, member: member.id)
@@ -57,7 +59,8 @@ extension GroupMachine {
         timers.set(revocation, at: now.monotonicMs + Int64(member.rebalanceTimeoutMs))
     }
 
-    func restartSession(of member: String, in group: String, timeoutMs: Int32, _ now: Moment) {
+    func restartSession(of member: String, in group: String, timeoutMs: Int32, _ now: ClockReading)
+    {
         timers.set(
             GroupTimer(kind: .memberSession, group: group, member: member),
             at: now.monotonicMs + Int64(timeoutMs))
@@ -72,7 +75,7 @@ extension GroupMachine {
     }
 
     /// Starts the members' timers once the log is loaded.
-    func startTimers<Details>(of group: HeartbeatGroup<Details>, _ now: Moment) {
+    func startTimers<Details>(of group: HeartbeatGroup<Details>, _ now: ClockReading) {
         let intervals = intervals(of: group.groupID, Details.self)
         for member in group.state.members.valuesSortedByKey() {
             setTimers(
@@ -82,7 +85,7 @@ extension GroupMachine {
     }
 
     /// Fences the member whose timer has expired, if it still exists.
-    func memberTimerExpired(_ timer: GroupTimer, _ now: Moment) {
+    func memberTimerExpired(_ timer: GroupTimer, _ now: ClockReading) {
         func expire<Details>(in group: HeartbeatGroup<Details>) {
             guard group.state.members[timer.member] != nil else { return }
             sometimes(.memberExpired)

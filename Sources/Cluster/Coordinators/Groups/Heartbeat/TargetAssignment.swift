@@ -37,7 +37,7 @@ extension GroupDraft {
     /// - Returns: Whether the target assignment is up to date.
     @discardableResult
     mutating func updateTarget(
-        _ intervals: GroupIntervals, now: Moment,
+        _ intervals: GroupIntervals, now: ClockReading,
         assign: (HeartbeatGroupState<Details>) -> [(key: String, value: Details.Target)]
     ) -> Bool {
         guard state.assignmentEpoch < state.groupEpoch else { return true }
@@ -50,7 +50,7 @@ extension GroupDraft {
     }
 
     /// Returns whether the assignment interval has elapsed since the last assignment.
-    private func hasElapsed(_ intervalMs: Int32, _ now: Moment) -> Bool {
+    private func hasElapsed(_ intervalMs: Int32, _ now: ClockReading) -> Bool {
         // A timestamp of 0 means that no assignment was computed yet, or that the group has since
         // been empty. A future timestamp is from another node's clock, so do not wait for it.
         let last = state.assignmentTimestamp

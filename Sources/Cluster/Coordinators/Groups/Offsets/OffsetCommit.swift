@@ -5,7 +5,7 @@ import KafkaWire
 extension GroupMachine {
     /// Commits offsets from a group member or a standalone client, for the topics that it may read.
     public func commitOffsets(
-        _ request: OffsetCommitRequest, version: Int16, _ caller: Caller, _ now: Moment,
+        _ request: OffsetCommitRequest, version: Int16, _ caller: Caller, _ now: ClockReading,
         mayRead: TopicFilter = { _ in true }
     ) {
         let committer = OffsetCommitter(
@@ -38,7 +38,7 @@ extension GroupMachine {
     }
 
     /// Treats a commit from a classic group member as a heartbeat.
-    private func treatCommitAsHeartbeat(_ group: String, _ member: String, _ now: Moment) {
+    private func treatCommitAsHeartbeat(_ group: String, _ member: String, _ now: ClockReading) {
         guard !member.isEmpty, case .classic(let group) = groups[group] else { return }
         switch group.state {
         case .stable, .preparingRebalance:

@@ -19,7 +19,8 @@ struct OffsetCommitPlan {
     ///
     /// - Parameter expireMs: When the offsets expire, or -1 to use the broker's retention.
     init(
-        _ machine: GroupMachine, _ groupID: String, _ committer: OffsetCommitter, _ now: Moment,
+        _ machine: GroupMachine, _ groupID: String, _ committer: OffsetCommitter,
+        _ now: ClockReading,
         expireMs: Int64 = -1
     ) {
         self.groupID = groupID

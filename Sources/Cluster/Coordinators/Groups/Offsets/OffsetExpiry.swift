@@ -7,7 +7,7 @@ extension GroupMachine {
     static var batchRecords: Int { 5000 }
 
     /// Schedules the next check for expired offsets.
-    func scheduleOffsetExpiry(_ now: Moment) {
+    func scheduleOffsetExpiry(_ now: ClockReading) {
         timers.set(
             GroupTimer(kind: .offsetExpiry),
             at: now.monotonicMs + settings.offsetsRetentionCheckIntervalMs)
@@ -15,13 +15,13 @@ extension GroupMachine {
 
     /// Removes offsets whose retention is over, and groups that have neither members nor offsets.
     /// Share groups never expire.
-    func expireOffsets(_ now: Moment) {
+    func expireOffsets(_ now: ClockReading, expiryMs: Int64) {
         // Catch up on topics that were deleted while this shard was not active.
         removeShareTopics { environment.metadata.topicName(of: $0) == nil }
         var records: [GroupRecord] = []
         for name in groups.keys.sortedByBytes() {
             guard let group = groups[name]?.common, !isShareGroup(name) else { continue }
-            let expired = expiredOffsets(of: group, now)
+            let expired = expiredOffsets(of: group, expiryMs)
             records += expired.tombstones
             if expired.isAll, group.isEmpty { records += group.tombstones() }
             // Write the tombstones in batches of bounded size, because a group may have any number
@@ -36,7 +36,7 @@ extension GroupMachine {
     }
 
     private func expiredOffsets(
-        of group: any CoordinatedGroup, _ now: Moment
+        of group: any CoordinatedGroup, _ expiryMs: Int64
     ) -> (tombstones: [GroupRecord], isAll: Bool) {
         let name = group.groupID
         var records: [GroupRecord] = []
@@ -44,7 +44,7 @@ extension GroupMachine {
         for (topic, partitions) in offsets.committed.sorted(name) {
             let isRead = group.isSubscribed(to: topic)
             for (partition, commit) in partitions {
-                if !isRead, isExpired(commit, group, now),
+                if !isRead, isExpired(commit, group, expiryMs),
                     !offsets.isPending(name, topic, partition)
                 {
                     records.append(.tombstone(name, topic, partition))
@@ -57,12 +57,11 @@ extension GroupMachine {
     }
 
     private func isExpired(
-        _ commit: CommittedOffset, _ group: any CoordinatedGroup, _ now: Moment
+        _ commit: CommittedOffset, _ group: any CoordinatedGroup, _ expiryMs: Int64
     ) -> Bool {
         guard let start = group.retentionStart(ofCommitAt: commit.commitMs) else { return false }
-        let nowMs = now.expiryMs ?? now.wallMs
-        if commit.expireMs >= 0 { return nowMs >= commit.expireMs }
-        return nowMs.saturatingDifference(start) >= settings.offsetsRetentionMs
+        if commit.expireMs >= 0 { return expiryMs >= commit.expireMs }
+        return expiryMs.saturatingDifference(start) >= settings.offsetsRetentionMs
     }
 
     /// Deletes the committed offsets of a deleted topic, and removes it from share groups.

@@ -8,7 +8,7 @@ extension GroupMachine {
     /// The producer is validated by the log, which knows its epoch, and beforehand by the
     /// transaction coordinator.
     public func commitOffsets(
-        _ request: TxnOffsetCommitRequest, version: Int16, _ caller: Caller, _ now: Moment,
+        _ request: TxnOffsetCommitRequest, version: Int16, _ caller: Caller, _ now: ClockReading,
         mayRead: TopicFilter = { _ in true }
     ) {
         let committer = OffsetCommitter(

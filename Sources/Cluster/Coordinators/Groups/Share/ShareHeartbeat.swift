@@ -7,7 +7,7 @@ extension GroupMachine {
     /// Handles a member's heartbeat.
     public func shareHeartbeat(
         _ request: ShareGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         respond(to: caller) { () throws(GroupError) -> ShareGroupHeartbeatResponse in
             if let problem = request.problem { throw GroupError(.invalidRequest, problem) }
@@ -18,7 +18,7 @@ extension GroupMachine {
     }
 
     private func heartbeat(
-        _ request: ShareGroupHeartbeatRequest, from client: GroupClient, now: Moment
+        _ request: ShareGroupHeartbeatRequest, from client: GroupClient, now: ClockReading
     ) throws(GroupError) -> ShareGroupHeartbeatResponse {
         var draft = try draft(for: request)
         try checkCapacity(of: draft.state, for: request.memberID, nil)

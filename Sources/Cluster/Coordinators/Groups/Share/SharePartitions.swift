@@ -38,7 +38,7 @@ extension GroupMachine {
     // MARK: Initialization
 
     /// Starts to initialize the subscribed partitions that have no state.
-    func initializeNewPartitions(of group: ShareGroup, _ now: Moment) {
+    func initializeNewPartitions(of group: ShareGroup, _ now: ClockReading) {
         guard group.transient.deletions == 0 else { return }
         var operations: [ShareStateOperation] = []
         for name in group.state.details.subscribers.keys.sortedByBytes() {
@@ -63,7 +63,7 @@ extension GroupMachine {
     }
 
     private func startInitializing(
-        _ operations: [ShareStateOperation], of group: ShareGroup, _ now: Moment
+        _ operations: [ShareStateOperation], of group: ShareGroup, _ now: ClockReading
     ) {
         update(group) { topics in
             for (id, keys) in Dictionary(grouping: operations.map(\.key), by: \.topicID) {
@@ -99,7 +99,8 @@ extension GroupMachine {
     ///
     /// The group epoch is raised, which fences leaders that still have the old state.
     public func resetShareOffsets(
-        _ offsets: [(key: SharePartitionKey, offset: Int64)], of groupID: String, _ now: Moment
+        _ offsets: [(key: SharePartitionKey, offset: Int64)], of groupID: String,
+        _ now: ClockReading
     ) -> Result<[ShareStateOperation], ShareStateError> {
         if groups[groupID] != nil, let error = changeError(groupID) { return .failure(error) }
         guard shareGroup(groupID)?.transient.deletions ?? 0 == 0 else {

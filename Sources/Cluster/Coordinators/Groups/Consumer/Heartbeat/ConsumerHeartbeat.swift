@@ -6,7 +6,7 @@ extension GroupMachine {
     /// Handles a member's heartbeat.
     public func consumerHeartbeat(
         _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         respond(to: caller) { () throws(GroupError) -> ConsumerGroupHeartbeatResponse in
             try check(request, client.apiVersion)
@@ -17,7 +17,7 @@ extension GroupMachine {
     }
 
     private func heartbeat(
-        _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, now: Moment
+        _ request: ConsumerGroupHeartbeatRequest, from client: GroupClient, now: ClockReading
     ) throws(GroupError) -> ConsumerGroupHeartbeatResponse {
         var draft = try draft(for: request)
         var request = request

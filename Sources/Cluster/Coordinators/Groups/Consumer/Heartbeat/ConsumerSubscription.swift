@@ -18,7 +18,7 @@ extension GroupMachine {
     /// Updates a member from a heartbeat request.
     func update(
         _ before: ConsumerGroupMember, _ request: ConsumerGroupHeartbeatRequest,
-        from client: GroupClient, in draft: inout ConsumerGroupDraft, now: Moment
+        from client: GroupClient, in draft: inout ConsumerGroupDraft, now: ClockReading
     ) throws(GroupError) -> SubscriptionChange {
         var member = before
         member.update(from: request, client)
@@ -35,7 +35,7 @@ extension GroupMachine {
     /// topics again if needed.
     func update(
         _ before: ConsumerGroupMember, to member: ConsumerGroupMember, from client: GroupClient,
-        in draft: inout ConsumerGroupDraft, now: Moment
+        in draft: inout ConsumerGroupDraft, now: ClockReading
     ) throws(GroupError) -> SubscriptionChange {
         let haveNamesChanged = !member.details.topicNames.hasSameBytes(
             as: before.details.topicNames)
@@ -87,7 +87,7 @@ extension GroupMachine {
     /// Matches all of the group's regex subscriptions against the topics again if topics were
     /// created or the refresh interval has passed. Returns whether any set of matches changed.
     private func refreshPatterns(
-        of draft: inout ConsumerGroupDraft, for client: GroupClient, now: Moment
+        of draft: inout ConsumerGroupDraft, for client: GroupClient, now: ClockReading
     ) -> Bool {
         guard arePatternsStale(in: draft.state, now: now) else { return false }
         // A pattern that an earlier version accepted but that no longer parses matches nothing.
@@ -99,7 +99,7 @@ extension GroupMachine {
 
     /// Returns whether a subscribed regex has no stored list of matching topics, or the stored
     /// lists are out of date.
-    private func arePatternsStale(in state: ConsumerGroupState, now: Moment) -> Bool {
+    private func arePatternsStale(in state: ConsumerGroupState, now: ClockReading) -> Bool {
         // A regex can lack its list of matching topics, because Martlet 0.1.0 stored one list for
         // all Unicode-equivalent regexes.
         if state.details.patternMembers.contains(where: { state.details.patterns[$0.key] == nil }) {
@@ -118,7 +118,7 @@ extension GroupMachine {
     /// Resolves patterns and writes the matching topics. Returns whether any result changed.
     private func resolve(
         _ patterns: [(text: String, pattern: TopicPattern?)], for client: GroupClient,
-        in draft: inout ConsumerGroupDraft, now: Moment
+        in draft: inout ConsumerGroupDraft, now: ClockReading
     ) -> Bool {
         let names = environment.metadata.topicNames
         var hasChanged = false

@@ -5,7 +5,9 @@ import KafkaWire
 /// Computes a group's target assignment and reconciles members with it.
 extension GroupMachine {
     /// Computes the target assignment for the group epoch, unless the previous one is too recent.
-    func updateTarget(_ draft: inout ConsumerGroupDraft, _ intervals: GroupIntervals, now: Moment) {
+    func updateTarget(
+        _ draft: inout ConsumerGroupDraft, _ intervals: GroupIntervals, now: ClockReading
+    ) {
         draft.updateTarget(intervals, now: now) { state in
             let task = assignmentTask(of: state)
             return zip(task.members, preferredAssignor(of: state).assign(task)).map { ($0.id, $1) }

@@ -9,7 +9,7 @@ import KafkaWire
 extension GroupMachine {
     func joinConsumerGroup(
         _ group: ConsumerGroup, _ request: JoinGroupRequest, from client: GroupClient,
-        _ caller: Caller, _ now: Moment
+        _ caller: Caller, _ now: ClockReading
     ) {
         var response = JoinGroupResponse()
         do throws(GroupError) {
@@ -24,7 +24,7 @@ extension GroupMachine {
 
     private func join(
         _ state: ConsumerGroupState, _ request: JoinGroupRequest, _ client: GroupClient,
-        _ now: Moment
+        _ now: ClockReading
     ) throws(GroupError) -> JoinGroupResponse {
         guard migrationPolicy.allowsMixing else {
             throw GroupError(.inconsistentGroupProtocol, "Online group migration is disabled.")
@@ -129,7 +129,7 @@ extension GroupMachine {
 
     private func setTimers(
         afterJoinOf member: ConsumerGroupMember, in group: String, _ request: JoinGroupRequest,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         timers.cancel(GroupTimer(kind: .consumerJoin, group: group, member: member.id))
         timers.cancel(GroupTimer(kind: .memberRevocation, group: group, member: member.id))

@@ -6,7 +6,7 @@ import KafkaWire
 extension GroupMachine {
     /// Returns the SyncGroup response with the member's current assignment.
     func sync(
-        _ request: SyncGroupRequest, in group: ConsumerGroup, _ now: Moment
+        _ request: SyncGroupRequest, in group: ConsumerGroup, _ now: ClockReading
     ) -> SyncGroupResponse {
         do throws(GroupError) {
             let member = try classicMember(
@@ -42,7 +42,7 @@ extension GroupMachine {
 
     /// Handles a Heartbeat. Returns REBALANCE_IN_PROGRESS if the member must rejoin.
     func heartbeat(
-        _ request: HeartbeatRequest, in group: ConsumerGroup, _ now: Moment
+        _ request: HeartbeatRequest, in group: ConsumerGroup, _ now: ClockReading
     ) -> KafkaError {
         do throws(GroupError) {
             let member = try classicMember(
@@ -75,8 +75,9 @@ extension GroupMachine {
     }
 
     /// Gives the member its rebalance timeout to rejoin. Repeated calls do not restart the timer.
-    private func scheduleJoinTimeout(_ member: ConsumerGroupMember, in group: String, _ now: Moment)
-    {
+    private func scheduleJoinTimeout(
+        _ member: ConsumerGroupMember, in group: String, _ now: ClockReading
+    ) {
         let timer = GroupTimer(kind: .consumerJoin, group: group, member: member.id)
         guard timers.deadline(of: timer) == nil else { return }
         timers.set(timer, at: now.monotonicMs + Int64(member.rebalanceTimeoutMs))
@@ -99,7 +100,7 @@ extension GroupMachine {
 
     /// Removes the members that a LeaveGroup request names. Returns each one's result, in order.
     func leave(
-        _ identities: [LeaveGroupRequest.MemberIdentity], group: ConsumerGroup, _ now: Moment
+        _ identities: [LeaveGroupRequest.MemberIdentity], group: ConsumerGroup, _ now: ClockReading
     ) -> [KafkaError] {
         var leaving: UTF8Set = []
         let outcomes = identities.map { identity -> KafkaError in

@@ -20,7 +20,7 @@ extension GroupMachine {
     ///   protocol.
     func downgrade(
         _ former: ConsumerGroupState, to next: ConsumerGroupState, without ids: UTF8Set,
-        isRebalancing: Bool, now: Moment
+        isRebalancing: Bool, now: ClockReading
     ) {
         let classic = ClassicGroup(former.groupID, stateSinceMs: now.wallMs)
         for member in next.members.valuesSortedByKey()

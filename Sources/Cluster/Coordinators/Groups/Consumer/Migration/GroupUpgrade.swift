@@ -91,7 +91,7 @@ extension GroupMachine {
 
     /// Commits a draft. If it upgrades a classic group, this fails that group's pending requests,
     /// so that its members rejoin, and moves their sessions to the consumer group.
-    func commitWithUpgrade(_ draft: consuming ConsumerGroupDraft, _ now: Moment) {
+    func commitWithUpgrade(_ draft: consuming ConsumerGroupDraft, _ now: ClockReading) {
         guard case .classic(let classic) = groups[draft.groupID], !classic.isEmpty else {
             commit(draft)
             return

@@ -7,7 +7,7 @@ extension GroupMachine {
     /// Handles a member's heartbeat.
     public func streamsHeartbeat(
         _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, _ caller: Caller,
-        _ now: Moment
+        _ now: ClockReading
     ) {
         respond(to: caller) { () throws(GroupError) -> StreamsGroupHeartbeatResponse in
             try request.check()
@@ -21,7 +21,7 @@ extension GroupMachine {
     }
 
     private func heartbeat(
-        _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, now: Moment
+        _ request: StreamsGroupHeartbeatRequest, from client: GroupClient, now: ClockReading
     ) throws(GroupError) -> StreamsGroupHeartbeatResponse {
         var draft = try draft(for: request)
         let isFirst = draft.state.members.isEmpty

@@ -25,14 +25,14 @@ extension GroupMachine {
     }
 
     /// Starts the initial rebalance delay, so that more members can join before tasks are assigned.
-    func delayTarget(of groupID: String, _ config: StreamsConfig, _ now: Moment) {
+    func delayTarget(of groupID: String, _ config: StreamsConfig, _ now: ClockReading) {
         let timer = GroupTimer(kind: .streamsDelay, group: groupID)
         guard timers.deadline(of: timer) == nil else { return }
         timers.set(timer, at: now.monotonicMs + Int64(config.initialDelayMs))
     }
 
     /// Computes the target assignment once the initial rebalance delay has ended.
-    func streamsDelayExpired(_ groupID: String, _ now: Moment) {
+    func streamsDelayExpired(_ groupID: String, _ now: ClockReading) {
         guard case .streams(let group) = groups[groupID], !group.isEmpty,
             let topics = group.transient.topics
         else { return }
@@ -48,7 +48,7 @@ extension GroupMachine {
     func updateTarget(
         _ draft: inout StreamsGroupDraft, _ topics: StreamsTopics,
         _ offsets: UTF8Dictionary<TaskOffsets>, _ config: StreamsConfig,
-        _ statuses: inout Statuses, now: Moment
+        _ statuses: inout Statuses, now: ClockReading
     ) {
         guard !isInInitialDelay(draft.groupID) else {
             return statuses.add(
