@@ -1,5 +1,6 @@
 internal import Logging
 internal import MartletClient
+import KafkaWire
 import SchemaRegistry
 import Synchronization
 
@@ -91,7 +92,7 @@ final class RegistryWriter: Sendable {
             }
             log.debug("Retrying a write to \(settings.topic): \(failure)")
             // Jitter keeps registries from fencing each other in lockstep.
-            let pause = Int.random(in: 0...(10 << min(attempt, 6)))
+            let pause = Int64.random(in: 0...Backoff(first: 20, longest: 640).delay(after: attempt))
             try? await Task.sleep(for: .milliseconds(pause))
         }
     }

@@ -1,6 +1,7 @@
 import Foundation
 import KafkaSecurity
 import KafkaText
+import KafkaWire
 import NIOCore
 import SimpleHTTP
 
@@ -69,10 +70,11 @@ struct TokenRetriever: Sendable {
     /// Sends the token request, and retries it for up to `sasl.login.retry.backoff.max.ms`.
     private func request(from provider: IdentityProvider) async throws -> RetrievedToken {
         let deadline = ContinuousClock.now + .milliseconds(settings.retryBackoffMaxMs)
-        var backoff = Duration.milliseconds(max(1, settings.retryBackoffMs))
+        var backoff = Backoff(first: Int64(max(1, settings.retryBackoffMs)), longest: .max)
         while true {
+            let delay = Duration.milliseconds(backoff.next())
             let (headers, body) = try form()
-            let isLast = deadline <= .now + backoff
+            let isLast = deadline <= .now + delay
             do {
                 let reply = try await provider.send("POST", headers: headers, body: body)
                 let isTransient = reply.status >= 500 || [408, 429].contains(reply.status)
@@ -80,8 +82,7 @@ struct TokenRetriever: Sendable {
             } catch let failure as HTTPFailure {
                 guard !isLast, [.connection, .timeout].contains(failure.kind) else { throw failure }
             }
-            try await Task.sleep(for: backoff)
-            backoff *= 2
+            try await Task.sleep(for: delay)
         }
     }
 

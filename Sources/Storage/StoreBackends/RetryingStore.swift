@@ -1,19 +1,21 @@
 import Dispatch
+import KafkaWire
 import RemoteLog
 
 /// Repeats the requests that fail because a store is unavailable, with exponential backoff. It is
 /// for tools: a node retries whole tasks instead.
 package struct RetryingStore: RemoteStore {
-    private static let maxBackoffMs = 5000
+    private static let maxBackoffMs: Int64 = 5000
 
     private let base: any RemoteStore
     private let maxAttempts: Int
-    private let backoffMs: Int
+    private let backoff: Backoff
 
     /// - Parameter backoffMs: the maximum delay before the second attempt, which then doubles. With
     ///   the defaults, the delays add up to 10 to 20 seconds.
     package init(_ base: any RemoteStore, maxAttempts: Int = 10, backoffMs: Int = 100) {
-        (self.base, self.maxAttempts, self.backoffMs) = (base, maxAttempts, backoffMs)
+        (self.base, self.maxAttempts) = (base, maxAttempts)
+        backoff = Backoff(first: Int64(backoffMs), longest: Self.maxBackoffMs)
     }
 
     package var location: String { base.location }
@@ -34,7 +36,7 @@ package struct RetryingStore: RemoteStore {
             guard case .failure(let error) = outcome, error.kind == .unavailable,
                 attempt < maxAttempts
             else { return completion(outcome) }
-            let delay = min(backoffMs << min(attempt - 1, 16), Self.maxBackoffMs)
+            let delay = Int(backoff.delay(after: attempt))
             let due = DispatchTime.now() + .milliseconds(.random(in: delay / 2...delay))
             DispatchQueue.global().asyncAfter(deadline: due) {
                 perform(request, attempt: attempt + 1, completion)

@@ -1,6 +1,7 @@
 import ConnectWorkerCore
 import Foundation
 import HTTPServer
+import KafkaWire
 import Logging
 import NIOCore
 
@@ -73,7 +74,7 @@ package final class Supervisor: Sendable {
         if let listener = job.listener?.descriptor {
             guard wait(for: listener, Int16(POLLIN), timeoutMs: -1) == .ready else { return }
         }
-        var delays = RetryDelays(longest: Self.maxBackoffMs)
+        var delays = Backoff(first: 300, longest: Self.maxBackoffMs)
         var random = SystemRandomNumberGenerator()
         while true {
             let start = ContinuousClock.now
@@ -84,7 +85,7 @@ package final class Supervisor: Sendable {
             case .failed(let reason): problem = reason
             }
             if start.duration(to: .now) >= job.stableAfter { delays.reset() }
-            let delay = delays.delay(using: &random)
+            let delay = delays.next(using: &random)
             log.error("\(job.name) \(problem); restarting it in \(delay) ms")
             guard wait(for: -1, 0, timeoutMs: Int32(delay)) == .timedOut else { return }
         }

@@ -1,6 +1,7 @@
 import ConnectCore
 import KafkaConfig
 import KafkaRecords
+import KafkaWire
 import Testing
 
 @testable import ConnectWorkerCore
@@ -137,11 +138,11 @@ private struct IsOdd: Predicate {
 
     @Test func backoffGrowsToMaximum() {
         var random = SplitMix(seed: 1)
-        var delays = RetryDelays(longest: 2000)
-        let found = (0..<5).map { _ in delays.delay(using: &random) }
+        var delays = Backoff.connect(longest: 2000)
+        let found = (0..<5).map { _ in delays.next(using: &random) }
         #expect(found.prefix(3) == [300, 600, 1200])
         #expect(found.dropFirst(3).allSatisfy { 1000...2000 ~= $0 })
         delays.reset()
-        #expect(delays.delay(using: &random) == 300)
+        #expect(delays.next(using: &random) == 300)
     }
 }

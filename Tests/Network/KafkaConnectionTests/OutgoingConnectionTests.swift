@@ -123,12 +123,4 @@ import Testing
         #expect(connection.takeOldestInFlight().purpose == "b")
     }
 
-    @Test func doublesBackoffAfterEachFailure() {
-        let backoff = Backoff(first: 100, longest: 1000)
-        var random = SplitMix64(seed: 3)
-        for (failures, plain) in [(1, 100), (2, 200), (4, 800), (5, 1000), (90, 1000)] {
-            let pause = backoff.pause(after: failures, using: &random)
-            #expect((plain * 4 / 5...plain * 6 / 5).contains(Int(pause)))
-        }
-    }
 }

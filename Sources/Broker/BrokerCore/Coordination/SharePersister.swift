@@ -79,7 +79,7 @@ private final class ShareStateCall: Resumable {
     /// The time after which the operation is not attempted again (monotonic ns).
     let deadline: Int64
     private let done: (ShareStateResult, ClockReading) -> Void
-    private var backoffMs: Int64 = 5
+    private var backoff = Backoff(first: 5, longest: 500)
 
     init(
         _ operation: ShareStateOperation, now: ClockReading,
@@ -125,8 +125,7 @@ private final class ShareStateCall: Resumable {
                 + "Check the partitions of \(TopicName.shareGroupState)."
             return done(.failure(.init(code: .coordinatorNotAvailable, message: message)), now)
         }
-        loop.delayed.resume(self, at: now.deadline(afterMs: backoffMs))
-        backoffMs = min(2 * backoffMs, 500)
+        loop.delayed.resume(self, at: now.deadline(afterMs: backoff.next()))
     }
 
     private func isRetriable(_ error: KafkaError, _ view: BrokerView) -> Bool {

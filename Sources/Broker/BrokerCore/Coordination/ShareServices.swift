@@ -119,7 +119,8 @@ private final class EndOffsetLookup: Resumable {
             for result in results { ends.merge(result) { $1 } }
             missing.removeAll { ends[$0] != nil }
             if missing.isEmpty || attempts == Self.maxAttempts { return done(ends, now) }
-            loop.delayed.resume(self, at: now.deadline(afterMs: 10 << attempts))
+            let delayMs = Backoff(first: 20, longest: .max).delay(after: attempts)
+            loop.delayed.resume(self, at: now.deadline(afterMs: delayMs))
         }
     }
 }

@@ -332,9 +332,9 @@ final class ReplicaFetcher: Resumable {
     }
 
     private func pauseMs(_ failures: Int, upTo limit: Int64, on loop: BrokerLoop) -> Int64 {
-        min(
-            FetcherBackoff.firstPauseMs << Int64(min(failures, 10)),
-            max(limit, loop.view.settings.replication.backoffMs))
+        let longest = max(limit, loop.view.settings.replication.backoffMs)
+        let backoff = Backoff(first: FetcherBackoff.firstPauseMs, longest: longest)
+        return backoff.delay(after: min(failures, 10) + 1)
     }
 
     /// Processes the response for one partition.

@@ -39,11 +39,10 @@ final class TieringContext {
 
     /// Returns the delay in ms before a retry, after `failures` consecutive failures.
     func backoffMs(afterFailures failures: Int) -> Int64 {
-        let factor = Int64(1) << min(max(0, failures - 1), 20)
-        let delay = min(
-            number(.remoteLogManagerTaskRetryBackoffMs).saturatingProduct(factor),
-            number(.remoteLogManagerTaskRetryBackoffMaxMs),
-            Int64(Int32.max))
+        let backoff = Backoff(
+            first: number(.remoteLogManagerTaskRetryBackoffMs),
+            longest: min(number(.remoteLogManagerTaskRetryBackoffMaxMs), Int64(Int32.max)))
+        let delay = backoff.delay(after: failures)
         let jitter = view.controller.brokerConfigs.real(.remoteLogManagerTaskRetryJitter)
         return max(1, Int64(Double(delay) * (1 + .random(in: -jitter...jitter, using: &random))))
     }

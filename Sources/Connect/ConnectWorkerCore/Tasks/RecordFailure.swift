@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The stage at which a record failed. Raw values are Kafka's names in dead letter headers.
 public enum RecordStage: String, Sendable {
     case transformation = "TRANSFORMATION"
@@ -46,27 +48,9 @@ public struct ErrorSettings: Sendable, Equatable {
     public init() {}
 }
 
-/// Exponential backoff that starts at 300 ms and doubles. Once that would exceed the maximum, each
-/// delay is random between half the maximum and the maximum, so that tasks do not all retry at
-/// once.
-public struct RetryDelays: Sendable {
-    private static let first: Int64 = 300
-    private let longest: Int64
-    private var next = first
-
-    /// - Parameter longest: the maximum delay in milliseconds.
-    public init(longest: Int64) { self.longest = max(1, longest) }
-
-    /// Returns the delay before the next attempt, in milliseconds.
-    public mutating func delay(using random: inout some RandomNumberGenerator) -> Int64 {
-        guard next <= longest else {
-            let shortest = (longest + 1) / 2
-            return Int64.random(in: shortest...longest, using: &random)
-        }
-        defer { next *= 2 }
-        return next
+extension Backoff {
+    /// Returns the backoff of Connect's retries, in milliseconds.
+    package static func connect(longest: Int64) -> Backoff {
+        Backoff(first: 300, longest: max(1, longest))
     }
-
-    /// Resets the backoff to its initial delay after a success.
-    public mutating func reset() { next = Self.first }
 }

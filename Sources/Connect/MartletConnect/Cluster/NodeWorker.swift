@@ -2,6 +2,7 @@ import ConnectCore
 import ConnectWorkerCore
 public import KafkaConfig
 import KafkaText
+import KafkaWire
 import Logging
 import MartletClient
 import Synchronization
@@ -86,7 +87,7 @@ public final class NodeWorker: Sendable {
         let properties = clients.merging(properties) { $1 }
         let starting = Task {
             defer { hasStarted.continuation.finish() }
-            var delays = RetryDelays(longest: 30_000)
+            var delays = Backoff.connect(longest: 30_000)
             var random = SystemRandomNumberGenerator()
             while !Task.isCancelled {
                 let outcome = await result {
@@ -94,7 +95,7 @@ public final class NodeWorker: Sendable {
                 }
                 if case .success(let worker) = outcome { return await take(worker, ready) }
                 guard case .failure(let error) = outcome, !Task.isCancelled else { return }
-                let delay = delays.delay(using: &random)
+                let delay = delays.next(using: &random)
                 log.error("cannot start the Connect worker, retrying in \(delay) ms: \(error)")
                 _ = await result { try await Task.sleep(for: .milliseconds(delay)) }
             }

@@ -1,5 +1,6 @@
 import ConnectWorkerCore
 import KafkaText
+import KafkaWire
 import MartletClient
 
 /// Zombie fencing (KIP-618). Before the tasks of an exactly-once source start, the leader fences
@@ -24,13 +25,13 @@ extension WorkerCluster {
 
     /// Retries indefinitely until all earlier tasks are fenced.
     private func fenceEarlierTasks(of name: String) async throws {
-        var delays = RetryDelays(longest: 10_000)
+        var delays = Backoff.connect(longest: 10_000)
         var random = SystemRandomNumberGenerator()
         while true {
             let outcome = await result { try await self.requestFencing(name) }
             guard case .failure(let error) = outcome else { return }
             try Task.checkCancellation()
-            let delay = delays.delay(using: &random)
+            let delay = delays.next(using: &random)
             log.warning(
                 """
                 cannot fence the previous tasks of connector \(name), retrying in \(delay) ms: \

@@ -4,6 +4,7 @@ import ConnectCore
 import ConnectWorkerCore
 import Foundation
 import KafkaSecurity
+import KafkaWire
 import Logging
 import MartletClient
 import SimpleHTTP
@@ -178,12 +179,12 @@ final class WorkerCluster: Sendable {
 
     /// Publishes task configs through the leader, retrying indefinitely.
     private func publish(_ name: String, _ tasks: [[String: String]], _ number: UInt64) async {
-        var delays = RetryDelays(longest: 10_000)
+        var delays = Backoff.connect(longest: 10_000)
         var random = SystemRandomNumberGenerator()
         while worker.update({ $0.awaitsTasks(name, number: number) }) {
             let outcome = await result { try await self.setTasks(name, tasks) }
             guard case .failure(let error) = outcome else { return }
-            let delay = delays.delay(using: &random)
+            let delay = delays.next(using: &random)
             log.info(
                 """
                 cannot write the task configs of connector \(name), retrying in \(delay) ms: \

@@ -1,6 +1,7 @@
 import ConnectCore
 import ConnectWorkerCore
 import KafkaText
+import KafkaWire
 import RegistryClient
 import Synchronization
 
@@ -141,7 +142,7 @@ extension TaskRun {
         with pipeline: inout RecordPipeline,
         _ body: (inout RecordPipeline) throws(RecordFailure) -> Value
     ) async throws -> Value {
-        var delays = RetryDelays(longest: errors.maxDelay)
+        var delays = Backoff.connect(longest: errors.maxDelay)
         while true {
             let failure: RecordFailure
             do throws(RecordFailure) { return try body(&pipeline) } catch { failure = error }

@@ -72,7 +72,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
 
     private func run(_ sink: Sink) async throws {
         var pipeline = task.pipeline
-        var delays = RetryDelays(longest: task.errors.maxDelay)
+        var delays = Backoff.connect(longest: task.errors.maxDelay)
         var pending = Pending()
         while !Task.isCancelled {
             await task.gate.pass()

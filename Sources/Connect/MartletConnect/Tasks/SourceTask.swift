@@ -1,5 +1,6 @@
 import ConnectCore
 import ConnectWorkerCore
+import KafkaWire
 import MartletClient
 import Synchronization
 
@@ -106,7 +107,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
     // MARK: Records
 
     private func send(allOf source: Source) async throws {
-        var delays = RetryDelays(longest: task.errors.maxDelay)
+        var delays = Backoff.connect(longest: task.errors.maxDelay)
         while !Task.isCancelled {
             do {
                 let offsets = try await task.offsets.offsets(of: task.id.connector)

@@ -1,6 +1,7 @@
 import ConnectCore
 import ConnectWorkerCore
 import KafkaConfig
+import KafkaWire
 import Logging
 import MartletClient
 
@@ -46,7 +47,7 @@ extension TaskRun {
     /// Creates the connector instance, retrying indefinitely on `RetriableError`.
     func connector<Kind: Connector>(_ type: Kind.Type) async throws -> Kind {
         let settings = try Kind.Settings(config: config)
-        var delays = RetryDelays(longest: errors.maxDelay)
+        var delays = Backoff.connect(longest: errors.maxDelay)
         while true {
             do { return try await Kind(settings, context) } catch let error as RetriableError {
                 try await wait(&delays, after: error)
@@ -55,9 +56,9 @@ extension TaskRun {
     }
 
     /// Backs off before a retry. Throws if the task is cancelled.
-    func wait(_ delays: inout RetryDelays, after error: RetriableError) async throws {
+    func wait(_ delays: inout Backoff, after error: RetriableError) async throws {
         var random = SystemRandomNumberGenerator()
-        let delay = delays.delay(using: &random)
+        let delay = delays.next(using: &random)
         let reason = secrets.hide(error.description)
         log.warning("task \(id) hit a retriable error, retrying in \(delay) ms: \(reason)")
         retries.show(reason, retryingIn: .milliseconds(delay))

@@ -1,6 +1,7 @@
 import ClientCore
 import ConnectCore
 import ConnectWorkerCore
+import KafkaWire
 import MartletClient
 import Synchronization
 
@@ -126,7 +127,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     // MARK: Records
 
     private func write(allOf source: Source) async throws {
-        var delays = RetryDelays(longest: task.errors.maxDelay)
+        var delays = Backoff.connect(longest: task.errors.maxDelay)
         while !Task.isCancelled {
             do {
                 let offsets = try await takeover.offsets.offsets(of: task.id.connector)

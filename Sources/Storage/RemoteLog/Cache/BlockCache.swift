@@ -58,7 +58,7 @@ final class BlockCache {
     /// Evicted blocks whose files are still to be closed, which takes time for large ones.
     private var evicted: [CachedBlock] = []
     private var isThrottled = false
-    private var retryDelay = RetryDelay()
+    private var retryDelay = Backoff.download
 
     init(_ settings: CacheSettings, _ scheduler: StoreScheduler, host: any CacheHost) {
         (self.settings, self.scheduler) = (settings, scheduler)

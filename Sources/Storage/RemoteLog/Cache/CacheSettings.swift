@@ -94,16 +94,7 @@ enum ReadStall: Error {
     case failed(StoreError)
 }
 
-/// The delay before a download is repeated while the store is unavailable.
-struct RetryDelay {
-    private var failures = 0
-
-    /// Returns the delay in ms after another failure.
-    mutating func next() -> Int64 {
-        failures += 1
-        return 50 << Int64(min(failures, 6) - 1)
-    }
-
-    /// Records a response from the store.
-    mutating func reset() { failures = 0 }
+extension Backoff {
+    /// The delays in ms before a download is repeated while the store is unavailable.
+    static var download: Backoff { Backoff(first: 50, longest: 1600) }
 }

@@ -36,7 +36,7 @@ final class IndexCache {
     private var ready: [(key: Key, bytes: Int)] = []
     private var memoryBytes = 0
     private var isExpiring = false
-    private var retryDelay = RetryDelay()
+    private var retryDelay = Backoff.download
 
     init(_ scheduler: StoreScheduler, host: any CacheHost) {
         self.scheduler = scheduler
