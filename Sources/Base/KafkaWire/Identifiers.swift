@@ -9,6 +9,10 @@ public struct Offset: RawRepresentable, Hashable, Comparable, Sendable {
     @inlinable public static func + (a: Offset, count: Int64) -> Offset {
         Offset(a.rawValue + count)
     }
+    /// Returns the offset `count` records earlier. Traps on overflow.
+    @inlinable public static func - (a: Offset, count: Int64) -> Offset {
+        Offset(a.rawValue - count)
+    }
     /// Returns the number of offsets by which `a` is ahead of `b`.
     @inlinable public static func - (a: Offset, b: Offset) -> Int64 { a.rawValue - b.rawValue }
 }

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// Brokers sorted by a key, and by index among equal keys. Finding the most or least loaded broker
 /// after a move therefore needs no scan of all brokers.
 struct BrokerOrder {
@@ -26,20 +28,6 @@ struct BrokerOrder {
     }
 
     private func position(of broker: Int, _ key: Double) -> Int {
-        entries.prefixLength { $0.key < key || ($0.key == key && $0.broker < broker) }
-    }
-}
-
-extension Array {
-    /// Returns the number of leading elements that satisfy `predicate`, by binary search. All
-    /// matching elements must precede the others.
-    func prefixLength(where predicate: (Element) -> Bool) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if predicate(self[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
+        entries.partitionPoint { $0.key < key || ($0.key == key && $0.broker < broker) }
     }
 }

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// One pass that moves replicas until every participating broker's bytes or replica count is in the
 /// balanced range, or no move helps.
 ///
@@ -110,12 +112,12 @@ struct LoadPass {
             sizes.gain(of: partition, from: source, to: target, state) < -1
         }
         var end = movable.count
-        if measure.kind == .bytes { end = movable.prefixLength { state.partitions[$0].size > 0 } }
+        if measure.kind == .bytes { end = movable.partitionPoint { state.partitions[$0].size > 0 } }
         guard end > 0, !isTooLarge(movable[end - 1]) else { return 0..<0 }
         // Replica counts change by the same amount with any partition.
         guard bytes == nil || measure.gain(of: movable[0], from: source, to: target, state) >= 1
         else { return 0..<0 }
-        return min(end, movable.prefixLength(where: isTooLarge))..<end
+        return min(end, movable.partitionPoint(where: isTooLarge))..<end
     }
 
     /// Selects the replica to move between two brokers: the cheapest to copy that brings both into
@@ -143,11 +145,11 @@ struct LoadPass {
         let room = measure.mean - measure.load(of: target, state)
         // Replicas are sorted largest first. Count the leading ones that would take a broker past
         // the mean, and those that are large enough to bring both brokers into the balanced range.
-        let fitting = movable.prefixLength { partition in
+        let fitting = movable.partitionPoint { partition in
             measure.load(of: partition, on: source, state) > surplus
                 || measure.load(of: partition, on: target, state) > room
         }
-        let enough = movable.prefixLength { partition in
+        let enough = movable.partitionPoint { partition in
             measure.load(of: partition, on: source, state) >= excess
                 && measure.load(of: partition, on: target, state) >= shortage
         }

@@ -165,8 +165,8 @@ struct ReplicaDistribution {
         bytes[target] += partitions[partition].size
         replicaCounts[source] -= 1
         replicaCounts[target] += 1
-        let old = movable[source].prefixLength { $0 < partition }
-        let new = movable[target].prefixLength { $0 < partition }
+        let old = movable[source].partitionPoint { $0 < partition }
+        let new = movable[target].partitionPoint { $0 < partition }
         movable[source].remove(at: old)
         movable[target].insert(partition, at: new)
         guard place == 0 else { return }

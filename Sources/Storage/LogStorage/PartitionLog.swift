@@ -168,13 +168,7 @@ public final class PartitionLog {
     public func closeIdleFiles() { for segment in segments { segment.closeFiles() } }
 
     func segmentIndex(of offset: Offset) -> Int {
-        var low = 0
-        var high = segments.count - 1
-        while low < high {
-            let middle = (low + high + 1) / 2
-            if segments[middle].baseOffset <= offset { low = middle } else { high = middle - 1 }
-        }
-        return low
+        (1..<segments.count).partitionPoint { segments[$0].baseOffset <= offset } - 1
     }
 
     /// Runs an operation that must not fail midway. Any error marks the log as failed.

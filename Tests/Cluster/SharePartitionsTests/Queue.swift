@@ -82,7 +82,7 @@ final class Queue {
         var selection = core.select(request)
         while !selection.isComplete, core.mayReadAhead {
             let offset = core.readOffset
-            let next = log.bisect { $0.batch.offsets.upperBound > offset }
+            let next = log.partitionPoint { $0.batch.offsets.upperBound <= offset }
             guard next < log.count,
                 core.admit(log[next].batch, records: log[next].records, now: now)
             else { break }

@@ -168,7 +168,7 @@ import Testing
             zip(log.segments, log.segments.dropFirst()).first {
                 try $0.nextOffset() + 1 < $1.baseOffset
             })
-        let end = after.baseOffset + -1
+        let end = after.baseOffset - 1
         #expect(try before.nextOffset() < end)
         try log.truncate(to: end)
         #expect(log.logEndOffset == end)

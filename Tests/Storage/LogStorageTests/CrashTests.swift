@@ -205,7 +205,7 @@ extension CrashTests.Script {
             try log.flush()
             log.pass(30)
             if round % 2 == 0 {
-                try log.deleteRecords(before: log.expectedEnd + -5)
+                try log.deleteRecords(before: log.expectedEnd - 5)
             } else {
                 try log.checkpoint()
             }

@@ -76,12 +76,12 @@ import Testing
         let files = try TestLog.fileSystem()
         let log = try filledLog(files)
         let last = log.active
-        let found = try #require(try last.batch(holding: log.logEndOffset + -1))
+        let found = try #require(try last.batch(holding: log.logEndOffset - 1))
         let end = missing == 0 ? found.position : found.end - missing
         try last.file().truncate(to: end)
         if missing == 0 { try last.file().truncate(to: found.end + 5000) }
         let recovered = try TestLog.open(files.afterKill())
-        #expect(recovered.logEndOffset == log.logEndOffset + -1)
+        #expect(recovered.logEndOffset == log.logEndOffset - 1)
         #expect(recovered.setAside == nil)
     }
 

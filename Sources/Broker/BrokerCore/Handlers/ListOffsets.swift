@@ -253,7 +253,7 @@ private struct OffsetLookup: Sendable {
         // A follower may skip only what local retention may delete. Apache Kafka can still discard
         // the adopted segments that no confirmed catalog lists.
         if isReplica { end = min(end, max(log.uploadedEnd ?? .zero, log.localStartOffset)) }
-        return at(isLast ? end + -1 : max(end, log.logStartOffset), in: log)
+        return at(isLast ? end - 1 : max(end, log.logStartOffset), in: log)
     }
 
     private func at(_ offset: Offset, in log: PartitionLog) -> TimestampedOffset {

@@ -520,7 +520,7 @@ final class ReplicaFetcher: Resumable {
         leader.offsets([.latest, .earliest], on: loop) { [weak self, unowned loop] found, now in
             guard let self, self.isUnchanged(partition, in: .comparing) else { return }
             let (end, last) = partition.cell.locked {
-                ($0.log.logEndOffset, $0.log.epoch(of: $0.log.logEndOffset + -1))
+                ($0.log.logEndOffset, $0.log.epoch(of: $0.log.logEndOffset - 1))
             }
             switch (found[.earliest]?.offset, found[.latest]?.offset) {
             case (_?, let latest?) where latest < end:

@@ -173,12 +173,8 @@ extension ClusterSnapshot {
 
     /// Returns the registered broker with this ID, by binary search.
     func broker(_ id: Int32) -> Broker? {
-        var (low, high) = (0, brokers.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if brokers[middle].id < id { low = middle + 1 } else { high = middle }
-        }
-        return low < brokers.count && brokers[low].id == id ? brokers[low] : nil
+        let index = brokers.partitionPoint { $0.id < id }
+        return index < brokers.count && brokers[index].id == id ? brokers[index] : nil
     }
 
     /// The time between the two samples, formatted in seconds.

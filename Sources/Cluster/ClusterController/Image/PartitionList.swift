@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The partitions of a topic, in ascending order of their numbers.
 ///
 /// They are stored in a radix tree, so that a change to a copy clones only 16 partitions and the
@@ -70,7 +72,7 @@ public struct PartitionList: Equatable, Sendable {
     /// Returns the index of the first partition whose number is `number` or greater.
     func position(of number: Int32) -> Int {
         guard hasGaps else { return Swift.min(Swift.max(Int(number), 0), count) }
-        return partitionPoint(in: indices) { self[$0].id < number }
+        return indices.partitionPoint { self[$0].id < number }
     }
 
     /// Returns the partition with this number, or `nil`.

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// An ordered dictionary whose copies are cheap to change: a B+ tree in which a write to a copy
 /// clones only the nodes on the path to the key.
 ///
@@ -69,12 +71,12 @@ extension SortedMap {
 
         /// Returns the index of the first entry whose key is `key` or greater.
         func position(of key: Key) -> Int {
-            partitionPoint(in: entries.indices) { entries[$0].key < key }
+            entries.partitionPoint { $0.key < key }
         }
 
         /// Returns the index of the child that covers `key`.
         func child(for key: Key) -> Int {
-            partitionPoint(in: 1..<children.count) { children[$0].lowerBound <= key } - 1
+            (1..<children.count).partitionPoint { children[$0].lowerBound <= key } - 1
         }
 
         private func index(of key: Key) -> Int? {
@@ -187,16 +189,4 @@ extension SortedMap: Equatable where Value: Equatable {
     public static func == (a: SortedMap, b: SortedMap) -> Bool {
         a.count == b.count && a.elementsEqual(b) { $0.key == $1.key && $0.value == $1.value }
     }
-}
-
-/// Returns the first index of `range` for which `isBefore` is `false`, by binary search, or the
-/// range's upper bound if there is none.
-@inline(__always)
-func partitionPoint(in range: Range<Int>, _ isBefore: (Int) -> Bool) -> Int {
-    var (low, high) = (range.lowerBound, range.upperBound)
-    while low < high {
-        let middle = (low + high) / 2
-        if isBefore(middle) { low = middle + 1 } else { high = middle }
-    }
-    return low
 }

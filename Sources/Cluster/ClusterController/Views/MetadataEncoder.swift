@@ -113,7 +113,7 @@ public struct MetadataEncoder: Sendable {
         // Broker ids are usually consecutive.
         let guess = Int(broker) - Int(statuses[0].id)
         if statuses.indices.contains(guess), statuses[guess].id == broker { return guess }
-        let index = partitionPoint(in: statuses.indices) { statuses[$0].id < broker }
+        let index = statuses.partitionPoint { $0.id < broker }
         return index < statuses.count && statuses[index].id == broker ? index : nil
     }
 }

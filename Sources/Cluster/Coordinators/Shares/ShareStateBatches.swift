@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaWire
 
 /// The fields of a range in the requests, responses and records that carry share state.
 protocol ShareStateBatchFields {
@@ -89,11 +90,6 @@ extension [ShareStateBatch] {
     }
 
     private func firstIndex(endingAtOrAfter offset: Int64) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self[middle].lastOffset < offset { low = middle + 1 } else { high = middle }
-        }
-        return low
+        partitionPoint { $0.lastOffset < offset }
     }
 }

@@ -40,7 +40,7 @@ extension QuorumReplica {
     }
 
     private func newHistoryCheck() throws(QuorumError) -> HistoryCheck {
-        let last = committedEnd + -1
+        let last = committedEnd - 1
         guard last >= log.startOffset, last < endOffset else {
             return HistoryCheck(offset: last, epoch: log.epoch(before: committedEnd))
         }

@@ -29,7 +29,7 @@ struct CommitState {
 
     /// Replaces the state with a snapshot of the records below `end`.
     mutating func install(_ contents: SnapshotContents, upTo end: Offset) {
-        controls.replace(with: contents, at: end + -1)
+        controls.replace(with: contents, at: end - 1)
         uncommitted = []
         highWatermark = max(highWatermark, end)
         bytesSinceSnapshot = 0

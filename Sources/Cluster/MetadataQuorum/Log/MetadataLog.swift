@@ -89,7 +89,7 @@ final class MetadataLog {
     }
     /// Returns the epoch of the record before `offset`.
     func epoch(before offset: Offset) -> LeaderEpoch {
-        let epoch = log.epoch(of: offset + -1)
+        let epoch = log.epoch(of: offset - 1)
         return epoch == .none ? snapshots.last { $0.endOffset <= offset }?.epoch ?? epoch : epoch
     }
 

@@ -37,16 +37,7 @@ struct ObserverFetches {
     }
 
     mutating func park(_ fetch: ParkedFetch) {
-        var (low, high) = (0, waiting.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if waiting[middle].deadline <= fetch.deadline {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        waiting.insert(fetch, at: low)
+        waiting.insert(fetch, at: waiting.partitionPoint { $0.deadline <= fetch.deadline })
     }
 
     /// Marks all fetches as due if a round is, or else those that have expired.

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The extent of a batch in a share-partition's log.
 public struct IndexedBatch: Equatable, Sendable {
     /// The offsets that the batch covers, including those that compaction has removed from it.
@@ -53,7 +55,7 @@ public struct BatchIndex {
 
     /// Returns the batch that contains an unfinished offset, or `nil` if it has not been read.
     public func batch(containing offset: Int64) -> IndexedBatch? {
-        let index = batches.bisect { $0.offsets.upperBound > offset }
+        let index = batches.partitionPoint { $0.offsets.upperBound <= offset }
         return index < batches.count && batches[index].offsets.contains(offset)
             ? batches[index] : nil
     }

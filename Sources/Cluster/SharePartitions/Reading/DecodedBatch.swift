@@ -209,7 +209,7 @@ public final class DecodedBatch {
             let own = offsets.clamped(to: base..<base + Int64(records.count))
             return Int(own.lowerBound - base)..<Int(own.upperBound - base)
         }
-        let first = records.bisect { base + Int64($0.offsetDelta) >= offsets.lowerBound }
-        return first..<records.bisect { base + Int64($0.offsetDelta) >= offsets.upperBound }
+        let first = records.partitionPoint { base + Int64($0.offsetDelta) < offsets.lowerBound }
+        return first..<records.partitionPoint { base + Int64($0.offsetDelta) < offsets.upperBound }
     }
 }

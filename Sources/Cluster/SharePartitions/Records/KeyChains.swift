@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The unfinished records of each key in offset order. Only the first of a chain may be delivered.
 ///
 /// Keys are represented by 64-bit hashes. A collision joins two chains, which costs parallelism but
@@ -82,6 +84,6 @@ struct KeyChains {
         // The newest links usually have consecutive offsets.
         let guess = links.count - 1 - Int(last.offset - offset)
         if guess >= 0, links[guess].offset == offset { return guess }
-        return links.bisect { $0.offset >= offset }
+        return links.partitionPoint { $0.offset < offset }
     }
 }

@@ -78,16 +78,3 @@ struct RecordRun: Equatable {
         isRejected = false
     }
 }
-
-extension RandomAccessCollection where Index == Int {
-    /// Returns the index of the first element that satisfies `predicate`, or `endIndex`. All later
-    /// elements must satisfy it too.
-    @inline(__always) func bisect(_ predicate: (Element) -> Bool) -> Int {
-        var (low, high) = (startIndex, endIndex)
-        while low < high {
-            let middle = (low + high) / 2
-            if predicate(self[middle]) { high = middle } else { low = middle + 1 }
-        }
-        return low
-    }
-}

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// The unfinished offsets of a share-partition, as runs in offset order.
 ///
 /// Finished offsets are absent. The last run extends to `Int64.max` and stands for the records that
@@ -129,8 +131,8 @@ struct RunTable {
         {
             return (hint.block, index)
         }
-        let block = blocks.bisect { $0.end > offset }
-        return (block, blocks[block].runs.bisect { $0.end > offset })
+        let block = blocks.partitionPoint { $0.end <= offset }
+        return (block, blocks[block].runs.partitionPoint { $0.end <= offset })
     }
 
     /// Returns the run that contains `offset`, or else the next one. `offset` must be below

@@ -1,4 +1,5 @@
 import KafkaText
+import KafkaWire
 
 /// Semantic checks on a file, limited to errors that would affect its users.
 struct ProtobufChecks {
@@ -129,12 +130,8 @@ private struct ReservedFields {
     }
 
     func contains(_ field: ProtobufField) -> Bool {
-        var (low, high) = (0, ranges.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if ranges[middle].contains(field.number) { return true }
-            if ranges[middle].upperBound < field.number { low = middle + 1 } else { high = middle }
-        }
+        let index = ranges.partitionPoint { $0.upperBound < field.number }
+        if index < ranges.count, ranges[index].contains(field.number) { return true }
         return names.contains(field.name)
     }
 }

@@ -1,3 +1,4 @@
+import KafkaWire
 import MartletClient
 import TierQueries
 
@@ -101,12 +102,8 @@ struct ClusterSnapshot: Sendable {
     }
 
     func topic(_ name: String) -> Topic? {
-        var (low, high) = (0, topics.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if topics[middle].name < name { low = middle + 1 } else { high = middle }
-        }
-        return low < topics.count && topics[low].name == name ? topics[low] : nil
+        let index = topics.partitionPoint { $0.name < name }
+        return index < topics.count && topics[index].name == name ? topics[index] : nil
     }
 }
 

@@ -127,7 +127,7 @@ extension PartitionLog {
                     + "(\(config.segmentBytes))")
         }
         var info = AppendInfo(
-            baseOffset: baseOffset, lastOffset: staged.nextOffset + -1,
+            baseOffset: baseOffset, lastOffset: staged.nextOffset - 1,
             logAppendTime: config.timestampType == .logAppendTime ? now : -1)
         info.rolled = try write(
             batches.bytes, from: baseOffset, staged, now, mayDefer: rules.mayDeferWrite)
@@ -238,7 +238,7 @@ extension PartitionLog {
             {
                 break
             }
-            let previous = first == nil ? epochs.cache.epoch(of: logEndOffset + -1) : epoch
+            let previous = first == nil ? epochs.cache.epoch(of: logEndOffset - 1) : epoch
             try check(header, follows: staged.nextOffset, in: lastEpoch == nil ? .none : previous)
             if first == nil {
                 first = header.baseOffset
@@ -267,7 +267,7 @@ extension PartitionLog {
         manifest.allowGaps(below: denseFrom)
         for entry in newEpochs { epochs.assign(entry.epoch, at: entry.startOffset) }
         return (
-            AppendInfo(baseOffset: first, lastOffset: staged.nextOffset + -1, rolled: rolled),
+            AppendInfo(baseOffset: first, lastOffset: staged.nextOffset - 1, rolled: rolled),
             position
         )
     }
@@ -294,16 +294,16 @@ extension PartitionLog {
         mayDefer: Bool = false
     ) throws(AppendError) -> Bool {
         let nextOffset = staged.nextOffset
-        let segmentBase = baseOfSegment(from: first, to: nextOffset + -1)
-        guard nextOffset + -1 - segmentBase <= LogSegment.maxOffsetSpan else {
+        let segmentBase = baseOfSegment(from: first, to: nextOffset - 1)
+        guard nextOffset - 1 - segmentBase <= LogSegment.maxOffsetSpan else {
             throw .kafka(
                 .recordListTooLarge,
-                "offsets \(first) to \(nextOffset + -1) span more than one segment can hold")
+                "offsets \(first) to \(nextOffset - 1) span more than one segment can hold")
         }
         var isIntact = true
         do throws(FileError) {
             let rolled = try rollIfNeeded(
-                bytes.byteCount, at: segmentBase, nextOffset + -1, staged.maxTimestamp, now)
+                bytes.byteCount, at: segmentBase, nextOffset - 1, staged.maxTimestamp, now)
             if staged.producers.hasAbort { try active.prepareForAbort() }
             try active.append(bytes, mayDefer: mayDefer, isIntact: &isIntact)
             isIntact = false

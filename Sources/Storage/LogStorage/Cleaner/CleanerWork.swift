@@ -188,7 +188,7 @@ public final class CleanerWork {
         walk.close()
         // Advance the offset map to the segment's end: any offsets missing there were removed by an
         // earlier pass.
-        map.advance(to: end(of: index) + -1)
+        map.advance(to: end(of: index) - 1)
         state = .mapping(index: index + 1, walk: nil)
         return .again(bytes: bytes)
     }

@@ -90,8 +90,8 @@ public final class LogMove {
         let start = max(source.localStartOffset, copy.localStartOffset)
         guard end > start else { return true }
         do throws(LogError) {
-            let last = try copy.header(at: end + -1)
-            return try last == source.header(at: end + -1)
+            let last = try copy.header(at: end - 1)
+            return try last == source.header(at: end - 1)
         } catch {
             return false
         }

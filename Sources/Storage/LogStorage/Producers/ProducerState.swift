@@ -13,7 +13,7 @@ public struct ProducerBatch: Equatable, Sendable {
     public var firstSequence: Int32 {
         Int32(truncatingIfNeeded: (Int64(lastSequence) - Int64(offsetDelta)) & 0x7FFF_FFFF)
     }
-    public var firstOffset: Offset { lastOffset + -Int64(offsetDelta) }
+    public var firstOffset: Offset { lastOffset - Int64(offsetDelta) }
 }
 
 /// A log's state for one idempotent or transactional producer (KIP-98).

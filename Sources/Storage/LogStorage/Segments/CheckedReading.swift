@@ -38,7 +38,7 @@ extension LogSegment {
     /// its predecessor.
     private func search(for offset: Offset, _ order: BatchOrder) throws(FileError) -> Found? {
         let index = try loadedIndexes().offset
-        let entry = try index.entry(atOrBelow: offset + -1)
+        let entry = try index.entry(atOrBelow: offset - 1)
         var (order, start) = (order, 0)
         if entry >= 0 {
             start = try index.position(entry)
@@ -58,7 +58,7 @@ extension LogSegment {
     /// Returns the batch that contains `offset` if the index confirms it. It may follow damage.
     private func indexedBatch(holding offset: Offset) throws(FileError) -> Found? {
         let index = try loadedIndexes().offset
-        let entry = try index.entry(atOrBelow: offset + -1) + 1
+        let entry = try index.entry(atOrBelow: offset - 1) + 1
         guard entry < index.count else { return nil }
         let position = try index.position(entry)
         guard let header = try header(at: position), header.baseOffset <= offset,

@@ -34,7 +34,7 @@ struct OffsetIndex {
 
     /// Drops the entries at or above `offset`.
     func truncate(to offset: Offset) throws(FileError) {
-        try file.truncate(toCount: try entry(atOrBelow: offset + -1) + 1)
+        try file.truncate(toCount: try entry(atOrBelow: offset - 1) + 1)
     }
 }
 

@@ -74,7 +74,7 @@ final class BlockCache {
     /// of the entry after that.
     func entries(around position: Int, of source: StoredSegment) -> (Entry?, next: Int) {
         let all = entries[source.id] ?? []
-        let count = all.prefixLength { $0.range.lowerBound <= position }
+        let count = all.partitionPoint { $0.range.lowerBound <= position }
         return (
             count > 0 ? all[count - 1] : nil,
             count < all.count ? all[count].range.lowerBound : source.segment.size
@@ -91,7 +91,7 @@ final class BlockCache {
     /// Queues a range that no entry overlaps. The caller pins it, and then calls `startDownloads`.
     func add(_ range: Range<Int>, of source: StoredSegment) -> Entry {
         let entry = Entry(source, range, charge: max(range.count, settings.minBlockBytes))
-        let index = entries[source.id]?.prefixLength { $0.range.lowerBound < range.lowerBound }
+        let index = entries[source.id]?.partitionPoint { $0.range.lowerBound < range.lowerBound }
         entries[source.id, default: []].insert(entry, at: index ?? 0)
         queue.append(entry)
         return entry

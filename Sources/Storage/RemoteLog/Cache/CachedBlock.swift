@@ -80,7 +80,7 @@ package final class CachedBlock: Sendable {
 
     /// Returns the index of the last mark that `accepts`, which holds for a prefix, or else 0.
     private func lastMark(where accepts: (Boundary) -> Bool) -> Int {
-        max(0, marks.prefixLength(where: accepts) - 1)
+        max(0, marks.partitionPoint(where: accepts) - 1)
     }
 
     /// Returns all boundaries from a mark up to and including the next one.
@@ -130,17 +130,5 @@ package final class CachedBlock: Sendable {
             }
         }
         return found
-    }
-}
-
-extension Array {
-    /// Returns the number of leading elements that `accepts`, which must hold for a prefix.
-    func prefixLength(where accepts: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if accepts(self[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }

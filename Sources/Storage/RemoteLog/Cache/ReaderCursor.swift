@@ -129,7 +129,7 @@ final class ReaderCursor {
             let margin = segment.indexChecksums == nil ? 1 : 0
             let latest = timestamp.saturatingDifference(1)
             if let earlier = times.value(atOrBelow: latest, margin: margin) {
-                offset = max(offset, min(Offset(earlier), segment.used.upperBound + -1))
+                offset = max(offset, min(Offset(earlier), segment.used.upperBound - 1))
             }
         }
         if let cached = blocks.position(of: offset, in: source) { return cached }

@@ -36,13 +36,13 @@ struct RemoteIndex: Sendable {
     /// Returns the value of the last point whose key is at most `key`, or of the point that is
     /// `margin` before it.
     func value(atOrBelow key: Int64, margin: Int = 0) -> Int64? {
-        let count = points.prefixLength { $0.key <= key } - margin
+        let count = points.partitionPoint { $0.key <= key } - margin
         return count > 0 ? points[count - 1].value : nil
     }
 
     /// Returns the first value that is at least `value`.
     func firstValue(from value: Int64) -> Int64? {
-        let count = points.prefixLength { $0.value < value }
+        let count = points.partitionPoint { $0.value < value }
         return count < points.count ? points[count].value : nil
     }
 

@@ -62,7 +62,7 @@ struct AbortSearch {
 
     init(_ offsets: Range<Offset>, in catalog: Catalog) {
         (self.catalog, self.offsets) = (catalog, offsets)
-        index = catalog.segments.prefixLength { $0.used.upperBound <= offsets.lowerBound }
+        index = catalog.segments.partitionPoint { $0.used.upperBound <= offsets.lowerBound }
     }
 
     /// Continues the search until it is complete or reaches the catalog's end.
@@ -89,7 +89,7 @@ struct AbortSearch {
     /// - Parameter used: markers outside this range are duplicates, or were lost in an election.
     private mutating func add(_ entries: [AbortedTransaction], used: Range<Offset>) {
         let start = max(offsets.lowerBound, used.lowerBound)
-        for entry in entries[entries.prefixLength(where: { $0.lastOffset < start })...] {
+        for entry in entries[entries.partitionPoint(where: { $0.lastOffset < start })...] {
             guard !isComplete, entry.lastOffset < used.upperBound else { return }
             if entry.firstOffset < offsets.upperBound { found.append(entry) }
             isComplete = entry.lastStableOffset >= offsets.upperBound

@@ -101,7 +101,7 @@ extension [RemoteSegment] {
 
     /// Returns the index of the segment that is used for `offset`. The segments must be ascending.
     func index(holding offset: Offset) -> Int? {
-        let index = prefixLength { $0.used.upperBound <= offset }
+        let index = partitionPoint { $0.used.upperBound <= offset }
         return index < count && self[index].used.contains(offset) ? index : nil
     }
 }

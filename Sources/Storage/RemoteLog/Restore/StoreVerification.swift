@@ -183,7 +183,7 @@ package final class StoreVerification {
         report.bytes += segment.size
         let absent = segment.objectKeys.filter { sizes[$0] == nil }
         for key in absent {
-            let detail = "offsets \(segment.used.lowerBound) to \(segment.used.upperBound + -1)"
+            let detail = "offsets \(segment.used.lowerBound) to \(segment.used.upperBound - 1)"
             suspects.append(Finding(kind: .missing, key: key, detail: detail))
         }
         guard absent.isEmpty else { return then(.success(())) }

@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// A set of keys in the order of their serialized bytes. It is a list of sorted pages, so that an
 /// insertion moves at most one page's entries.
 @usableFromInline struct KeyIndex<Key> {
@@ -13,16 +15,7 @@
     /// position is the end of the last page.
     private func position(of bytes: [UInt8]) -> (page: Int, index: Int) {
         func firstIndex(below count: Int, _ key: (Int) -> [UInt8]) -> Int {
-            var (low, high) = (0, count)
-            while low < high {
-                let middle = (low + high) / 2
-                if key(middle).lexicographicallyPrecedes(bytes) {
-                    low = middle + 1
-                } else {
-                    high = middle
-                }
-            }
-            return low
+            (0..<count).partitionPoint { key($0).lexicographicallyPrecedes(bytes) }
         }
         guard !pages.isEmpty else { return (0, 0) }
         let page = firstIndex(below: pages.count - 1) { pages[$0][pages[$0].count - 1].bytes }

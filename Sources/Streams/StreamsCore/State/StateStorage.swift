@@ -1,3 +1,5 @@
+import KafkaWire
+
 /// Persistent storage for a task's state stores, which may exceed memory and outlive the process.
 ///
 /// Keys and values are bytes, and keys are ordered lexicographically. Only one task uses it at a
@@ -46,16 +48,8 @@ public final class MemoryStorage: StateStorage {
     ) throws {
         let keys = sorted ?? entries.keys.sorted { $0.lexicographicallyPrecedes($1) }
         sorted = keys
-        var (low, high) = (0, keys.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if keys[middle].lexicographicallyPrecedes(first) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        for key in keys[low...] {
+        let start = keys.partitionPoint { $0.lexicographicallyPrecedes(first) }
+        for key in keys[start...] {
             guard let value = entries[key], try body(key.span, value.span) else { return }
         }
     }

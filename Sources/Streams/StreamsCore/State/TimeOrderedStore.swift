@@ -37,12 +37,7 @@ import KafkaWire
         @inlinable func index(from moment: TimeAndRank) -> Int {
             // Most lookups are for the end.
             if entries.isEmpty || self.moment(entries.count - 1) < moment { return entries.count }
-            var (low, high) = (0, entries.count - 1)
-            while low < high {
-                let middle = (low + high) / 2
-                if self.moment(middle) < moment { low = middle + 1 } else { high = middle }
-            }
-            return low
+            return (0..<entries.count - 1).partitionPoint { self.moment($0) < moment }
         }
 
         /// Returns the index of the entry at `moment`, or `nil` if there is none.

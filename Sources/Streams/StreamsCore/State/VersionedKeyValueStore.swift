@@ -31,12 +31,7 @@ import KafkaWire
         @inlinable func count(upTo time: Int64) -> Int {
             // Most lookups are for the end.
             if let last = all.last, last.from <= time { return all.count }
-            var (low, high) = (0, all.count)
-            while low < high {
-                let middle = (low + high) / 2
-                if all[middle].from <= time { low = middle + 1 } else { high = middle }
-            }
-            return low
+            return all.partitionPoint { $0.from <= time }
         }
     }
 

@@ -229,16 +229,7 @@ private struct BatchTable {
 
     /// Returns the first batch whose last offset is at least `offset`.
     func first(lastOffsetFrom offset: Int64) -> RecordBatchHeader? {
-        var low = 0
-        var high = headers.count
-        while low < high {
-            let middle = (low + high) / 2
-            if headers[middle].lastOffset.rawValue < offset {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low < headers.count ? headers[low] : nil
+        let index = headers.partitionPoint { $0.lastOffset.rawValue < offset }
+        return index < headers.count ? headers[index] : nil
     }
 }

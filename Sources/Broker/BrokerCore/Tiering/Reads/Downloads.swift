@@ -159,12 +159,12 @@ final class Downloads {
         then: @escaping (Result<TimestampedOffset?, RemoteReadError>) -> Void
     ) {
         let end = local.head.upperBound
-        withCatalog(of: cell, at: end + -1, deadlineMs: deadlineMs, then: then) {
+        withCatalog(of: cell, at: end - 1, deadlineMs: deadlineMs, then: then) {
             [unowned self] remote, tiers, done in
             let catalog = remote.catalog
             let start = max(tiers.head.lowerBound, catalog.logStartOffset)
             guard start < end else { return done(.success(nil)) }
-            for offset in [start, end + -1] where catalog.segmentIndex(of: offset) == nil {
+            for offset in [start, end - 1] where catalog.segmentIndex(of: offset) == nil {
                 return done(.failure(Self.notListed(offset)))
             }
             lookupCount += 1

@@ -150,7 +150,7 @@ struct ReplicaSurvey: Sendable {
         // The age and size of the oldest records must be known first (KAFKA-20732).
         if localStart > start {
             guard catalog?.segmentIndex(of: start) != nil,
-                catalog?.segmentIndex(of: localStart + -1) != nil
+                catalog?.segmentIndex(of: localStart - 1) != nil
             else { return nil }
         }
         let retention = TotalRetention(

@@ -94,7 +94,7 @@ final class UploadPlanner {
             let upload = SegmentUpload(
                 segment, of: cell, writer: writer, isBackup: isBackup, services)
             uploads[segment.offsets.lowerBound] = upload
-            let existing = plan.draft.segment(holding: segment.offsets.upperBound + -1)
+            let existing = plan.draft.segment(holding: segment.offsets.upperBound - 1)
             services.uploads.run { [self] release in
                 upload.run(unlessIdenticalTo: existing) { [self] outcome in
                     complete(upload, outcome)

@@ -169,7 +169,7 @@ struct RestorePlanner {
                     return nil
                 }
                 return "the abandoned offsets \(first.used.lowerBound) to "
-                    + "\(last.used.upperBound + -1) of \(catalog.topic)-\(catalog.partition), "
+                    + "\(last.used.upperBound - 1) of \(catalog.topic)-\(catalog.partition), "
                     + "starting in \(first.logKey): an unclean election or a lost disk replaced "
                     + "them, and docs/operations/restore.md describes how to recover them"
             }
