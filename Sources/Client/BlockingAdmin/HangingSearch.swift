@@ -36,13 +36,10 @@ package struct HangingSearch {
     private func candidates(
         _ partitions: [TopicPartition], _ cluster: AdminSession
     ) throws -> [HangingTransaction] {
-        var rest = partitions[...]
         var candidates: [HangingTransaction] = []
         // The client sends each leader only its own partitions.
-        let size = broker == nil ? partitions.count : Self.batch
-        while !rest.isEmpty {
-            let some = Array(rest.prefix(size))
-            rest = rest.dropFirst(size)
+        let size = broker == nil ? max(1, partitions.count) : Self.batch
+        for some in partitions.batches(of: size) {
             let place = broker.map { "broker \($0)" } ?? "their leaders"
             let what = "Failed to describe producers for \(some.count) partitions on \(place)"
             let broker = broker

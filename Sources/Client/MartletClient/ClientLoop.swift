@@ -1,4 +1,5 @@
 package import ClientCore
+import CoreMetrics
 import KafkaTLS
 import KafkaWire
 package import Logging
@@ -48,18 +49,19 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     /// - Parameter emit: receives the outputs in order, on the event loop.
     /// - Throws: `invalidSetting` if a key, a certificate or the credentials cannot be read.
     package init(
-        _ machine: sending Machine, eventLoop: any EventLoop, log: Logger,
-        network: NetworkSettings, metrics: ClientMetrics,
+        _ machine: sending Machine, kind: ClientKind, network: NetworkSettings, log: Logger,
+        metrics: any MetricsFactory = MetricsSystem.factory,
+        group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
         emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
         tls = if let settings = network.tls { try settings.makeContext() } else { nil }
         credentials =
             if let sasl = network.sasl { try ClientCredentials(sasl, log: log) } else { nil }
         self.machine = machine
-        self.eventLoop = eventLoop
+        eventLoop = group.next()
         self.log = log
         self.network = network
-        self.metrics = metrics
+        self.metrics = ClientMetrics(kind, clientID: network.clientID, factory: metrics)
         self.emit = emit
         for (name, reason) in network.unusedProperties.sorted(by: { $0.key < $1.key }) {
             log.warning(
@@ -374,5 +376,12 @@ extension Channel {
         }
         buffer.writeBytes(frame.fields[position...])
         writeAndFlush(buffer, promise: nil)
+    }
+}
+
+extension NetworkSettings {
+    /// Creates the default settings for a comma-separated list of `host:port`.
+    init(servers: String) throws(ClientError) {
+        self.init(bootstrap: try BrokerAddress.list(servers))
     }
 }

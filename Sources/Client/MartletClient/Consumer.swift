@@ -29,8 +29,7 @@ public final class Consumer: Sendable {
         bootstrap: String, logger: Logger = Logger(label: "martlet.consumer"),
         configure: (inout ConsumerSettings) -> Void = { _ in }
     ) throws(ClientError) {
-        var settings = ConsumerSettings(
-            network: .init(bootstrap: try BrokerAddress.list(bootstrap)))
+        var settings = ConsumerSettings(network: try .init(servers: bootstrap))
         configure(&settings)
         try self.init(settings, logger: logger)
     }
@@ -55,12 +54,9 @@ public final class Consumer: Sendable {
                 tracer, clientID: settings.network.clientID, groupID: settings.group?.id))
         let waiters = ConsumerWaiters(interceptors)
         self.waiters = waiters
-        var seeds = SystemRandomNumberGenerator()
         loop = try ClientLoop(
-            ConsumerCore(settings, seed: seeds.next()), eventLoop: group.next(), log: logger,
-            network: settings.network,
-            metrics: ClientMetrics(
-                .consumer, clientID: settings.network.clientID, factory: metrics)
+            ConsumerCore(settings, seed: .random(in: 0 ... .max)), kind: .consumer,
+            network: settings.network, log: logger, metrics: metrics, group: group
         ) { outputs in
             for output in outputs { waiters.emit(output) }
         }

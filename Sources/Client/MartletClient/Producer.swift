@@ -30,8 +30,7 @@ public final class Producer: Sendable {
         bootstrap: String, logger: Logger = Logger(label: "martlet.producer"),
         configure: (inout ProducerSettings) -> Void = { _ in }
     ) throws(ClientError) {
-        var settings = ProducerSettings(
-            network: .init(bootstrap: try BrokerAddress.list(bootstrap)))
+        var settings = ProducerSettings(network: try .init(servers: bootstrap))
         configure(&settings)
         try self.init(settings, logger: logger)
     }
@@ -54,12 +53,9 @@ public final class Producer: Sendable {
         let waiters = ProducerWaiters()
         self.waiters = waiters
         log = logger
-        var seeds = SystemRandomNumberGenerator()
         loop = try ClientLoop(
-            ProducerCore(settings, seed: seeds.next()), eventLoop: group.next(), log: logger,
-            network: settings.network,
-            metrics: ClientMetrics(
-                .producer, clientID: settings.network.clientID, factory: metrics)
+            ProducerCore(settings, seed: .random(in: 0 ... .max)), kind: .producer,
+            network: settings.network, log: logger, metrics: metrics, group: group
         ) { outputs in
             for output in outputs {
                 if case .failed(let error, let id, let count, _) = output {

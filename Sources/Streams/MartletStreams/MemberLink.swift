@@ -1,9 +1,7 @@
 import ClientCore
-import CoreMetrics
 import KafkaWire
 import Logging
 import MartletClient
-import NIOPosix
 import StreamsCore
 import Synchronization
 
@@ -59,14 +57,11 @@ final class MemberLink: Sendable {
         _ topology: Topology, _ network: NetworkSettings, processID: String,
         endpoint: BrokerAddress?, _ log: Logger
     ) throws(ClientError) {
-        var seeds = SystemRandomNumberGenerator()
         let box = box
         loop = try ClientLoop(
             StreamsMember(
-                topology, network, processID: processID, endpoint: endpoint, seed: seeds.next()),
-            eventLoop: MultiThreadedEventLoopGroup.singleton.next(), log: log, network: network,
-            metrics: ClientMetrics(
-                .admin, clientID: network.clientID, factory: MetricsSystem.factory)
+                topology, network, processID: processID, endpoint: endpoint,
+                seed: .random(in: 0 ... .max)), kind: .admin, network: network, log: log
         ) { outputs in
             for output in outputs { box.take(output, log) }
         }

@@ -30,9 +30,11 @@ public enum CRC32C {
     }
 }
 
-/// CRC-32 of ISO 3309, the checksum of message formats 0 and 1.
-enum CRC32 {
-    static func checksum(_ bytes: RawSpan) -> UInt32 {
+/// CRC-32 of ISO 3309, the checksum of message formats 0 and 1, and the hash of librdkafka's
+/// `consistent` partitioners.
+package enum CRC32 {
+    /// Returns the checksum of `bytes`.
+    package static func checksum(_ bytes: RawSpan) -> UInt32 {
         // The pointer and count come from one span, and the C code stays within them.
         unsafe bytes.withUnsafeBytes { buffer in
             guard let start = buffer.baseAddress else { return 0 }

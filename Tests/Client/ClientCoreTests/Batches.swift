@@ -50,7 +50,7 @@ enum Batches {
         var message = WireWriter()
         message.write(offset)
         message.write(Int32(4 + checked.count))
-        message.write(Int32(bitPattern: CRC32.hash(checked)))
+        message.write(Int32(bitPattern: CRC32.checksum(checked.span.bytes)))
         message.writeRaw(checked)
         return message.toArray()
     }

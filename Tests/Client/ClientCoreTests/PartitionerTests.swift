@@ -15,8 +15,8 @@ import Testing
     }
 
     @Test func crc32MatchesZlib() {
-        #expect(CRC32.hash(Array("123456789".utf8)) == 0xCBF4_3926)
-        #expect(CRC32.hash([]) == 0)
+        let partition = Partitioning.crc32.partition(of: Array("123456789".utf8), count: 1_000_000)
+        #expect(partition == Int32(0xCBF4_3926 % UInt32(1_000_000)))
     }
 
     @Test func emptyKeyIsHashedAsInKafkaButNotAsInLibrdkafka() {

@@ -31,12 +31,6 @@ final class HeartbeatInbox: @unchecked Sendable {
     /// - Parameter lock: a lock used only by this object.
     init(lock: any PartitionLock) { self.lock = lock }
 
-    private func locked<Value>(_ body: () -> Value) -> Value {
-        lock.enter()
-        defer { lock.leave() }
-        return body()
-    }
-
     // MARK: Event loops
 
     /// Records a heartbeat.
@@ -44,7 +38,7 @@ final class HeartbeatInbox: @unchecked Sendable {
     /// - Returns: Whether the loop may respond on behalf of the controller, and whether this is the
     ///   loop's first heartbeat, after which it must call `tick` periodically.
     func record(_ contact: Contact, on loop: Int32) -> (mayRespond: Bool, isFirst: Bool) {
-        locked {
+        lock.withLock {
             let isFirst = stalls.watch(loop, now: contact.receivedMs)
             guard contacts.count < Self.limit else { return (false, isFirst) }
             contacts.append(contact)
@@ -53,17 +47,17 @@ final class HeartbeatInbox: @unchecked Sendable {
     }
 
     /// Records that a loop is running. The next call is due after `LoopStalls.tickMs`.
-    func tick(of loop: Int32, now: Int64) { locked { stalls.tick(of: loop, now: now) } }
+    func tick(of loop: Int32, now: Int64) { lock.withLock { stalls.tick(of: loop, now: now) } }
 
     // MARK: Controller thread
 
     /// Lets the loops respond until `endMs` (monotonic). After that, a hung or deposed controller
     /// leaves heartbeats unanswered, which makes the brokers search for its successor.
-    func setLease(until endMs: Int64) { locked { leaseEndMs = endMs } }
+    func setLease(until endMs: Int64) { lock.withLock { leaseEndMs = endMs } }
 
     /// Removes and returns the heartbeats, oldest first.
     func takeContacts() -> [Contact] {
-        locked {
+        lock.withLock {
             defer { contacts = [] }
             return contacts
         }
@@ -71,7 +65,7 @@ final class HeartbeatInbox: @unchecked Sendable {
 
     /// Returns the stalls of the loops, including any that has not ended by `now`.
     func stalls(until now: Int64) -> LoopStalls {
-        locked {
+        lock.withLock {
             stalls.recordOverdueLoops(now: now)
             return stalls
         }

@@ -1,3 +1,4 @@
+import KafkaRecords
 import KafkaWire
 
 /// 32-bit MurmurHash2 with Kafka's seed, which Kafka's clients use for partitioning.
@@ -25,19 +26,6 @@ enum Murmur2 {
     }
 }
 
-/// zlib's CRC-32, which librdkafka's `consistent` partitioners use to hash keys.
-enum CRC32 {
-    private static let table: [UInt32] = (0..<256).map { index in
-        (0..<8).reduce(UInt32(index)) { value, _ in
-            value & 1 == 0 ? value >> 1 : (value >> 1) ^ 0xEDB8_8320
-        }
-    }
-
-    static func hash(_ bytes: [UInt8]) -> UInt32 {
-        ~bytes.reduce(~UInt32(0)) { ($0 >> 8) ^ table[Int(($0 ^ UInt32($1)) & 0xFF)] }
-    }
-}
-
 extension Partitioning {
     /// Returns the key's partition among `count`, or `nil` if any partition may be used.
     package func partition(of key: [UInt8]?, count: Int) -> Int32? {
@@ -45,7 +33,7 @@ extension Partitioning {
         switch self {
         case .murmur2: return Int32(Murmur2.hash(key) & 0x7FFF_FFFF) % Int32(count)
         case .crc32:
-            return key.isEmpty ? nil : Int32(CRC32.hash(key) % UInt32(count))
+            return key.isEmpty ? nil : Int32(CRC32.checksum(key.span.bytes) % UInt32(count))
         }
     }
 }

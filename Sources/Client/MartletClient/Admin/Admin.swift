@@ -30,8 +30,7 @@ public final class Admin: Sendable {
         bootstrap: String, logger: Logger = Logger(label: "martlet.admin"),
         configure: (inout AdminSettings) -> Void = { _ in }
     ) throws(ClientError) {
-        var settings = AdminSettings(
-            network: .init(bootstrap: try BrokerAddress.list(bootstrap)))
+        var settings = AdminSettings(network: try .init(servers: bootstrap))
         configure(&settings)
         try self.init(settings, logger: logger)
     }
@@ -48,12 +47,9 @@ public final class Admin: Sendable {
         let waiters = AdminWaiters()
         self.waiters = waiters
         self.settings = settings
-        var seeds = SystemRandomNumberGenerator()
         loop = try ClientLoop(
-            AdminCore(settings, seed: seeds.next()), eventLoop: group.next(), log: logger,
-            network: settings.network,
-            metrics: ClientMetrics(
-                .admin, clientID: settings.network.clientID, factory: metrics)
+            AdminCore(settings, seed: .random(in: 0 ... .max)), kind: .admin,
+            network: settings.network, log: logger, metrics: metrics, group: group
         ) { outputs in
             for case .ended(let waiter, let result) in outputs { waiters.end(waiter, result) }
         }
@@ -143,18 +139,13 @@ public final class Admin: Sendable {
     package func each<Key: Hashable & Sendable, Value: Sendable>(
         _ keys: [Key], _ call: @escaping @Sendable (Key) async throws(ClientError) -> Value
     ) async -> [Key: Result<Value, ClientError>] {
-        await withTaskGroup(of: (Key, Result<Value, ClientError>).self) { group in
-            for key in Set(keys) {
-                group.addTask {
-                    do throws(ClientError) { return (key, .success(try await call(key))) } catch {
-                        return (key, .failure(error))
-                    }
-                }
+        let keys = Array(Set(keys))
+        let results = await keys.concurrentMap(limit: .max) { key -> Result<Value, ClientError> in
+            do throws(ClientError) { return .success(try await call(key)) } catch {
+                return .failure(error)
             }
-            var results: [Key: Result<Value, ClientError>] = [:]
-            for await (key, result) in group { results[key] = result }
-            return results
         }
+        return Dictionary(uniqueKeysWithValues: zip(keys, results))
     }
 }
 

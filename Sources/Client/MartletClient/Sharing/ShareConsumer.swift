@@ -27,8 +27,7 @@ public final class ShareConsumer: Sendable {
         logger: Logger = Logger(label: "martlet.share-consumer"),
         configure: (inout ShareConsumerSettings) -> Void = { _ in }
     ) throws(ClientError) {
-        var settings = ShareConsumerSettings(
-            network: .init(bootstrap: try BrokerAddress.list(bootstrap)), groupID: group)
+        var settings = ShareConsumerSettings(network: try .init(servers: bootstrap), groupID: group)
         configure(&settings)
         try self.init(settings, topics: topics, logger: logger)
     }
@@ -48,11 +47,9 @@ public final class ShareConsumer: Sendable {
         try settings.validate()
         try Self.check(topics)
         let waiters = ShareWaiters(logger)
-        var seeds = SystemRandomNumberGenerator()
         let loop = try ClientLoop(
-            ShareConsumerCore(settings, topics: topics, seed: seeds.next()),
-            eventLoop: group.next(), log: logger, network: settings.network,
-            metrics: ClientMetrics(.consumer, clientID: settings.network.clientID, factory: metrics)
+            ShareConsumerCore(settings, topics: topics, seed: .random(in: 0 ... .max)),
+            kind: .consumer, network: settings.network, log: logger, metrics: metrics, group: group
         ) { outputs in
             for output in outputs { waiters.emit(output) }
         }

@@ -1,9 +1,7 @@
 import ClientCore
 import ConnectWorkerCore
-import CoreMetrics
 import Logging
 import MartletClient
-import NIOPosix
 import Synchronization
 
 /// Runs a `ConnectMember` on an event loop and delivers its assignments.
@@ -31,13 +29,10 @@ final class GroupMemberRunner: Sendable {
         _ settings: ConnectMember.Settings, _ network: NetworkSettings, _ log: Logger,
         tell: @escaping @Sendable (GroupAssignment) -> Void
     ) throws(ClientError) {
-        var seeds = SystemRandomNumberGenerator()
         let departure = departure
         loop = try ClientLoop(
-            ConnectMember(settings, network, seed: seeds.next()),
-            eventLoop: MultiThreadedEventLoopGroup.singleton.next(), log: log, network: network,
-            metrics: ClientMetrics(
-                .admin, clientID: network.clientID, factory: MetricsSystem.factory)
+            ConnectMember(settings, network, seed: .random(in: 0 ... .max)), kind: .admin,
+            network: network, log: log
         ) { outputs in
             for output in outputs {
                 switch output {

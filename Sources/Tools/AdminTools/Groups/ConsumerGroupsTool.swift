@@ -8,10 +8,7 @@ enum ConsumerGroupsTool: Tool {
     static let kafkaNames = ["kafka-consumer-groups"]
     static let summary =
         "List, describe and delete consumer groups; reset and delete their offsets."
-    private static let actions = [
-        "--list", "--describe", "--delete", "--reset-offsets", "--delete-offsets",
-        "--validate-regex",
-    ]
+    private static let actions = GroupOptions.actions + ["--validate-regex"]
     static let options: [OptionSpec] =
         GroupOptions.leading + [
             .value(
@@ -45,11 +42,7 @@ enum ConsumerGroupsTool: Tool {
         let reset = action == "--reset-offsets" ? try OffsetReset(options, console) : nil
         let states = try states(options)
         let types = try types(options)
-        let cluster = try AdminSession(
-            options, id: "consumer-groups-tool",
-            timeout: try options.integer("--timeout", 1...Int(Int32.max)))
-        defer { cluster.close() }
-        do {
+        return try GroupCommand.consumer.run(options) { cluster in
             switch action {
             case "--list": try GroupListings.run(options, states, types, cluster, console)
             case "--describe": return try GroupReports(options, cluster, console).run()
@@ -62,8 +55,6 @@ enum ConsumerGroupsTool: Tool {
             default: return try reset?.run(try groups(options, cluster), cluster) ?? 0
             }
             return 0
-        } catch let failure as Failure { throw failure } catch {
-            throw Failure("Error: Executing consumer group command failed due to \(error.cause)")
         }
     }
 

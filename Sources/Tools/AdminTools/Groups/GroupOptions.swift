@@ -2,6 +2,16 @@ import ToolSupport
 
 /// The options that `consumer-groups`, `streams-groups` and `share-groups` have in common.
 enum GroupOptions {
+    /// The actions, of which a command takes exactly one.
+    static let actions = [
+        "--list", "--describe", "--delete", "--reset-offsets", "--delete-offsets",
+    ]
+    /// The common options, each with the actions that accept it.
+    static let allowedActions: [(String, [String])] = [
+        ("--members", ["--describe"]), ("--offsets", ["--describe"]),
+        ("--verbose", ["--describe"]), ("--state", ["--describe", "--list"]),
+        ("--group", ["--describe", "--delete", "--reset-offsets", "--delete-offsets"]),
+    ]
     /// The connection options and the actions, which the help lists first.
     static let leading: [OptionSpec] =
         ClientOptions.specs + [

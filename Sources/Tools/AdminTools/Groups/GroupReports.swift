@@ -23,25 +23,10 @@ struct GroupReports {
     /// described.
     func run() throws -> Int32 {
         let descriptions = try cluster.describeConsumerGroups(groups)
-        var documents: [JSONValue] = []
-        var code: Int32 = 0
-        for id in groups {
-            switch descriptions[id] {
-            case .success(let group)?:
-                if options.has("--json") {
-                    documents.append(try json(group))
-                } else {
-                    try show(group)
-                }
-                if group.groupState == .dead { code = 1 }
-            case .failure(let error)?:
-                console.error(
-                    "\nError: Executing consumer group command failed due to \(error.cause)")
-                code = 1
-            case nil: break
-            }
-        }
-        if options.has("--json") { console.print(JSONValue.array(documents).description) }
+        let results = groups.compactMap { descriptions[$0] }
+        let code = try GroupCommand.consumer.report(
+            results, options, console, json: json, show: show)
+        for case .success(let group) in results where group.groupState == .dead { return 1 }
         return code
     }
 

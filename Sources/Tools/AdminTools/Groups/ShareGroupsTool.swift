@@ -7,9 +7,7 @@ enum ShareGroupsTool: Tool {
     static let name = "share-groups"
     static let kafkaNames = ["kafka-share-groups"]
     static let summary = "List, describe and delete share groups; reset and delete their offsets."
-    private static let actions = [
-        "--list", "--describe", "--delete", "--reset-offsets", "--delete-offsets",
-    ]
+
     static let options: [OptionSpec] =
         GroupOptions.leading + [
             GroupOptions.group, GroupOptions.allGroups,
@@ -24,15 +22,11 @@ enum ShareGroupsTool: Tool {
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
-        let action = try options.exactlyOne(of: actions, "Command")
+        let action = try options.exactlyOne(of: GroupOptions.actions, "Command")
         _ = try options.required("--bootstrap-server")
         try check(options, action)
         let reset = action == "--reset-offsets" ? try OffsetReset(options, console, .shares) : nil
-        let cluster = try AdminSession(
-            options, id: "share-groups-tool",
-            timeout: try options.integer("--timeout", 1...Int(Int32.max)))
-        defer { cluster.close() }
-        do {
+        return try GroupCommand.share.run(options) { cluster in
             if action == "--list" { return try list(options, cluster, console) }
             let groups =
                 options.has("--all-groups")
@@ -45,20 +39,16 @@ enum ShareGroupsTool: Tool {
                 return try deleteOffsets(try options.required("--group"), options, cluster, console)
             default: return try reset?.run(ids, cluster) ?? delete(ids, cluster, console)
             }
-        } catch let failure as Failure { throw failure } catch {
-            throw Failure("Error: Executing share group command failed due to \(error.cause)")
         }
     }
 
     private static func check(_ options: ParsedOptions, _ action: String) throws(Failure) {
-        let allowed: [(String, [String])] = [
-            ("--members", ["--describe"]), ("--offsets", ["--describe"]),
-            ("--verbose", ["--describe"]), ("--state", ["--describe", "--list"]),
-            ("--group", ["--describe", "--delete", "--reset-offsets", "--delete-offsets"]),
-            ("--all-groups", ["--list", "--describe", "--delete"]),
-            ("--topic", ["--reset-offsets", "--delete-offsets"]),
-            ("--all-topics", ["--reset-offsets"]),
-        ]
+        let allowed =
+            GroupOptions.allowedActions + [
+                ("--all-groups", ["--list", "--describe", "--delete"]),
+                ("--topic", ["--reset-offsets", "--delete-offsets"]),
+                ("--all-topics", ["--reset-offsets"]),
+            ]
         try options.check(action, allows: allowed)
         try options.forbid("--group", with: ["--all-groups"])
         try options.forbid("--members", with: ["--offsets", "--state"])

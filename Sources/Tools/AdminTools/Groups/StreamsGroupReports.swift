@@ -17,25 +17,8 @@ struct StreamsGroupReports {
     /// Prints each group's report. Returns exit code 1 if a group could not be described.
     func run(_ groups: [String]) throws -> Int32 {
         let descriptions = try cluster.describeStreamsGroups(groups)
-        var documents: [JSONValue] = []
-        var code: Int32 = 0
-        for id in groups {
-            switch descriptions[id] {
-            case .success(let group)?:
-                if options.has("--json") {
-                    documents.append(try json(group))
-                } else {
-                    try show(group)
-                }
-            case .failure(let error)?:
-                console.error(
-                    "\nError: Executing streams group command failed due to \(error.cause)")
-                code = 1
-            case nil: break
-            }
-        }
-        if options.has("--json") { console.print(JSONValue.array(documents).description) }
-        return code
+        let results = groups.compactMap { descriptions[$0] }
+        return try GroupCommand.streams.report(results, options, console, json: json, show: show)
     }
 
     private func show(_ group: StreamsGroupDescription) throws {

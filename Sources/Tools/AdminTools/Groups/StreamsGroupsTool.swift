@@ -8,9 +8,7 @@ enum StreamsGroupsTool: Tool {
     static let kafkaNames = ["kafka-streams-groups"]
     static let summary =
         "List, describe and delete streams groups; reset and delete their offsets."
-    private static let actions = [
-        "--list", "--describe", "--delete", "--reset-offsets", "--delete-offsets",
-    ]
+
     static let options: [OptionSpec] =
         GroupOptions.leading + [
             GroupOptions.group, GroupOptions.allGroups,
@@ -37,15 +35,11 @@ enum StreamsGroupsTool: Tool {
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
-        let action = try options.exactlyOne(of: actions, "Command")
+        let action = try options.exactlyOne(of: GroupOptions.actions, "Command")
         _ = try options.required("--bootstrap-server")
         try check(options, action)
         let reset = action == "--reset-offsets" ? try OffsetReset(options, console, .streams) : nil
-        let cluster = try AdminSession(
-            options, id: "streams-groups-tool",
-            timeout: try options.integer("--timeout", 1...Int(Int32.max)))
-        defer { cluster.close() }
-        do {
+        return try GroupCommand.streams.run(options) { cluster in
             switch action {
             case "--list": return try list(options, cluster, console)
             case "--describe":
@@ -67,8 +61,6 @@ enum StreamsGroupsTool: Tool {
                 _ = try cluster.call { try await $0.deleteTopics(own) }.unwrapped { "Topic \($0)" }
             }
             return code
-        } catch let failure as Failure { throw failure } catch {
-            throw Failure("Error: Executing streams group command failed due to \(error.cause)")
         }
     }
 
@@ -83,15 +75,13 @@ enum StreamsGroupsTool: Tool {
     }
 
     private static func check(_ options: ParsedOptions, _ action: String) throws(Failure) {
-        let allowed: [(String, [String])] = [
-            ("--members", ["--describe"]), ("--offsets", ["--describe"]),
-            ("--verbose", ["--describe"]), ("--state", ["--describe", "--list"]),
-            ("--group", ["--describe", "--delete", "--reset-offsets", "--delete-offsets"]),
-            ("--input-topic", ["--reset-offsets", "--delete-offsets"]),
-            ("--all-input-topics", ["--reset-offsets", "--delete-offsets"]),
-            ("--delete-internal-topic", ["--reset-offsets"]),
-            ("--delete-all-internal-topics", ["--reset-offsets", "--delete"]),
-        ]
+        let allowed =
+            GroupOptions.allowedActions + [
+                ("--input-topic", ["--reset-offsets", "--delete-offsets"]),
+                ("--all-input-topics", ["--reset-offsets", "--delete-offsets"]),
+                ("--delete-internal-topic", ["--reset-offsets"]),
+                ("--delete-all-internal-topics", ["--reset-offsets", "--delete"]),
+            ]
         try options.check(action, allows: allowed)
         try options.forbid("--group", with: ["--all-groups"])
         if action != "--list", !options.has("--group"), !options.has("--all-groups") {

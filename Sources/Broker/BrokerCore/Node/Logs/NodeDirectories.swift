@@ -42,30 +42,24 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         checkpointLock = makeLock()
     }
 
-    private func locked<R>(_ body: () -> R) -> R {
-        lock.enter()
-        defer { lock.leave() }
-        return body()
-    }
-
-    var online: [LogDirectory] { locked { directories.online } }
-    var all: [LogDirectory] { locked { directories.all } }
+    var online: [LogDirectory] { lock.withLock { directories.online } }
+    var all: [LogDirectory] { lock.withLock { directories.all } }
     func isOnline(_ path: String) -> Bool {
-        locked { directories.directory(at: path)?.isOnline ?? false }
+        lock.withLock { directories.directory(at: path)?.isOnline ?? false }
     }
 
     func choices(preferring id: KafkaUUID?) -> [LogDirectory] {
-        locked { directories.choices(preferring: id) }
+        lock.withLock { directories.choices(preferring: id) }
     }
     func countPartitions(_ change: Int, in path: String) {
-        locked { directories.countPartitions(change, in: path) }
+        lock.withLock { directories.countPartitions(change, in: path) }
     }
-    func cordon(_ paths: Set<String>) { locked { directories.cordon(paths) } }
+    func cordon(_ paths: Set<String>) { lock.withLock { directories.cordon(paths) } }
     func fail(_ path: String, reason: String) -> Bool {
-        locked { directories.fail(path, reason: reason) }
+        lock.withLock { directories.fail(path, reason: reason) }
     }
     func releaseLocks() {
-        locked {
+        lock.withLock {
             directories.releaseLocks()
             metadata?.releaseLocks()
         }
@@ -90,10 +84,10 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     }
 
     /// Enables checkpoints, once all partitions found on disk have been opened.
-    func partitionsAreOpen() { locked { isComplete = true } }
+    func partitionsAreOpen() { lock.withLock { isComplete = true } }
 
     /// Sets the partitions that later checkpoints cover.
-    func publish(_ topics: [KafkaUUID: TopicCells]) { locked { self.topics = topics } }
+    func publish(_ topics: [KafkaUUID: TopicCells]) { lock.withLock { self.topics = topics } }
 
     /// Frees file descriptors by closing the files of all partitions that no other thread is using.
     ///
@@ -105,19 +99,19 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     }
 
     private func cells(in directory: String) -> [PartitionCell] {
-        locked { topics }.values.flatMap { $0.partitions.compactMap { $0 } }
+        lock.withLock { topics }.values.flatMap { $0.partitions.compactMap { $0 } }
             .filter { $0.logDirectory == directory }
     }
 
     public func cleanedOffset(of partition: TopicPartition, in directory: String) -> Offset? {
-        locked { cleaned[directory]?[partition] }
+        lock.withLock { cleaned[directory]?[partition] }
     }
 
     @discardableResult
     public func recordCleaned(
         _ partition: TopicPartition, to offset: Offset?, in directory: String
     ) -> Bool {
-        locked {
+        lock.withLock {
             let old = cleaned[directory]?[partition]
             cleaned[directory, default: [:]][partition] = offset
             return old != offset
@@ -125,7 +119,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     }
 
     public func recordMove(_ partition: TopicPartition, from source: String, to target: String) {
-        locked {
+        lock.withLock {
             cleaned[target, default: [:]][partition] = cleaned[source]?.removeValue(
                 forKey: partition)
             directories.countPartitions(-1, in: source)
@@ -159,7 +153,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
 
     /// Records partitions that may appear in the directory's checkpoints from now on.
     func recordCheckpoint(_ names: Set<TopicPartition>, in directory: String) {
-        locked { checkpointed[directory, default: []].formUnion(names) }
+        lock.withLock { checkpointed[directory, default: []].formUnion(names) }
     }
 
     public func forget(
@@ -167,14 +161,14 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     ) throws(FileError) {
         checkpointLock.enter()
         defer { checkpointLock.leave() }
-        let isNamed = locked { !(checkpointed[directory]?.isDisjoint(with: names) ?? true) }
+        let isNamed = lock.withLock { !(checkpointed[directory]?.isDisjoint(with: names) ?? true) }
         guard isNamed else { return }
         sometimes(.checkpointForgets)
         highWatermarks[directory] = nil
         for kind in OffsetCheckpoint.Kind.allCases {
             try OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem).remove(names)
         }
-        locked { checkpointed[directory, default: []].subtract(names) }
+        lock.withLock { checkpointed[directory, default: []].subtract(names) }
     }
 
     /// Returns a replica's checkpoint value, or `nil` if it can be derived from the log itself.

@@ -1,4 +1,4 @@
-import BlockingAdmin
+import MartletClient
 import Synchronization
 import Testing
 
