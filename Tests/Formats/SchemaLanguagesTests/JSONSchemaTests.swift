@@ -127,7 +127,11 @@ import Testing
         for text in [
             #"{"$ref":"other.json#/definitions/n"}"#, #"{"$ref":"http://h/d/o.json"}"#,
             ##"{"$id":"http://h/d/a.json","$defs":{"a":{"$ref":"o.json"}},"$ref":"#/$defs/a"}"##,
-        ] { _ = try JSONSchema(text, imports: [other, named]) }
+        ] {
+            let schema = try JSONSchema(text, imports: [other, named])
+            #expect(try schema.differences(reading: JSONSchema(#"{"type":"null"}"#)).isEmpty)
+            #expect(try !schema.differences(reading: JSONSchema(#"{"type":"string"}"#)).isEmpty)
+        }
     }
 
     @Test func lenientPolicyAllowsAddingToOpenContentModels() throws {

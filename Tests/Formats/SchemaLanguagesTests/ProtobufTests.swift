@@ -162,7 +162,11 @@ import Testing
         let wing = SchemaImport(
             name: "wing.proto", text: "package w; message Wing { F f = 1; message F {} }")
         let both = SchemaImport(name: "both.proto", text: "import public \"wing.proto\";")
-        _ = try ProtobufSchema(
-            "import \"both.proto\"; message A { w.Wing.F f = 1; }", imports: [wing, both])
+        let text = "import \"both.proto\"; message A { w.Wing.F f = 1; }"
+        let schema = try ProtobufSchema(text, imports: [wing, both])
+        #expect(schema.types.resolve("w.Wing.F", in: "A") == "w.Wing.F")
+        #expect(schema.types.resolve("F", in: "w.Wing") == "w.Wing.F")
+        #expect(schema.types.resolve("F", in: "A") == nil)
+        #expect(throws: DataError.self) { try ProtobufSchema(text, imports: [both]) }
     }
 }

@@ -5,8 +5,8 @@ import NIOCore
 public struct MaintenanceIntervals: Sendable {
     /// `replica.high.watermark.checkpoint.interval.ms`
     public var highWatermarks = TimeAmount.seconds(5)
-    /// Whether the high watermark checkpoint keeps its interval while no log changes, so that an
-    /// idle node notices a lost log directory that soon. True if the interval is configured.
+    /// Whether an idle node still writes the high watermark checkpoint, and so detects a failed log
+    /// directory within `highWatermarks`. True only if that interval is set explicitly.
     var checkpointsWhileIdle = false
     /// `log.flush.offset.checkpoint.interval.ms`
     public var recoveryPoints = TimeAmount.seconds(60)

@@ -32,10 +32,14 @@ package enum LogTimeQuery {
         for (broker, text) in zip(brokers, texts) {
             switch text {
             case .success(let text):
-                let response = try? JSONValue(parsingDocument: text)
+                let response: JSONValue
+                do { response = try JSONValue(parsingDocument: text) } catch {
+                    failed(broker.id, "the response to \(path) is not valid JSON: \(error)")
+                    continue
+                }
                 // The port may belong to another node on the same machine.
-                guard response?["clusterId"]?.string == found.clusterID else { continue }
-                if let time = response?["readableSinceMs"]?.int64 { return time }
+                guard response["clusterId"]?.string == found.clusterID else { continue }
+                if let time = response["readableSinceMs"]?.int64 { return time }
             case .failure(let error): failed(broker.id, error.reason)
             }
         }

@@ -164,8 +164,11 @@ public struct WorkerCore: Sendable {
     public func owns(_ connector: String) -> Bool { share?.connectors.contains(connector) ?? true }
     public func owns(_ task: TaskID) -> Bool { share?.tasks.contains(task) ?? true }
 
-    /// Regenerates the task configs of a running connector, unless it has started again since the
-    /// start identified by `number`. If the configs are unchanged, the tasks keep running.
+    /// Regenerates the task configs of a running connector. If they are unchanged, the tasks keep
+    /// running.
+    ///
+    /// - Parameter number: identifies the connector start that scheduled this refresh. The call
+    ///   has no effect if the connector has been started again since.
     public mutating func refresh(_ name: String, after number: UInt64) {
         guard let connector = connectors[name], connector.lastStart == number, owns(name),
             connector.status.state == .running

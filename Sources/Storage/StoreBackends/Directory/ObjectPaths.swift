@@ -41,7 +41,7 @@ struct ObjectPaths: Sendable {
         name.utf8.count == splitBytes + 1 && name.utf8.last == UInt8(ascii: "+")
     }
 
-    /// Returns the path of a file or directory from the names below the root.
+    /// Returns the store's root directory with `names` appended as path components.
     func path(_ names: some Sequence<String>) -> String { ([root] + names).joined(separator: "/") }
 
     // MARK: Listing

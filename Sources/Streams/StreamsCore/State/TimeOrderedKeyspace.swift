@@ -1,7 +1,8 @@
 import KafkaWire
 
-/// The persistent part of a `TimeOrderedStore`. A key's values are spread over time segments, and
-/// stored under an int64 segment, the int32 key length, and the changelog key.
+/// The on-disk layout of a `TimeOrderedStore`. Time is divided into segments of equal length, and
+/// each entry belongs to the segment that contains its time. Its storage key consists of the
+/// segment number (int64), the length of the record key (int32), and the entry's changelog key.
 extension TimeOrderedStore {
     @usableFromInline struct Segment {
         /// The segment's start time divided by its length.
