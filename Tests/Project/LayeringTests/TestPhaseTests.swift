@@ -1,8 +1,8 @@
 import TestSupport
 import Testing
 
-/// Checks the Makefile's `CPU_BOUND`. Those tests all start at once, so one that suspends may not
-/// resume for minutes.
+/// Checks the Makefile's `CPU_BOUND`. The other tests run eight at a time, which is safe only
+/// while no CPU-bound tests occupy the threads.
 @Suite struct TestPhaseTests {
     /// The modules other than cores that have no socket or timer.
     private static let passive: Set<String> = [
