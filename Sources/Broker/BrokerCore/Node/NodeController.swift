@@ -157,7 +157,7 @@ public final class NodeController {
     /// is registered and serving, with its partitions open. Other nodes must find their leader
     /// first.
     func start() throws {
-        try quorum.start(now: context)
+        try quorum.start(now: context.clock())
         runUntilIdle()
         if let failure = context.failure { throw NodeError(failure) }
     }
@@ -206,7 +206,7 @@ public final class NodeController {
         quorum.beginGroup()
         handle(first)
         while context.clock().monotonicMs < end, let job = next() { handle(job) }
-        quorum.commitGroup(now: context)
+        quorum.commitGroup(now: context.clock())
         runUntilIdle()
         return true
     }
@@ -270,7 +270,7 @@ public final class NodeController {
     /// Runs the timers that are due.
     public func timersDue() {
         let now = context.clock().monotonicMs
-        if let due = quorum.nextDeadline, due <= now { quorum.tick(now: context) }
+        if let due = quorum.nextDeadline, due <= now { quorum.tick(now: context.clock()) }
         if let active, active.nextDeadline <= now {
             // Renew the session of the broker in this process before expiring sessions. After a
             // process pause it has missed its heartbeats, but it is evidently alive.

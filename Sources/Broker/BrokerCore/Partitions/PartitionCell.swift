@@ -18,13 +18,6 @@ extension PartitionLock {
     /// Returns `false`: a lock that does not support non-blocking acquisition is treated as held.
     public func tryEnter() -> Bool { false }
 
-    /// Runs `body` while holding the lock.
-    @inline(__always) func withLock<R>(_ body: () -> R) -> R {
-        enter()
-        defer { leave() }
-        return body()
-    }
-
     /// Runs `body` with the lock held.
     @inline(__always) func withLock<Value>(_ body: () -> Value) -> Value {
         enter()

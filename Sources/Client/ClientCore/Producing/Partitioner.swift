@@ -33,7 +33,9 @@ extension Partitioning {
         switch self {
         case .murmur2: return Int32(Murmur2.hash(key) & 0x7FFF_FFFF) % Int32(count)
         case .crc32:
-            return key.isEmpty ? nil : Int32(CRC32.checksum(key.span.bytes) % UInt32(count))
+            // Safe: an array of bytes has no padding.
+            let hash = CRC32.checksum(unsafe key.span.bytes)
+            return key.isEmpty ? nil : Int32(hash % UInt32(count))
         }
     }
 }

@@ -93,7 +93,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     ///
     /// Never waits for a partition, so the caller may hold the lock of one.
     public func closeIdleFiles() {
-        for topic in locked({ topics }).values {
+        for topic in lock.withLock({ topics }).values {
             for case let cell? in topic.partitions { cell.closeFilesUnlessBusy() }
         }
     }
@@ -132,7 +132,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     ) throws(FileError) {
         checkpointLock.enter()
         defer { checkpointLock.leave() }
-        guard locked({ isComplete }) else { return }
+        guard lock.withLock({ isComplete }) else { return }
         var entries = moves.offsets(kind, in: directory).map { ($0.key, $0.value) }
         for cell in cells(in: directory) {
             let recorded = cell.locked { offset(kind, of: $0, in: directory) }

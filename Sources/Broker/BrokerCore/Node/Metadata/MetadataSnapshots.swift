@@ -32,7 +32,7 @@ final class MetadataSnapshots {
 
     /// Takes a snapshot once the size or time limit since the last one is reached.
     func writeIfDue() {
-        let (now, options) = (context, context.options)
+        let (now, options) = (context.clock(), context.options)
         let isOld = options.snapshotMs > 0 && now.monotonicMs >= lastSnapshotMs + options.snapshotMs
         guard isOld || quorum.bytesSinceSnapshot >= options.snapshotBytes,
             now.monotonicMs >= nextAttempt, !isWriting,
@@ -50,7 +50,7 @@ final class MetadataSnapshots {
     /// Adopts a written snapshot, or handles the failure to write it.
     func finished(_ draft: SnapshotDraft, _ error: QuorumError?) {
         isWriting = false
-        let now = context
+        let now = context.clock()
         do throws(QuorumError) {
             if let error { throw error }
             try quorum.adopt(draft, now: now)

@@ -41,7 +41,7 @@ final class QuorumDriver {
         lastTicket += 1
         let number = QuorumTicket(lastTicket)
         tickets[number] = ticket
-        quorum.receive(message, version: version, ticket: number, now: context)
+        quorum.receive(message, version: version, ticket: number, now: context.clock())
     }
 
     /// Processes the quorum's next effect. Returns `nil` if there is none.
@@ -75,7 +75,7 @@ final class QuorumDriver {
             lane: request.lane == .fetch ? .quorumFetch : .control, message,
             versions: request.versions, timeoutMs: request.timeoutMs
         ) { [unowned self] outcome in
-            quorum.answered(request.id, QuorumOutcome(outcome), now: context)
+            quorum.answered(request.id, QuorumOutcome(outcome), now: context.clock())
         }
     }
 }

@@ -83,7 +83,7 @@ final class BrokerHeartbeats {
         let (number, location) = (sequence, channel.location)
         target = location
         quorum.brokerCount = metadata.image.brokers.count
-        quorum.heartbeatSent(now: context)
+        quorum.heartbeatSent(now: context.clock())
         channel.send(request, lane: .heartbeat) { [unowned self] result in
             guard number == sequence else { return }
             target = nil
@@ -96,7 +96,7 @@ final class BrokerHeartbeats {
             case .success(let response): then(.rejected(KafkaError(code: response.errorCode)), now)
             case .failure: then(.failed, now)
             }
-            quorum.heartbeatFailed(now: context)
+            quorum.heartbeatFailed(now: context.clock())
         }
     }
 
@@ -105,6 +105,6 @@ final class BrokerHeartbeats {
         guard case .at(let leader, _) = location else { return }
         let isSupported = metadata.image.supportsLongPolls(controller: leader.rawValue)
         quorum.heartbeatAccepted(
-            by: leader, intervalMs: isSupported ? intervalMs : nil, now: context)
+            by: leader, intervalMs: isSupported ? intervalMs : nil, now: context.clock())
     }
 }

@@ -313,6 +313,6 @@ final class BrokerLifecycle {
     /// the controller.
     private func finishLeaving() {
         stage = .gone
-        if quorum.voters.count > 1 { quorum.resign(now: context) }
+        if quorum.voters.count > 1 { quorum.resign(now: context.clock()) }
     }
 }
