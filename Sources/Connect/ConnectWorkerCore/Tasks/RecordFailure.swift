@@ -1,4 +1,4 @@
-import KafkaWire
+package import KafkaWire
 
 /// The stage at which a record failed. Raw values are Kafka's names in dead letter headers.
 public enum RecordStage: String, Sendable {

@@ -72,7 +72,7 @@ final class ConfigWorkload {
 
     /// Returns a value as brokers format it; for example, a double has a decimal point.
     private func shown(_ value: String, _ key: Key) -> String {
-        ConfigSet([key.name: value]).value(key.name)?.description ?? value
+        ConfigSet([key.name: value]).value(named: key.name)?.description ?? value
     }
 
     // MARK: Final checks
