@@ -18,18 +18,22 @@ let swiftTargets: [Target] = [
     core("Network/CertificateFormats", ["KafkaText"]),
     shell(
         "Network/HTTPServer",
-        ["Hummingbird", "HummingbirdCore", "KafkaTLS", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
+        ["Hummingbird", "HummingbirdCore", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
     core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSASL", "KafkaWire"]),
     shell(
         "Network/KafkaCredentials",
         [
-            "Crypto", "CryptoExtras", "KafkaSecurity", "KafkaTLS", "KafkaText", "NIOCore", "NIOSSL",
-            "SimpleHTTP",
+            "Crypto", "CryptoExtras", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
+            "NIOCore", "NIOSSL", "SimpleHTTP",
         ]),
     core("Network/KafkaSASL", ["KafkaText"]),
     core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
     shell(
-        "Network/KafkaTLS", ["CertificateFormats", "KafkaText", "NIOCore", "NIOPosix", "NIOSSL"]),
+        "Network/KafkaTLS",
+        [
+            "CertificateFormats", "Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOPosix",
+            "NIOSSL", "NIOTLS",
+        ]),
     shell(
         "Network/ObjectStore",
         [
@@ -40,11 +44,10 @@ let swiftTargets: [Target] = [
     shell(
         "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
     shell("Network/RegistryClient", ["KafkaText"]),
+    shell("Network/ServerTLS", ["CertificateFormats", "KafkaTLS", "Logging", "NIOSSL"]),
     shell(
         "Network/SimpleHTTP",
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
-    shell("Network/TLSChannels", ["NIOCore", "NIOPosix", "NIOSSL", "TLSRecords"]),
-    core("Network/TLSRecords", []),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
@@ -54,8 +57,8 @@ let swiftTargets: [Target] = [
         "Storage/StoreBackends",
         [
             "Crypto", "DequeModule", "KafkaConfig", "KafkaCredentials", "KafkaRecords", "KafkaSASL",
-            "KafkaTLS", "KafkaText", "LogStorage", "NIOCore", "NIOSSL", "ObjectStore", "PosixFiles",
-            "RemoteLog", "SimpleHTTP",
+            "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "NIOCore", "NIOSSL", "ObjectStore",
+            "PosixFiles", "RemoteLog", "SimpleHTTP",
         ]),
     core(
         "Cluster/ClusterController",
@@ -88,11 +91,11 @@ let swiftTargets: [Target] = [
         "Broker/MartletServer",
         [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
-            "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "HTTPServer",
-            "Hummingbird", "KafkaConfig", "KafkaCredentials", "KafkaProtocol", "KafkaSecurity",
-            "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "Logging", "MetadataQuorum",
-            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
-            "RemoteLog", "Replication", "SimpleHTTP", "StoreBackends", "TLSChannels",
+            "ClusterController", "Coordinators", "Crypto", "CryptoExtras", "DequeModule",
+            "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaCredentials", "KafkaProtocol",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "Logging",
+            "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS",
+            "PosixFiles", "RemoteLog", "Replication", "ServerTLS", "SimpleHTTP", "StoreBackends",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(
@@ -128,8 +131,8 @@ let swiftTargets: [Target] = [
         [
             "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird", "KafkaSASL", "KafkaTLS",
             "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletTopology", "NIOCore",
-            "NIOPosix", "ProcessSignals", "RegistryClient", "SchemaLanguages", "ServiceLifecycle",
-            "SimpleHTTP", "StreamsCore",
+            "ProcessSignals", "RegistryClient", "SchemaLanguages", "ServiceLifecycle", "SimpleHTTP",
+            "StreamsCore",
         ]),
     shell(
         "Streams/MartletTopology",
@@ -153,10 +156,10 @@ let swiftTargets: [Target] = [
     shell(
         "Connect/MartletConnect",
         [
-            "ClientCore", "ConnectCore", "ConnectWorkerCore", "CoreMetrics", "HTTPServer",
-            "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
-            "Logging", "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "PooledHTTP",
-            "ProcessSignals", "RegistryClient", "SimpleHTTP",
+            "ClientCore", "ConnectCore", "ConnectWorkerCore", "HTTPServer", "Hummingbird",
+            "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "NIOCore", "NIOSSL", "PooledHTTP", "ProcessSignals", "RegistryClient",
+            "ServerTLS", "SimpleHTTP",
         ]),
     core("Connectors/AMQPWire", []),
     shell(
@@ -175,11 +178,12 @@ let swiftTargets: [Target] = [
         "Connectors/JMSConnector",
         [
             "AMQPWire", "ConnectorNetwork", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
-            "MartletConnect", "NIOSSL",
+            "MartletConnect", "StompWire",
         ]),
     shell(
         "Connectors/MQTTConnector",
-        ["ConnectorNetwork", "KafkaTLS", "Logging", "MartletClient", "MartletConnect", "NIOSSL"]),
+        ["ConnectorNetwork", "KafkaTLS", "Logging", "MQTTWire", "MartletClient", "MartletConnect"]),
+    core("Connectors/MQTTWire", []),
     shell(
         "Connectors/MySQLConnector",
         [
@@ -203,6 +207,7 @@ let swiftTargets: [Target] = [
             "CCompression", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "NIOCore",
             "ObjectStore", "Parquet", "PooledHTTP", "SchemaLanguages",
         ]),
+    core("Connectors/StompWire", []),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
@@ -218,7 +223,8 @@ let swiftTargets: [Target] = [
         [
             "ClientCore", "HTTPServer", "Hummingbird", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
             "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletConsole", "NIOCore",
-            "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry", "SharedFetching",
+            "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry", "ServerTLS",
+            "SharedFetching",
         ]),
     core(
         "Gateway/RESTCore",
@@ -226,26 +232,26 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/RegistryService",
         [
-            "Hummingbird", "KafkaText", "Logging", "MartletClient", "NIOCore", "SchemaLanguages",
-            "SchemaRegistry",
+            "Hummingbird", "KafkaText", "KafkaWire", "Logging", "MartletClient", "NIOCore",
+            "SchemaLanguages", "SchemaRegistry",
         ]),
     core("Gateway/SchemaRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
     core(
         "Simulation/ClusterSimulator",
         [
-            "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
-            "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum",
-            "RemoteLog", "Replication", "StreamsCore",
+            "BrokerCore", "ClientCore", "ClusterController", "Coordinators", "HeapModule",
+            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage",
+            "MetadataQuorum", "RemoteLog", "Replication", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
-            "ClusterController", "ConnectCore", "ConsoleCore", "Coordinators", "KafkaConfig",
-            "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "LogStorage", "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore",
-            "RESTCore", "RemoteLog", "Replication", "SchemaLanguages", "StreamsCore", "TLSRecords",
-            "TierStatus",
+            "ClusterController", "ConnectCore", "ConnectWorkerCore", "ConsoleCore", "Coordinators",
+            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "LogStorage", "MQTTWire", "MetadataQuorum", "MySQLSchema", "MySQLWire",
+            "ObjectStoreCore", "Parquet", "PostgresWire", "RESTCore", "RemoteLog", "Replication",
+            "SchemaLanguages", "StompWire", "StreamsCore", "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -281,7 +287,8 @@ let swiftTargets: [Target] = [
         "Tools/Supervision",
         [
             "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
-            "KafkaTLS", "KafkaText", "Logging", "NIOCore", "ProcessSignals", "ToolSupport",
+            "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "NIOCore", "ProcessSignals",
+            "ToolSupport",
         ]),
     shell("Tools/ToolSupport", ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
@@ -291,7 +298,7 @@ let swiftTargets: [Target] = [
             "ElasticsearchConnector", "FileTools", "HTTPConnector", "HTTPServer", "JMSConnector",
             "KafkaConfig", "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
             "MartletGateway", "MartletServer", "MySQLConnector", "PosixFiles", "PostgresConnector",
-            "ProcessSignals", "RESTCore", "RecordTools", "S3Connector", "Supervision",
+            "ProcessSignals", "RESTCore", "RecordTools", "S3Connector", "ServerTLS", "Supervision",
             "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
@@ -345,7 +352,7 @@ let testTargets: [Target] = [
     tests("Base/KafkaText", ["KafkaText"], data: ["Golden"]),
     tests("Base/KafkaWire", ["KafkaText", "KafkaWire"]),
     tests("Base/ProcessSignals", ["ProcessSignals"]),
-    tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText"]),
+    tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText", "TestSupport"]),
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
     tests("Formats/Parquet", ["KafkaText", "Parquet"]),
@@ -359,19 +366,17 @@ let testTargets: [Target] = [
         ["KafkaCredentials", "KafkaSecurity", "KafkaText", "SimpleHTTP"]),
     tests("Network/KafkaSecurity", ["KafkaSASL", "KafkaSecurity", "KafkaText"], data: ["Golden"]),
     tests(
-        "Network/KafkaTLS", ["KafkaTLS", "NIOCore", "NIOEmbedded", "NIOSSL", "TestSupport"],
-        data: ["Golden"]),
+        "Network/KafkaTLS",
+        [
+            "CertificateFormats", "KafkaTLS", "KafkaText", "NIOCore", "NIOEmbedded", "NIOSSL",
+            "ServerTLS", "TestSupport",
+        ], data: ["Golden"]),
     tests("Network/ObjectStoreCore", ["ObjectStoreCore"]),
     tests("Network/ObjectStore", ["NIOHTTP1", "ObjectStore", "SimpleHTTP", "TestSupport"]),
     tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
     tests(
         "Network/SimpleHTTP",
         ["KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
-    tests(
-        "Network/TLSChannels",
-        ["NIOCore", "NIOEmbedded", "NIOSSL", "NIOTLS", "TLSChannels", "TLSRecords", "TestSupport"],
-        data: ["Golden"]),
-    tests("Network/TLSRecords", ["TLSRecords"]),
     tests(
         "Storage/LogStorage",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
@@ -420,7 +425,7 @@ let testTargets: [Target] = [
     tests(
         "Broker/MartletServer",
         [
-            "BrokerCore", "HTTPServer", "JWTKit", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "BrokerCore", "Crypto", "HTTPServer", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
             "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "Logging", "MartletServer",
             "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "PosixFiles",
             "Replication", "TestSupport",
@@ -481,8 +486,8 @@ let testTargets: [Target] = [
         "Connectors/ElasticsearchConnector",
         ["ElasticsearchConnector", "MartletConnect", "TestSupport"], data: ["Golden"]),
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
-    tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect"]),
-    tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MartletConnect"]),
+    tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect", "StompWire"]),
+    tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MQTTWire", "MartletConnect"]),
     tests(
         "Connectors/MySQLConnector",
         ["ConnectCore", "MartletConnect", "MySQLConnector", "MySQLSchema", "MySQLWire"],
@@ -600,7 +605,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-certificates.git", from: "1.21.1"),
         .package(url: "https://github.com/apple/swift-asn1.git", from: "1.7.4"),
         .package(url: "https://github.com/apple/swift-crypto.git", from: "4.5.2"),
-        .package(url: "https://github.com/vapor/jwt-kit.git", from: "5.7.1"),
         .package(url: "https://github.com/apple/swift-log.git", from: "1.16.2"),
         .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
@@ -628,7 +632,6 @@ func dependencies(_ modules: [String]) -> [Target.Dependency] {
         "async-http-client": ["AsyncHTTPClient"],
         "hdrhistogram-swift": ["Histogram"],
         "hummingbird": ["Hummingbird", "HummingbirdCore"],
-        "jwt-kit": ["JWTKit"],
         "swift-asn1": ["SwiftASN1"],
         "swift-certificates": ["X509"],
         "swift-collections": ["DequeModule", "HeapModule"],
