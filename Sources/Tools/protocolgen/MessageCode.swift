@@ -62,6 +62,17 @@ struct MessageCode {
 
     private var key: Int { schema.api?.key ?? -1 }
 
+    /// The keys of the APIs that only administrators send, or that nodes send on rare occasions.
+    private static let rareAPIs = [
+        15...16, 19...21, 29...34, 37...55, 57...57, 59...62, 64...67, 69...71, 74...74, 77...77,
+        80...83, 86...87, 89...94,
+    ]
+
+    /// Leaves the next function unoptimized if the API is rare, which shortens the build (ADR 31).
+    private func writeOptimization(_ code: inout CodeWriter) {
+        if Self.rareAPIs.contains(where: { $0.contains(key) }) { code.line("@_optimize(none)") }
+    }
+
     private func writeStatics(_ code: inout CodeWriter) {
         let range = "\(message.versions.low)...\(message.versions.high)"
         code.line("public static var validVersions: ClosedRange<Int16> { \(range) }")
@@ -97,6 +108,20 @@ struct MessageCode {
         writeDecoder(fields, possible, isTop, &code)
         code.line()
         writeEncoder(fields, possible, isTop, &code)
+        if schema.api != nil, fields.contains(where: { $0.type.hasPrefix("[") }) {
+            code.line()
+            writeEquality(fields, &code)
+        }
+    }
+
+    /// Requests and responses are rarely compared, and the synthesized operator would compile an
+    /// optimized comparison for each type of array.
+    private func writeEquality(_ fields: [FieldCode], _ code: inout CodeWriter) {
+        let conditions = fields.map { "a.\($0.field.name) == b.\($0.field.name)" }
+        code.line("@_optimize(none)")
+        code.block("public static func == (a: Self, b: Self) -> Bool") { code in
+            code.line("if \(conditions.joined(separator: ", ")) { true } else { false }")
+        }
     }
 
     private func propertyDocumentation(_ field: FieldCode) -> [String] {
@@ -150,6 +175,7 @@ struct MessageCode {
             guard !tagged.isEmpty else { return code.line("try reader.skipTaggedFields()") }
             writeTagReader(tagged, &code)
         }
+        writeOptimization(&code)
         code.block(
             "public init(from reader: inout WireReader, version: Int16) throws(WireError)"
         ) { code in
@@ -190,6 +216,7 @@ struct MessageCode {
             guard !tagged.isEmpty else { return code.line("writer.writeUnsignedVarint(0)") }
             writeTags(tagged, &code)
         }
+        writeOptimization(&code)
         code.block(
             "public func encode(to writer: inout WireWriter, version: Int16) throws(WireError)"
         ) { code in

@@ -55,6 +55,11 @@ public struct AddPartitionsToTxnRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.transactions == b.transactions, a.v3AndBelowTransactionalID == b.v3AndBelowTransactionalID, a.v3AndBelowProducerID == b.v3AndBelowProducerID, a.v3AndBelowProducerEpoch == b.v3AndBelowProducerEpoch, a.v3AndBelowTopics == b.v3AndBelowTopics { true } else { false }
+    }
+
     /// `AddPartitionsToTxnTransaction` of `AddPartitionsToTxnRequest`.
     public struct AddPartitionsToTxnTransaction: WireStruct, Sendable {
         public var transactionalID: String = ""
@@ -89,6 +94,11 @@ public struct AddPartitionsToTxnRequest: KafkaRequest, Sendable {
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.transactionalID == b.transactionalID, a.producerID == b.producerID, a.producerEpoch == b.producerEpoch, a.verifyOnly == b.verifyOnly, a.topics == b.topics { true } else { false }
+        }
     }
 
     /// `AddPartitionsToTxnTopic` of `AddPartitionsToTxnRequest`.
@@ -118,6 +128,11 @@ public struct AddPartitionsToTxnRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 }

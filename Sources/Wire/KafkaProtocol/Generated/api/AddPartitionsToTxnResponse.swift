@@ -48,6 +48,11 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.resultsByTransaction == b.resultsByTransaction, a.resultsByTopicV3AndBelow == b.resultsByTopicV3AndBelow { true } else { false }
+    }
+
     /// `AddPartitionsToTxnResult` of `AddPartitionsToTxnResponse`.
     public struct AddPartitionsToTxnResult: WireStruct, Sendable {
         public var transactionalID: String = ""
@@ -69,6 +74,11 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse, Sendable {
             try writer.write(transactionalID, compact: true)
             try writer.write(topicResults, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.transactionalID == b.transactionalID, a.topicResults == b.topicResults { true } else { false }
         }
     }
 
@@ -99,6 +109,11 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.resultsByPartition == b.resultsByPartition { true } else { false }
         }
     }
 

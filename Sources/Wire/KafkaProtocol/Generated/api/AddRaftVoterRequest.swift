@@ -27,6 +27,7 @@ public struct AddRaftVoterRequest: KafkaRequest, Sendable {
         self.ackWhenCommitted = ackWhenCommitted
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         clusterID = try reader.readNullableString(compact: true)
@@ -38,6 +39,7 @@ public struct AddRaftVoterRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(clusterID, compact: true)
@@ -47,6 +49,11 @@ public struct AddRaftVoterRequest: KafkaRequest, Sendable {
         try writer.write(listeners, compact: true, version: version)
         if version >= 1 { writer.write(ackWhenCommitted) } else if !ackWhenCommitted { throw unsupportedField("AddRaftVoterRequest.ackWhenCommitted", version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clusterID == b.clusterID, a.timeoutMs == b.timeoutMs, a.voterID == b.voterID, a.voterDirectoryID == b.voterDirectoryID, a.listeners == b.listeners, a.ackWhenCommitted == b.ackWhenCommitted { true } else { false }
     }
 
     /// `Listener` of `AddRaftVoterRequest`.
@@ -62,6 +69,7 @@ public struct AddRaftVoterRequest: KafkaRequest, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -69,6 +77,7 @@ public struct AddRaftVoterRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)

@@ -19,6 +19,7 @@ public struct AddRaftVoterResponse: ThrottledResponse, Sendable {
         self.errorMessage = errorMessage
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -27,6 +28,7 @@ public struct AddRaftVoterResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)

@@ -18,6 +18,7 @@ public struct AllocateProducerIDsRequest: KafkaRequest, Sendable {
         self.brokerEpoch = brokerEpoch
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         brokerID = try reader.readInt32()
@@ -25,6 +26,7 @@ public struct AllocateProducerIDsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(brokerID)

@@ -21,6 +21,7 @@ public struct AllocateProducerIDsResponse: ThrottledResponse, Sendable {
         self.producerIDLen = producerIDLen
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -30,6 +31,7 @@ public struct AllocateProducerIDsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)

@@ -18,6 +18,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
         self.validateOnly = validateOnly
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -28,6 +29,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -36,6 +38,11 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.entries == b.entries, a.validateOnly == b.validateOnly { true } else { false }
     }
 
     /// `EntryData` of `AlterClientQuotasRequest`.
@@ -49,6 +56,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             self.ops = ops
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             entity = try reader.readArray(compact: flexible, minimum: flexible ? 3 : 4, version: version)
@@ -58,6 +66,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(entity, compact: flexible, version: version)
@@ -65,6 +74,11 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.entity == b.entity, a.ops == b.ops { true } else { false }
         }
     }
 
@@ -79,6 +93,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             self.entityName = entityName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             entityType = try reader.readString(compact: flexible)
@@ -88,6 +103,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(entityType, compact: flexible)
@@ -111,6 +127,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             self.remove = remove
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             key = try reader.readString(compact: flexible)
@@ -121,6 +138,7 @@ public struct AlterClientQuotasRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(key, compact: flexible)

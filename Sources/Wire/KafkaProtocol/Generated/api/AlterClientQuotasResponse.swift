@@ -17,6 +17,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
         self.entries = entries
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -27,6 +28,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -35,6 +37,11 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.entries == b.entries { true } else { false }
     }
 
     /// `EntryData` of `AlterClientQuotasResponse`.
@@ -50,6 +57,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
             self.entity = entity
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             errorCode = try reader.readInt16()
@@ -60,6 +68,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             writer.write(errorCode)
@@ -68,6 +77,11 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.entity == b.entity { true } else { false }
         }
     }
 
@@ -82,6 +96,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
             self.entityName = entityName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             entityType = try reader.readString(compact: flexible)
@@ -91,6 +106,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(entityType, compact: flexible)

@@ -17,6 +17,7 @@ public struct AlterConfigsResponse: ThrottledResponse, Sendable {
         self.responses = responses
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -27,6 +28,7 @@ public struct AlterConfigsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -35,6 +37,11 @@ public struct AlterConfigsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.responses == b.responses { true } else { false }
     }
 
     /// `AlterConfigsResourceResponse` of `AlterConfigsResponse`.
@@ -52,6 +59,7 @@ public struct AlterConfigsResponse: ThrottledResponse, Sendable {
             self.resourceName = resourceName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             errorCode = try reader.readInt16()
@@ -63,6 +71,7 @@ public struct AlterConfigsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(errorCode)

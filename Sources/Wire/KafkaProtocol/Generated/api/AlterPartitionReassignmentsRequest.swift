@@ -21,6 +21,7 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         timeoutMs = try reader.readInt32()
@@ -29,12 +30,18 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(timeoutMs)
         if version >= 1 { writer.write(allowReplicationFactorChange) } else if !allowReplicationFactorChange { throw unsupportedField("AlterPartitionReassignmentsRequest.allowReplicationFactorChange", version) }
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.timeoutMs == b.timeoutMs, a.allowReplicationFactorChange == b.allowReplicationFactorChange, a.topics == b.topics { true } else { false }
     }
 
     /// `ReassignableTopic` of `AlterPartitionReassignmentsRequest`.
@@ -48,16 +55,23 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 6, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -72,16 +86,23 @@ public struct AlterPartitionReassignmentsRequest: KafkaRequest, Sendable {
             self.replicas = replicas
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             replicas = try reader.readNullableIntegers(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             try writer.write(integers: replicas, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.replicas == b.replicas { true } else { false }
         }
     }
 }

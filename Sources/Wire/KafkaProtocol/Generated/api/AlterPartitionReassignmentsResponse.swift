@@ -24,6 +24,7 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse, Sendable {
         self.responses = responses
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -34,6 +35,7 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -42,6 +44,11 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse, Sendable {
         try writer.write(errorMessage, compact: true)
         try writer.write(responses, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.allowReplicationFactorChange == b.allowReplicationFactorChange, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.responses == b.responses { true } else { false }
     }
 
     /// `ReassignableTopicResponse` of `AlterPartitionReassignmentsResponse`.
@@ -55,16 +62,23 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 8, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -81,6 +95,7 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -88,6 +103,7 @@ public struct AlterPartitionReassignmentsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(errorCode)

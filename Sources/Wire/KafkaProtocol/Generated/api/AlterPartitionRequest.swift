@@ -36,6 +36,11 @@ public struct AlterPartitionRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.brokerID == b.brokerID, a.brokerEpoch == b.brokerEpoch, a.topics == b.topics { true } else { false }
+    }
+
     /// `TopicData` of `AlterPartitionRequest`.
     public struct TopicData: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -57,6 +62,11 @@ public struct AlterPartitionRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -99,6 +109,11 @@ public struct AlterPartitionRequest: KafkaRequest, Sendable {
             writer.write(leaderRecoveryState)
             writer.write(partitionEpoch)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.leaderEpoch == b.leaderEpoch, a.newIsr == b.newIsr, a.newIsrWithEpochs == b.newIsrWithEpochs, a.leaderRecoveryState == b.leaderRecoveryState, a.partitionEpoch == b.partitionEpoch { true } else { false }
         }
     }
 

@@ -35,6 +35,11 @@ public struct AlterPartitionResponse: ThrottledResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.topics == b.topics { true } else { false }
+    }
+
     /// `TopicData` of `AlterPartitionResponse`.
     public struct TopicData: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -56,6 +61,11 @@ public struct AlterPartitionResponse: ThrottledResponse, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -100,6 +110,11 @@ public struct AlterPartitionResponse: ThrottledResponse, Sendable {
             writer.write(leaderRecoveryState)
             writer.write(partitionEpoch)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.errorCode == b.errorCode, a.leaderID == b.leaderID, a.leaderEpoch == b.leaderEpoch, a.isr == b.isr, a.leaderRecoveryState == b.leaderRecoveryState, a.partitionEpoch == b.partitionEpoch { true } else { false }
         }
     }
 }

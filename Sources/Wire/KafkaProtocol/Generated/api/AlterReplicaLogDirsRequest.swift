@@ -16,6 +16,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
         self.dirs = dirs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -25,6 +26,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -32,6 +34,11 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.dirs == b.dirs { true } else { false }
     }
 
     /// `AlterReplicaLogDir` of `AlterReplicaLogDirsRequest`.
@@ -45,6 +52,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
             self.topics = topics
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             path = try reader.readString(compact: flexible)
@@ -54,6 +62,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(path, compact: flexible)
@@ -61,6 +70,11 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.path == b.path, a.topics == b.topics { true } else { false }
         }
     }
 
@@ -75,6 +89,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             name = try reader.readString(compact: flexible)
@@ -84,6 +99,7 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(name, compact: flexible)
@@ -91,6 +107,11 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 }

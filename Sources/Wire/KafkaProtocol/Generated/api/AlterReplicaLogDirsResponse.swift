@@ -17,6 +17,7 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -27,6 +28,7 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -35,6 +37,11 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.results == b.results { true } else { false }
     }
 
     /// `AlterReplicaLogDirTopicResult` of `AlterReplicaLogDirsResponse`.
@@ -48,6 +55,7 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             topicName = try reader.readString(compact: flexible)
@@ -57,6 +65,7 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(topicName, compact: flexible)
@@ -64,6 +73,11 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -78,6 +92,7 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
             self.errorCode = errorCode
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             partitionIndex = try reader.readInt32()
@@ -87,6 +102,7 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(partitionIndex)

@@ -18,6 +18,7 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groupID = try reader.readString(compact: true)
@@ -25,11 +26,17 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(groupID, compact: true)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.topics == b.topics { true } else { false }
     }
 
     /// `AlterShareGroupOffsetsRequestTopic` of `AlterShareGroupOffsetsRequest`.
@@ -43,16 +50,23 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 13, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -67,12 +81,14 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest, Sendable {
             self.startOffset = startOffset
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             startOffset = try reader.readInt64()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(startOffset)

@@ -21,6 +21,7 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         self.responses = responses
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -30,6 +31,7 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -37,6 +39,11 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         try writer.write(errorMessage, compact: true)
         try writer.write(responses, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.responses == b.responses { true } else { false }
     }
 
     /// `AlterShareGroupOffsetsResponseTopic` of `AlterShareGroupOffsetsResponse`.
@@ -52,6 +59,7 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             topicID = try reader.readUUID()
@@ -59,11 +67,17 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -80,6 +94,7 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -87,6 +102,7 @@ public struct AlterShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(errorCode)

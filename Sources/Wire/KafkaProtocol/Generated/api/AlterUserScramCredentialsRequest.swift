@@ -18,6 +18,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest, Sendable {
         self.upsertions = upsertions
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         deletions = try reader.readArray(compact: true, minimum: 3, version: version)
@@ -25,11 +26,17 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(deletions, compact: true, version: version)
         try writer.write(upsertions, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.deletions == b.deletions, a.upsertions == b.upsertions { true } else { false }
     }
 
     /// `ScramCredentialDeletion` of `AlterUserScramCredentialsRequest`.
@@ -43,12 +50,14 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest, Sendable {
             self.mechanism = mechanism
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             mechanism = try reader.readInt8()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(mechanism)
@@ -73,6 +82,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest, Sendable {
             self.saltedPassword = saltedPassword
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             mechanism = try reader.readInt8()
@@ -82,6 +92,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(mechanism)
@@ -89,6 +100,11 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest, Sendable {
             writer.write(salt, compact: true)
             writer.write(saltedPassword, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.mechanism == b.mechanism, a.iterations == b.iterations, a.salt == b.salt, a.saltedPassword == b.saltedPassword { true } else { false }
         }
     }
 }

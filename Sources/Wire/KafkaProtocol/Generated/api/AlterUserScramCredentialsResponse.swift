@@ -17,6 +17,7 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse, Sendable {
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(results, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.results == b.results { true } else { false }
     }
 
     /// `AlterUserScramCredentialsResult` of `AlterUserScramCredentialsResponse`.
@@ -44,6 +51,7 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             user = try reader.readString(compact: true)
             errorCode = try reader.readInt16()
@@ -51,6 +59,7 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(user, compact: true)
             writer.write(errorCode)

@@ -98,6 +98,11 @@ public struct ApiVersionsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.apiKeys == b.apiKeys, a.throttleTimeMs == b.throttleTimeMs, a.supportedFeatures == b.supportedFeatures, a.finalizedFeaturesEpoch == b.finalizedFeaturesEpoch, a.finalizedFeatures == b.finalizedFeatures, a.zkMigrationReady == b.zkMigrationReady { true } else { false }
+    }
+
     /// `ApiVersion` of `ApiVersionsResponse`.
     public struct ApiVersion: WireStruct, Sendable {
         public var apiKey: Int16 = 0

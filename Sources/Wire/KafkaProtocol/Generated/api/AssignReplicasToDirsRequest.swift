@@ -36,6 +36,11 @@ public struct AssignReplicasToDirsRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.brokerID == b.brokerID, a.brokerEpoch == b.brokerEpoch, a.directories == b.directories { true } else { false }
+    }
+
     /// `DirectoryData` of `AssignReplicasToDirsRequest`.
     public struct DirectoryData: WireStruct, Sendable {
         public var id: KafkaUUID = .zero
@@ -57,6 +62,11 @@ public struct AssignReplicasToDirsRequest: KafkaRequest, Sendable {
             writer.write(id)
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.id == b.id, a.topics == b.topics { true } else { false }
         }
     }
 
@@ -81,6 +91,11 @@ public struct AssignReplicasToDirsRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

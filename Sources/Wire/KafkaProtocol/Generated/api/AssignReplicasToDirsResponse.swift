@@ -35,6 +35,11 @@ public struct AssignReplicasToDirsResponse: ThrottledResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.directories == b.directories { true } else { false }
+    }
+
     /// `DirectoryData` of `AssignReplicasToDirsResponse`.
     public struct DirectoryData: WireStruct, Sendable {
         public var id: KafkaUUID = .zero
@@ -56,6 +61,11 @@ public struct AssignReplicasToDirsResponse: ThrottledResponse, Sendable {
             writer.write(id)
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.id == b.id, a.topics == b.topics { true } else { false }
         }
     }
 
@@ -80,6 +90,11 @@ public struct AssignReplicasToDirsResponse: ThrottledResponse, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -24,6 +24,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
         self.leaderEndpoints = leaderEndpoints
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -36,6 +37,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -46,6 +48,11 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clusterID == b.clusterID, a.voterID == b.voterID, a.topics == b.topics, a.leaderEndpoints == b.leaderEndpoints { true } else { false }
     }
 
     /// `TopicData` of `BeginQuorumEpochRequest`.
@@ -59,6 +66,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             topicName = try reader.readString(compact: flexible)
@@ -68,6 +76,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(topicName, compact: flexible)
@@ -75,6 +84,11 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -94,6 +108,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             self.leaderEpoch = leaderEpoch
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             partitionIndex = try reader.readInt32()
@@ -105,6 +120,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             writer.write(partitionIndex)
@@ -130,6 +146,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -137,6 +154,7 @@ public struct BeginQuorumEpochRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)

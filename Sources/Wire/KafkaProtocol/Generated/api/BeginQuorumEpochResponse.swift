@@ -20,6 +20,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
         self.nodeEndpoints = nodeEndpoints
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -40,6 +41,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -59,6 +61,11 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.topics == b.topics, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `TopicData` of `BeginQuorumEpochResponse`.
     public struct TopicData: WireStruct, Sendable {
         public var topicName: String = ""
@@ -70,6 +77,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             topicName = try reader.readString(compact: flexible)
@@ -79,6 +87,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(topicName, compact: flexible)
@@ -86,6 +95,11 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -104,6 +118,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             self.leaderEpoch = leaderEpoch
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             partitionIndex = try reader.readInt32()
@@ -115,6 +130,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             writer.write(partitionIndex)
@@ -140,6 +156,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             nodeID = try reader.readInt32()
             host = try reader.readString(compact: true)
@@ -147,6 +164,7 @@ public struct BeginQuorumEpochResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(nodeID)
             try writer.write(host, compact: true)

@@ -80,4 +80,9 @@ public struct BrokerHeartbeatRequest: KafkaRequest, Sendable {
             writer.endTagged(from: start)
         }
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.brokerID == b.brokerID, a.brokerEpoch == b.brokerEpoch, a.currentMetadataOffset == b.currentMetadataOffset, a.wantFence == b.wantFence, a.wantShutDown == b.wantShutDown, a.offlineLogDirs == b.offlineLogDirs, a.cordonedLogDirs == b.cordonedLogDirs { true } else { false }
+    }
 }

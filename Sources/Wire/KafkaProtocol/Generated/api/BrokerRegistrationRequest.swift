@@ -35,6 +35,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
         self.previousBrokerEpoch = previousBrokerEpoch
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         brokerID = try reader.readInt32()
@@ -49,6 +50,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(brokerID)
@@ -61,6 +63,11 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
         if version >= 2 { try writer.write(uuids: logDirs, compact: true) }
         if version >= 3 { writer.write(previousBrokerEpoch) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.brokerID == b.brokerID, a.clusterID == b.clusterID, a.incarnationID == b.incarnationID, a.listeners == b.listeners, a.features == b.features, a.rack == b.rack, a.isMigratingZkBroker == b.isMigratingZkBroker, a.logDirs == b.logDirs, a.previousBrokerEpoch == b.previousBrokerEpoch { true } else { false }
     }
 
     /// `Listener` of `BrokerRegistrationRequest`.
@@ -78,6 +85,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
             self.securityProtocol = securityProtocol
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -86,6 +94,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)
@@ -108,6 +117,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
             self.maxSupportedVersion = maxSupportedVersion
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             minSupportedVersion = try reader.readInt16()
@@ -115,6 +125,7 @@ public struct BrokerRegistrationRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(minSupportedVersion)

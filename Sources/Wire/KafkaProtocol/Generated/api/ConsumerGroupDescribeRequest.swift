@@ -18,6 +18,7 @@ public struct ConsumerGroupDescribeRequest: KafkaRequest, Sendable {
         self.includeAuthorizedOperations = includeAuthorizedOperations
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groupIDs = try reader.readStrings(compact: true)
@@ -25,10 +26,16 @@ public struct ConsumerGroupDescribeRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(strings: groupIDs, compact: true)
         writer.write(includeAuthorizedOperations)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupIDs == b.groupIDs, a.includeAuthorizedOperations == b.includeAuthorizedOperations { true } else { false }
     }
 }

@@ -17,6 +17,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(groups, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.groups == b.groups { true } else { false }
     }
 
     /// `DescribedGroup` of `ConsumerGroupDescribeResponse`.
@@ -56,6 +63,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             self.authorizedOperations = authorizedOperations
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             errorCode = try reader.readInt16()
             errorMessage = try reader.readNullableString(compact: true)
@@ -69,6 +77,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(errorCode)
             try writer.write(errorMessage, compact: true)
@@ -80,6 +89,11 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             try writer.write(members, compact: true, version: version)
             writer.write(authorizedOperations)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.groupID == b.groupID, a.groupState == b.groupState, a.groupEpoch == b.groupEpoch, a.assignmentEpoch == b.assignmentEpoch, a.assignorName == b.assignorName, a.members == b.members, a.authorizedOperations == b.authorizedOperations { true } else { false }
         }
     }
 
@@ -113,6 +127,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             self.memberType = memberType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             memberID = try reader.readString(compact: true)
             instanceID = try reader.readNullableString(compact: true)
@@ -128,6 +143,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(memberID, compact: true)
             try writer.write(instanceID, compact: true)
@@ -141,6 +157,11 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             try targetAssignment.encode(to: &writer, version: version)
             if version >= 1 { writer.write(memberType) }
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.memberID == b.memberID, a.instanceID == b.instanceID, a.rackID == b.rackID, a.memberEpoch == b.memberEpoch, a.clientID == b.clientID, a.clientHost == b.clientHost, a.subscribedTopicNames == b.subscribedTopicNames, a.subscribedTopicRegex == b.subscribedTopicRegex, a.assignment == b.assignment, a.targetAssignment == b.targetAssignment, a.memberType == b.memberType { true } else { false }
         }
     }
 
@@ -157,6 +178,7 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicID = try reader.readUUID()
             topicName = try reader.readString(compact: true)
@@ -164,11 +186,17 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(topicID)
             try writer.write(topicName, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -181,14 +209,21 @@ public struct ConsumerGroupDescribeResponse: ThrottledResponse, Sendable {
             self.topicPartitions = topicPartitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicPartitions = try reader.readArray(compact: true, minimum: 19, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicPartitions == b.topicPartitions { true } else { false }
         }
     }
 }

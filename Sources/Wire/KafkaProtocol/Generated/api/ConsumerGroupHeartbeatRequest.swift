@@ -65,6 +65,11 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.memberID == b.memberID, a.memberEpoch == b.memberEpoch, a.instanceID == b.instanceID, a.rackID == b.rackID, a.rebalanceTimeoutMs == b.rebalanceTimeoutMs, a.subscribedTopicNames == b.subscribedTopicNames, a.subscribedTopicRegex == b.subscribedTopicRegex, a.serverAssignor == b.serverAssignor, a.topicPartitions == b.topicPartitions { true } else { false }
+    }
+
     /// `TopicPartitions` of `ConsumerGroupHeartbeatRequest`.
     public struct TopicPartitions: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -86,6 +91,11 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 }

@@ -24,6 +24,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
         self.features = features
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         controllerID = try reader.readInt32()
@@ -34,6 +35,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(controllerID)
@@ -42,6 +44,11 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
         try writer.write(listeners, compact: true, version: version)
         try writer.write(features, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.controllerID == b.controllerID, a.incarnationID == b.incarnationID, a.zkMigrationReady == b.zkMigrationReady, a.listeners == b.listeners, a.features == b.features { true } else { false }
     }
 
     /// `Listener` of `ControllerRegistrationRequest`.
@@ -59,6 +66,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
             self.securityProtocol = securityProtocol
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -67,6 +75,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)
@@ -89,6 +98,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
             self.maxSupportedVersion = maxSupportedVersion
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             minSupportedVersion = try reader.readInt16()
@@ -96,6 +106,7 @@ public struct ControllerRegistrationRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(minSupportedVersion)

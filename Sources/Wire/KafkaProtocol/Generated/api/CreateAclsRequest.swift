@@ -16,6 +16,7 @@ public struct CreateAclsRequest: KafkaRequest, Sendable {
         self.creations = creations
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -25,6 +26,7 @@ public struct CreateAclsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -32,6 +34,11 @@ public struct CreateAclsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.creations == b.creations { true } else { false }
     }
 
     /// `AclCreation` of `CreateAclsRequest`.
@@ -55,6 +62,7 @@ public struct CreateAclsRequest: KafkaRequest, Sendable {
             self.permissionType = permissionType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             resourceType = try reader.readInt8()
@@ -69,6 +77,7 @@ public struct CreateAclsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(resourceType)

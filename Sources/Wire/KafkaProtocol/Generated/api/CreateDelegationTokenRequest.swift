@@ -24,6 +24,7 @@ public struct CreateDelegationTokenRequest: KafkaRequest, Sendable {
         self.maxLifetimeMs = maxLifetimeMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -36,6 +37,7 @@ public struct CreateDelegationTokenRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -46,6 +48,11 @@ public struct CreateDelegationTokenRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.ownerPrincipalType == b.ownerPrincipalType, a.ownerPrincipalName == b.ownerPrincipalName, a.renewers == b.renewers, a.maxLifetimeMs == b.maxLifetimeMs { true } else { false }
     }
 
     /// `CreatableRenewers` of `CreateDelegationTokenRequest`.
@@ -59,6 +66,7 @@ public struct CreateDelegationTokenRequest: KafkaRequest, Sendable {
             self.principalName = principalName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             principalType = try reader.readString(compact: flexible)
@@ -68,6 +76,7 @@ public struct CreateDelegationTokenRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(principalType, compact: flexible)

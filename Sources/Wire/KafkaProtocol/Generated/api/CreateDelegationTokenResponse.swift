@@ -37,6 +37,7 @@ public struct CreateDelegationTokenResponse: ThrottledResponse, Sendable {
         self.throttleTimeMs = throttleTimeMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -56,6 +57,7 @@ public struct CreateDelegationTokenResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -73,5 +75,10 @@ public struct CreateDelegationTokenResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.principalType == b.principalType, a.principalName == b.principalName, a.tokenRequesterPrincipalType == b.tokenRequesterPrincipalType, a.tokenRequesterPrincipalName == b.tokenRequesterPrincipalName, a.issueTimestampMs == b.issueTimestampMs, a.expiryTimestampMs == b.expiryTimestampMs, a.maxTimestampMs == b.maxTimestampMs, a.tokenID == b.tokenID, a.hmac == b.hmac, a.throttleTimeMs == b.throttleTimeMs { true } else { false }
     }
 }

@@ -20,6 +20,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
         self.validateOnly = validateOnly
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -31,6 +32,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -40,6 +42,11 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics, a.timeoutMs == b.timeoutMs, a.validateOnly == b.validateOnly { true } else { false }
     }
 
     /// `CreatePartitionsTopic` of `CreatePartitionsRequest`.
@@ -55,6 +62,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
             self.assignments = assignments
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             name = try reader.readString(compact: flexible)
@@ -65,6 +73,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(name, compact: flexible)
@@ -73,6 +82,11 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.count == b.count, a.assignments == b.assignments { true } else { false }
         }
     }
 
@@ -85,6 +99,7 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
             self.brokerIDs = brokerIDs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             brokerIDs = try reader.readIntegers(compact: flexible)
@@ -93,12 +108,18 @@ public struct CreatePartitionsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(integers: brokerIDs, compact: flexible)
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.brokerIDs == b.brokerIDs { true } else { false }
         }
     }
 }

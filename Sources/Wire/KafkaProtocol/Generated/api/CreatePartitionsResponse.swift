@@ -17,6 +17,7 @@ public struct CreatePartitionsResponse: ThrottledResponse, Sendable {
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -27,6 +28,7 @@ public struct CreatePartitionsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -35,6 +37,11 @@ public struct CreatePartitionsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.results == b.results { true } else { false }
     }
 
     /// `CreatePartitionsTopicResult` of `CreatePartitionsResponse`.
@@ -50,6 +57,7 @@ public struct CreatePartitionsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             name = try reader.readString(compact: flexible)
@@ -60,6 +68,7 @@ public struct CreatePartitionsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(name, compact: flexible)

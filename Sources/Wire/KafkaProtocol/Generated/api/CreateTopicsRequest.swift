@@ -22,6 +22,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
         self.validateOnly = validateOnly
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -33,6 +34,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -42,6 +44,11 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics, a.timeoutMs == b.timeoutMs, a.validateOnly == b.validateOnly { true } else { false }
     }
 
     /// `CreatableTopic` of `CreateTopicsRequest`.
@@ -63,6 +70,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             self.configs = configs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 5
             name = try reader.readString(compact: flexible)
@@ -75,6 +83,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 5
             try writer.write(name, compact: flexible)
@@ -85,6 +94,11 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.numPartitions == b.numPartitions, a.replicationFactor == b.replicationFactor, a.assignments == b.assignments, a.configs == b.configs { true } else { false }
         }
     }
 
@@ -99,6 +113,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             self.brokerIDs = brokerIDs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 5
             partitionIndex = try reader.readInt32()
@@ -108,6 +123,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 5
             writer.write(partitionIndex)
@@ -115,6 +131,11 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.brokerIDs == b.brokerIDs { true } else { false }
         }
     }
 
@@ -129,6 +150,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             self.value = value
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 5
             name = try reader.readString(compact: flexible)
@@ -138,6 +160,7 @@ public struct CreateTopicsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 5
             try writer.write(name, compact: flexible)

@@ -17,6 +17,7 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -27,6 +28,7 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -35,6 +37,11 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
     }
 
     /// `CreatableTopicResult` of `CreateTopicsResponse`.
@@ -67,6 +74,7 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
             self.configs = configs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 5
             name = try reader.readString(compact: flexible)
@@ -91,6 +99,7 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 5
             try writer.write(name, compact: flexible)
@@ -112,6 +121,11 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
                 }
             }
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.topicConfigErrorCode == b.topicConfigErrorCode, a.numPartitions == b.numPartitions, a.replicationFactor == b.replicationFactor, a.configs == b.configs { true } else { false }
+        }
     }
 
     /// `CreatableTopicConfigs` of `CreateTopicsResponse`.
@@ -131,6 +145,7 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
             self.isSensitive = isSensitive
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             value = try reader.readNullableString(compact: true)
@@ -140,6 +155,7 @@ public struct CreateTopicsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(value, compact: true)

@@ -17,6 +17,7 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
         self.filterResults = filterResults
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -27,6 +28,7 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -35,6 +37,11 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.filterResults == b.filterResults { true } else { false }
     }
 
     /// `DeleteAclsFilterResult` of `DeleteAclsResponse`.
@@ -50,6 +57,7 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
             self.matchingAcls = matchingAcls
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             errorCode = try reader.readInt16()
@@ -60,6 +68,7 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(errorCode)
@@ -68,6 +77,11 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.matchingAcls == b.matchingAcls { true } else { false }
         }
     }
 
@@ -96,6 +110,7 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
             self.permissionType = permissionType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             errorCode = try reader.readInt16()
@@ -112,6 +127,7 @@ public struct DeleteAclsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(errorCode)

@@ -16,6 +16,7 @@ public struct DeleteGroupsRequest: KafkaRequest, Sendable {
         self.groupsNames = groupsNames
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -25,6 +26,7 @@ public struct DeleteGroupsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -32,5 +34,10 @@ public struct DeleteGroupsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupsNames == b.groupsNames { true } else { false }
     }
 }

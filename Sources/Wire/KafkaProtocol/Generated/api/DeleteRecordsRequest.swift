@@ -18,6 +18,7 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
         self.timeoutMs = timeoutMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -28,6 +29,7 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -36,6 +38,11 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics, a.timeoutMs == b.timeoutMs { true } else { false }
     }
 
     /// `DeleteRecordsTopic` of `DeleteRecordsRequest`.
@@ -49,6 +56,7 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             name = try reader.readString(compact: flexible)
@@ -58,6 +66,7 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(name, compact: flexible)
@@ -65,6 +74,11 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -79,6 +93,7 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
             self.offset = offset
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             partitionIndex = try reader.readInt32()
@@ -88,6 +103,7 @@ public struct DeleteRecordsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(partitionIndex)

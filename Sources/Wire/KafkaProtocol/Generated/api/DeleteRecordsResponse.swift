@@ -17,6 +17,7 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -27,6 +28,7 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -35,6 +37,11 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
     }
 
     /// `DeleteRecordsTopicResult` of `DeleteRecordsResponse`.
@@ -48,6 +55,7 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             name = try reader.readString(compact: flexible)
@@ -57,6 +65,7 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(name, compact: flexible)
@@ -64,6 +73,11 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -80,6 +94,7 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
             self.errorCode = errorCode
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             partitionIndex = try reader.readInt32()
@@ -90,6 +105,7 @@ public struct DeleteRecordsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(partitionIndex)

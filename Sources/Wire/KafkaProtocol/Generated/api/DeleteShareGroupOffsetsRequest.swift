@@ -18,6 +18,7 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groupID = try reader.readString(compact: true)
@@ -25,11 +26,17 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(groupID, compact: true)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.topics == b.topics { true } else { false }
     }
 
     /// `DeleteShareGroupOffsetsRequestTopic` of `DeleteShareGroupOffsetsRequest`.
@@ -41,11 +48,13 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest, Sendable {
             self.topicName = topicName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             writer.writeUnsignedVarint(0)

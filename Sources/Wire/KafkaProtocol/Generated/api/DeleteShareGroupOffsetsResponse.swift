@@ -21,6 +21,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         self.responses = responses
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -30,6 +31,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -37,6 +39,11 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         try writer.write(errorMessage, compact: true)
         try writer.write(responses, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.responses == b.responses { true } else { false }
     }
 
     /// `DeleteShareGroupOffsetsResponseTopic` of `DeleteShareGroupOffsetsResponse`.
@@ -54,6 +61,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             topicID = try reader.readUUID()
@@ -62,6 +70,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             writer.write(topicID)

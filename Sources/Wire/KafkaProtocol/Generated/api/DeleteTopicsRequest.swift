@@ -22,6 +22,7 @@ public struct DeleteTopicsRequest: KafkaRequest, Sendable {
         self.timeoutMs = timeoutMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -33,6 +34,7 @@ public struct DeleteTopicsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -42,6 +44,11 @@ public struct DeleteTopicsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics, a.topicNames == b.topicNames, a.timeoutMs == b.timeoutMs { true } else { false }
     }
 
     /// `DeleteTopicState` of `DeleteTopicsRequest`.
@@ -55,12 +62,14 @@ public struct DeleteTopicsRequest: KafkaRequest, Sendable {
             self.topicID = topicID
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readNullableString(compact: true)
             topicID = try reader.readUUID()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(topicID)

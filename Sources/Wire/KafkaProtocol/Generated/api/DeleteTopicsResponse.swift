@@ -17,6 +17,7 @@ public struct DeleteTopicsResponse: ThrottledResponse, Sendable {
         self.responses = responses
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -27,6 +28,7 @@ public struct DeleteTopicsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -35,6 +37,11 @@ public struct DeleteTopicsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.responses == b.responses { true } else { false }
     }
 
     /// `DeletableTopicResult` of `DeleteTopicsResponse`.
@@ -54,6 +61,7 @@ public struct DeleteTopicsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 4
             name = try version >= 6 ? reader.readNullableString(compact: flexible) : reader.readString(compact: flexible)
@@ -65,6 +73,7 @@ public struct DeleteTopicsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 4
             if name == nil && !(version >= 6) { throw nullField("DeleteTopicsResponse.name", version) }

@@ -28,6 +28,7 @@ public struct DescribeAclsRequest: KafkaRequest, Sendable {
         self.permissionType = permissionType
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -43,6 +44,7 @@ public struct DescribeAclsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2

@@ -21,6 +21,7 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
         self.resources = resources
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -33,6 +34,7 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -43,6 +45,11 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.resources == b.resources { true } else { false }
     }
 
     /// `DescribeAclsResource` of `DescribeAclsResponse`.
@@ -60,6 +67,7 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
             self.acls = acls
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             resourceType = try reader.readInt8()
@@ -71,6 +79,7 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(resourceType)
@@ -80,6 +89,11 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.resourceType == b.resourceType, a.resourceName == b.resourceName, a.patternType == b.patternType, a.acls == b.acls { true } else { false }
         }
     }
 
@@ -98,6 +112,7 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
             self.permissionType = permissionType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             principal = try reader.readString(compact: flexible)
@@ -109,6 +124,7 @@ public struct DescribeAclsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(principal, compact: flexible)

@@ -18,6 +18,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest, Sendable {
         self.strict = strict
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -28,6 +29,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -36,6 +38,11 @@ public struct DescribeClientQuotasRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.components == b.components, a.strict == b.strict { true } else { false }
     }
 
     /// `ComponentData` of `DescribeClientQuotasRequest`.
@@ -51,6 +58,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest, Sendable {
             self.match = match
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             entityType = try reader.readString(compact: flexible)
@@ -61,6 +69,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(entityType, compact: flexible)

@@ -21,6 +21,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
         self.entries = entries
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -33,6 +34,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -43,6 +45,11 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.entries == b.entries { true } else { false }
     }
 
     /// `EntryData` of `DescribeClientQuotasResponse`.
@@ -56,6 +63,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             self.values = values
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             entity = try reader.readArray(compact: flexible, minimum: flexible ? 3 : 4, version: version)
@@ -65,6 +73,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(entity, compact: flexible, version: version)
@@ -72,6 +81,11 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.entity == b.entity, a.values == b.values { true } else { false }
         }
     }
 
@@ -86,6 +100,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             self.entityName = entityName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             entityType = try reader.readString(compact: flexible)
@@ -95,6 +110,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(entityType, compact: flexible)
@@ -116,6 +132,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             self.value = value
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             key = try reader.readString(compact: flexible)
@@ -125,6 +142,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(key, compact: flexible)

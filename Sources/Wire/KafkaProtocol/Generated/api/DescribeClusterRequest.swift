@@ -22,6 +22,7 @@ public struct DescribeClusterRequest: KafkaRequest, Sendable {
         self.includeFencedBrokers = includeFencedBrokers
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         includeClusterAuthorizedOperations = try reader.readBool()
@@ -30,6 +31,7 @@ public struct DescribeClusterRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(includeClusterAuthorizedOperations)

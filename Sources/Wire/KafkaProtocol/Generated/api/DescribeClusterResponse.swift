@@ -30,6 +30,7 @@ public struct DescribeClusterResponse: ThrottledResponse, Sendable {
         self.clusterAuthorizedOperations = clusterAuthorizedOperations
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -43,6 +44,7 @@ public struct DescribeClusterResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -54,6 +56,11 @@ public struct DescribeClusterResponse: ThrottledResponse, Sendable {
         try writer.write(brokers, compact: true, version: version)
         writer.write(clusterAuthorizedOperations)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.endpointType == b.endpointType, a.clusterID == b.clusterID, a.controllerID == b.controllerID, a.brokers == b.brokers, a.clusterAuthorizedOperations == b.clusterAuthorizedOperations { true } else { false }
     }
 
     /// `DescribeClusterBroker` of `DescribeClusterResponse`.
@@ -74,6 +81,7 @@ public struct DescribeClusterResponse: ThrottledResponse, Sendable {
             self.isFenced = isFenced
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             brokerID = try reader.readInt32()
             host = try reader.readString(compact: true)
@@ -83,6 +91,7 @@ public struct DescribeClusterResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(brokerID)
             try writer.write(host, compact: true)

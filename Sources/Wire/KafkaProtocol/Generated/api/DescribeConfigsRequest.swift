@@ -21,6 +21,7 @@ public struct DescribeConfigsRequest: KafkaRequest, Sendable {
         self.includeDocumentation = includeDocumentation
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -32,6 +33,7 @@ public struct DescribeConfigsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -41,6 +43,11 @@ public struct DescribeConfigsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.resources == b.resources, a.includeSynonyms == b.includeSynonyms, a.includeDocumentation == b.includeDocumentation { true } else { false }
     }
 
     /// `DescribeConfigsResource` of `DescribeConfigsRequest`.
@@ -56,6 +63,7 @@ public struct DescribeConfigsRequest: KafkaRequest, Sendable {
             self.configurationKeys = configurationKeys
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 4
             resourceType = try reader.readInt8()
@@ -66,6 +74,7 @@ public struct DescribeConfigsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 4
             writer.write(resourceType)
@@ -74,6 +83,11 @@ public struct DescribeConfigsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.resourceType == b.resourceType, a.resourceName == b.resourceName, a.configurationKeys == b.configurationKeys { true } else { false }
         }
     }
 }

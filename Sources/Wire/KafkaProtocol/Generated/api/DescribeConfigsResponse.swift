@@ -17,6 +17,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -27,6 +28,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 4
@@ -35,6 +37,11 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.results == b.results { true } else { false }
     }
 
     /// `DescribeConfigsResult` of `DescribeConfigsResponse`.
@@ -54,6 +61,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             self.configs = configs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 4
             errorCode = try reader.readInt16()
@@ -66,6 +74,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 4
             writer.write(errorCode)
@@ -76,6 +85,11 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.resourceType == b.resourceType, a.resourceName == b.resourceName, a.configs == b.configs { true } else { false }
         }
     }
 
@@ -104,6 +118,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             self.documentation = documentation
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 4
             name = try reader.readString(compact: flexible)
@@ -119,6 +134,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 4
             try writer.write(name, compact: flexible)
@@ -132,6 +148,11 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.value == b.value, a.readOnly == b.readOnly, a.configSource == b.configSource, a.isSensitive == b.isSensitive, a.synonyms == b.synonyms, a.configType == b.configType, a.documentation == b.documentation { true } else { false }
         }
     }
 
@@ -148,6 +169,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             self.source = source
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 4
             name = try reader.readString(compact: flexible)
@@ -158,6 +180,7 @@ public struct DescribeConfigsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 4
             try writer.write(name, compact: flexible)

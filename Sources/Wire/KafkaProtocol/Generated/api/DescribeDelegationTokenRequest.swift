@@ -16,6 +16,7 @@ public struct DescribeDelegationTokenRequest: KafkaRequest, Sendable {
         self.owners = owners
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -25,6 +26,7 @@ public struct DescribeDelegationTokenRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -32,6 +34,11 @@ public struct DescribeDelegationTokenRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.owners == b.owners { true } else { false }
     }
 
     /// `DescribeDelegationTokenOwner` of `DescribeDelegationTokenRequest`.
@@ -45,6 +52,7 @@ public struct DescribeDelegationTokenRequest: KafkaRequest, Sendable {
             self.principalName = principalName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             principalType = try reader.readString(compact: flexible)
@@ -54,6 +62,7 @@ public struct DescribeDelegationTokenRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(principalType, compact: flexible)

@@ -19,6 +19,7 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
         self.throttleTimeMs = throttleTimeMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -30,6 +31,7 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -39,6 +41,11 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.tokens == b.tokens, a.throttleTimeMs == b.throttleTimeMs { true } else { false }
     }
 
     /// `DescribedDelegationToken` of `DescribeDelegationTokenResponse`.
@@ -70,6 +77,7 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
             self.renewers = renewers
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             principalType = try reader.readString(compact: flexible)
@@ -87,6 +95,7 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(principalType, compact: flexible)
@@ -103,6 +112,11 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
                 writer.writeUnsignedVarint(0)
             }
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.principalType == b.principalType, a.principalName == b.principalName, a.tokenRequesterPrincipalType == b.tokenRequesterPrincipalType, a.tokenRequesterPrincipalName == b.tokenRequesterPrincipalName, a.issueTimestamp == b.issueTimestamp, a.expiryTimestamp == b.expiryTimestamp, a.maxTimestamp == b.maxTimestamp, a.tokenID == b.tokenID, a.hmac == b.hmac, a.renewers == b.renewers { true } else { false }
+        }
     }
 
     /// `DescribedDelegationTokenRenewer` of `DescribeDelegationTokenResponse`.
@@ -116,6 +130,7 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
             self.principalName = principalName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             principalType = try reader.readString(compact: flexible)
@@ -125,6 +140,7 @@ public struct DescribeDelegationTokenResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(principalType, compact: flexible)

@@ -19,6 +19,7 @@ public struct DescribeGroupsRequest: KafkaRequest, Sendable {
         self.includeAuthorizedOperations = includeAuthorizedOperations
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -29,6 +30,7 @@ public struct DescribeGroupsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -37,5 +39,10 @@ public struct DescribeGroupsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groups == b.groups, a.includeAuthorizedOperations == b.includeAuthorizedOperations { true } else { false }
     }
 }

@@ -18,6 +18,7 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -28,6 +29,7 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 5
@@ -36,6 +38,11 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.groups == b.groups { true } else { false }
     }
 
     /// `DescribedGroup` of `DescribeGroupsResponse`.
@@ -63,6 +70,7 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
             self.authorizedOperations = authorizedOperations
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 5
             errorCode = try reader.readInt16()
@@ -78,6 +86,7 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 5
             writer.write(errorCode)
@@ -91,6 +100,11 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.groupID == b.groupID, a.groupState == b.groupState, a.protocolType == b.protocolType, a.protocolData == b.protocolData, a.members == b.members, a.authorizedOperations == b.authorizedOperations { true } else { false }
         }
     }
 
@@ -114,6 +128,7 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
             self.memberAssignment = memberAssignment
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 5
             memberID = try reader.readString(compact: flexible)
@@ -127,6 +142,7 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 5
             try writer.write(memberID, compact: flexible)
@@ -138,6 +154,11 @@ public struct DescribeGroupsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.memberID == b.memberID, a.groupInstanceID == b.groupInstanceID, a.clientID == b.clientID, a.clientHost == b.clientHost, a.memberMetadata == b.memberMetadata, a.memberAssignment == b.memberAssignment { true } else { false }
         }
     }
 }

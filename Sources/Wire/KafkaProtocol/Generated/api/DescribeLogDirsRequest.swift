@@ -34,6 +34,11 @@ public struct DescribeLogDirsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics { true } else { false }
+    }
+
     /// `DescribableLogDirTopic` of `DescribeLogDirsRequest`.
     public struct DescribableLogDirTopic: WireStruct, Sendable {
         public var topic: String = ""
@@ -61,6 +66,11 @@ public struct DescribeLogDirsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitions == b.partitions { true } else { false }
         }
     }
 }

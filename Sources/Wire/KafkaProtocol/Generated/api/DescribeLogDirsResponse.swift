@@ -42,6 +42,11 @@ public struct DescribeLogDirsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.results == b.results { true } else { false }
+    }
+
     /// `DescribeLogDirsResult` of `DescribeLogDirsResponse`.
     public struct DescribeLogDirsResult: WireStruct, Sendable {
         public var errorCode: Int16 = 0
@@ -89,6 +94,11 @@ public struct DescribeLogDirsResponse: ThrottledResponse, Sendable {
                 writer.writeUnsignedVarint(0)
             }
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.logDir == b.logDir, a.topics == b.topics, a.totalBytes == b.totalBytes, a.usableBytes == b.usableBytes, a.isCordoned == b.isCordoned { true } else { false }
+        }
     }
 
     /// `DescribeLogDirsTopic` of `DescribeLogDirsResponse`.
@@ -118,6 +128,11 @@ public struct DescribeLogDirsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -16,16 +16,23 @@ public struct DescribeProducersRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         topics = try reader.readArray(compact: true, minimum: 3, version: version)
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics { true } else { false }
     }
 
     /// `TopicRequest` of `DescribeProducersRequest`.
@@ -39,16 +46,23 @@ public struct DescribeProducersRequest: KafkaRequest, Sendable {
             self.partitionIndexes = partitionIndexes
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitionIndexes = try reader.readIntegers(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(integers: partitionIndexes, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitionIndexes == b.partitionIndexes { true } else { false }
         }
     }
 }

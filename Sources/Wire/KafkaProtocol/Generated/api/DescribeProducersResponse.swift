@@ -17,6 +17,7 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
     }
 
     /// `TopicResponse` of `DescribeProducersResponse`.
@@ -42,16 +49,23 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 9, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -70,6 +84,7 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
             self.activeProducers = activeProducers
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -78,12 +93,18 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(errorCode)
             try writer.write(errorMessage, compact: true)
             try writer.write(activeProducers, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.activeProducers == b.activeProducers { true } else { false }
         }
     }
 
@@ -106,6 +127,7 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
             self.currentTxnStartOffset = currentTxnStartOffset
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             producerID = try reader.readInt64()
             producerEpoch = try reader.readInt32()
@@ -116,6 +138,7 @@ public struct DescribeProducersResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(producerID)
             writer.write(producerEpoch)

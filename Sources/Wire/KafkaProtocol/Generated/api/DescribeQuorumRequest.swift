@@ -16,16 +16,23 @@ public struct DescribeQuorumRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         topics = try reader.readArray(compact: true, minimum: 3, version: version)
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics { true } else { false }
     }
 
     /// `TopicData` of `DescribeQuorumRequest`.
@@ -39,16 +46,23 @@ public struct DescribeQuorumRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 5, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -61,11 +75,13 @@ public struct DescribeQuorumRequest: KafkaRequest, Sendable {
             self.partitionIndex = partitionIndex
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.writeUnsignedVarint(0)

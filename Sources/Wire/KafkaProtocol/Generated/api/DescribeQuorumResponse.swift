@@ -23,6 +23,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
         self.nodes = nodes
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         errorCode = try reader.readInt16()
@@ -32,6 +33,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(errorCode)
@@ -39,6 +41,11 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
         try writer.write(topics, compact: true, version: version)
         if version >= 2 { try writer.write(nodes, compact: true, version: version) } else if !nodes.isEmpty { throw unsupportedField("DescribeQuorumResponse.nodes", version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.topics == b.topics, a.nodes == b.nodes { true } else { false }
     }
 
     /// `TopicData` of `DescribeQuorumResponse`.
@@ -52,16 +59,23 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 25, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -89,6 +103,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             self.observers = observers
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -101,6 +116,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(errorCode)
@@ -111,6 +127,11 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             try writer.write(currentVoters, compact: true, version: version)
             try writer.write(observers, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.leaderID == b.leaderID, a.leaderEpoch == b.leaderEpoch, a.highWatermark == b.highWatermark, a.currentVoters == b.currentVoters, a.observers == b.observers { true } else { false }
         }
     }
 
@@ -125,16 +146,23 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             self.listeners = listeners
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             nodeID = try reader.readInt32()
             listeners = try reader.readArray(compact: true, minimum: 5, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(nodeID)
             try writer.write(listeners, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.nodeID == b.nodeID, a.listeners == b.listeners { true } else { false }
         }
     }
 
@@ -151,6 +179,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -158,6 +187,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)
@@ -186,6 +216,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             self.lastCaughtUpTimestamp = lastCaughtUpTimestamp
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             replicaID = try reader.readInt32()
             if version >= 2 { replicaDirectoryID = try reader.readUUID() }
@@ -195,6 +226,7 @@ public struct DescribeQuorumResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(replicaID)
             if version >= 2 { writer.write(replicaDirectoryID) } else if replicaDirectoryID != .zero { throw unsupportedField("DescribeQuorumResponse.replicaDirectoryID", version) }

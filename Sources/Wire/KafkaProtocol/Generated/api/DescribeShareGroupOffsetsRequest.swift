@@ -16,16 +16,23 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groups = try reader.readArray(compact: true, minimum: 3, version: version)
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(groups, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groups == b.groups { true } else { false }
     }
 
     /// `DescribeShareGroupOffsetsRequestGroup` of `DescribeShareGroupOffsetsRequest`.
@@ -39,16 +46,23 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest, Sendable {
             self.topics = topics
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             groupID = try reader.readString(compact: true)
             topics = try reader.readNullableArray(compact: true, minimum: 3, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(groupID, compact: true)
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.groupID == b.groupID, a.topics == b.topics { true } else { false }
         }
     }
 
@@ -63,16 +77,23 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             partitions = try reader.readIntegers(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 }

@@ -17,6 +17,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(groups, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.groups == b.groups { true } else { false }
     }
 
     /// `DescribeShareGroupOffsetsResponseGroup` of `DescribeShareGroupOffsetsResponse`.
@@ -46,6 +53,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             groupID = try reader.readString(compact: true)
             topics = try reader.readArray(compact: true, minimum: 19, version: version)
@@ -54,12 +62,18 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(groupID, compact: true)
             try writer.write(topics, compact: true, version: version)
             writer.write(errorCode)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.groupID == b.groupID, a.topics == b.topics, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage { true } else { false }
         }
     }
 
@@ -76,6 +90,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             topicID = try reader.readUUID()
@@ -83,11 +98,17 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -111,6 +132,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             startOffset = try reader.readInt64()
@@ -121,6 +143,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(startOffset)

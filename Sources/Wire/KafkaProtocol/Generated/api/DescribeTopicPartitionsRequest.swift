@@ -36,6 +36,11 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics, a.responsePartitionLimit == b.responsePartitionLimit, a.cursor == b.cursor { true } else { false }
+    }
+
     /// `TopicRequest` of `DescribeTopicPartitionsRequest`.
     public struct TopicRequest: WireStruct, Sendable {
         public var name: String = ""

@@ -35,6 +35,11 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics, a.nextCursor == b.nextCursor { true } else { false }
+    }
+
     /// `DescribeTopicPartitionsResponseTopic` of `DescribeTopicPartitionsResponse`.
     public struct DescribeTopicPartitionsResponseTopic: WireStruct, Sendable {
         public var errorCode: Int16 = 0
@@ -72,6 +77,11 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse, Sendable {
             try writer.write(partitions, compact: true, version: version)
             writer.write(topicAuthorizedOperations)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.name == b.name, a.topicID == b.topicID, a.isInternal == b.isInternal, a.partitions == b.partitions, a.topicAuthorizedOperations == b.topicAuthorizedOperations { true } else { false }
         }
     }
 
@@ -124,6 +134,11 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse, Sendable {
             try writer.write(integers: lastKnownElr, compact: true)
             try writer.write(integers: offlineReplicas, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.partitionIndex == b.partitionIndex, a.leaderID == b.leaderID, a.leaderEpoch == b.leaderEpoch, a.replicaNodes == b.replicaNodes, a.isrNodes == b.isrNodes, a.eligibleLeaderReplicas == b.eligibleLeaderReplicas, a.lastKnownElr == b.lastKnownElr, a.offlineReplicas == b.offlineReplicas { true } else { false }
         }
     }
 

@@ -16,15 +16,22 @@ public struct DescribeTransactionsRequest: KafkaRequest, Sendable {
         self.transactionalIDs = transactionalIDs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         transactionalIDs = try reader.readStrings(compact: true)
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(strings: transactionalIDs, compact: true)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.transactionalIDs == b.transactionalIDs { true } else { false }
     }
 }

@@ -17,6 +17,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse, Sendable {
         self.transactionStates = transactionStates
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct DescribeTransactionsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(transactionStates, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.transactionStates == b.transactionStates { true } else { false }
     }
 
     /// `TransactionState` of `DescribeTransactionsResponse`.
@@ -54,6 +61,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse, Sendable {
             self.topics = topics
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             errorCode = try reader.readInt16()
             transactionalID = try reader.readString(compact: true)
@@ -66,6 +74,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(errorCode)
             try writer.write(transactionalID, compact: true)
@@ -76,6 +85,11 @@ public struct DescribeTransactionsResponse: ThrottledResponse, Sendable {
             writer.write(producerEpoch)
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.transactionalID == b.transactionalID, a.transactionState == b.transactionState, a.transactionTimeoutMs == b.transactionTimeoutMs, a.transactionStartTimeMs == b.transactionStartTimeMs, a.producerID == b.producerID, a.producerEpoch == b.producerEpoch, a.topics == b.topics { true } else { false }
         }
     }
 
@@ -90,16 +104,23 @@ public struct DescribeTransactionsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topic = try reader.readString(compact: true)
             partitions = try reader.readIntegers(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topic, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitions == b.partitions { true } else { false }
         }
     }
 }

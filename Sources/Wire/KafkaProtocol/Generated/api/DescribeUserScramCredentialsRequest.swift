@@ -16,16 +16,23 @@ public struct DescribeUserScramCredentialsRequest: KafkaRequest, Sendable {
         self.users = users
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         users = try reader.readNullableArray(compact: true, minimum: 2, version: version)
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(users, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.users == b.users { true } else { false }
     }
 
     /// `UserName` of `DescribeUserScramCredentialsRequest`.
@@ -37,11 +44,13 @@ public struct DescribeUserScramCredentialsRequest: KafkaRequest, Sendable {
             self.name = name
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.writeUnsignedVarint(0)

@@ -21,6 +21,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse, Sendable 
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -30,6 +31,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse, Sendable 
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -37,6 +39,11 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse, Sendable 
         try writer.write(errorMessage, compact: true)
         try writer.write(results, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.results == b.results { true } else { false }
     }
 
     /// `DescribeUserScramCredentialsResult` of `DescribeUserScramCredentialsResponse`.
@@ -54,6 +61,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse, Sendable 
             self.credentialInfos = credentialInfos
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             user = try reader.readString(compact: true)
             errorCode = try reader.readInt16()
@@ -62,12 +70,18 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse, Sendable 
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(user, compact: true)
             writer.write(errorCode)
             try writer.write(errorMessage, compact: true)
             try writer.write(credentialInfos, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.user == b.user, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.credentialInfos == b.credentialInfos { true } else { false }
         }
     }
 
@@ -82,12 +96,14 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse, Sendable 
             self.iterations = iterations
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             mechanism = try reader.readInt8()
             iterations = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(mechanism)
             writer.write(iterations)

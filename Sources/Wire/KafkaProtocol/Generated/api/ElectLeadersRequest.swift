@@ -21,6 +21,7 @@ public struct ElectLeadersRequest: KafkaRequest, Sendable {
         self.timeoutMs = timeoutMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -32,6 +33,7 @@ public struct ElectLeadersRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -41,6 +43,11 @@ public struct ElectLeadersRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.electionType == b.electionType, a.topicPartitions == b.topicPartitions, a.timeoutMs == b.timeoutMs { true } else { false }
     }
 
     /// `TopicPartitions` of `ElectLeadersRequest`.
@@ -54,6 +61,7 @@ public struct ElectLeadersRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             topic = try reader.readString(compact: flexible)
@@ -63,6 +71,7 @@ public struct ElectLeadersRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(topic, compact: flexible)
@@ -70,6 +79,11 @@ public struct ElectLeadersRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitions == b.partitions { true } else { false }
         }
     }
 }

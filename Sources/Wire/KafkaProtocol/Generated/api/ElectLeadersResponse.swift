@@ -20,6 +20,7 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
         self.replicaElectionResults = replicaElectionResults
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -31,6 +32,7 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -40,6 +42,11 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.replicaElectionResults == b.replicaElectionResults { true } else { false }
     }
 
     /// `ReplicaElectionResult` of `ElectLeadersResponse`.
@@ -53,6 +60,7 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
             self.partitionResult = partitionResult
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             topic = try reader.readString(compact: flexible)
@@ -62,6 +70,7 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             try writer.write(topic, compact: flexible)
@@ -69,6 +78,11 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitionResult == b.partitionResult { true } else { false }
         }
     }
 
@@ -85,6 +99,7 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 2
             partitionID = try reader.readInt32()
@@ -95,6 +110,7 @@ public struct ElectLeadersResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 2
             writer.write(partitionID)

@@ -21,6 +21,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
         self.leaderEndpoints = leaderEndpoints
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -32,6 +33,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -41,6 +43,11 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clusterID == b.clusterID, a.topics == b.topics, a.leaderEndpoints == b.leaderEndpoints { true } else { false }
     }
 
     /// `TopicData` of `EndQuorumEpochRequest`.
@@ -54,6 +61,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             topicName = try reader.readString(compact: flexible)
@@ -63,6 +71,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(topicName, compact: flexible)
@@ -70,6 +79,11 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -92,6 +106,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             self.preferredCandidates = preferredCandidates
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             partitionIndex = try reader.readInt32()
@@ -104,6 +119,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             writer.write(partitionIndex)
@@ -114,6 +130,11 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.leaderID == b.leaderID, a.leaderEpoch == b.leaderEpoch, a.preferredSuccessors == b.preferredSuccessors, a.preferredCandidates == b.preferredCandidates { true } else { false }
         }
     }
 
@@ -128,12 +149,14 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             self.candidateDirectoryID = candidateDirectoryID
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             candidateID = try reader.readInt32()
             candidateDirectoryID = try reader.readUUID()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(candidateID)
             writer.write(candidateDirectoryID)
@@ -154,6 +177,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -161,6 +185,7 @@ public struct EndQuorumEpochRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)

@@ -35,4 +35,9 @@ public struct EnvelopeRequest: KafkaRequest, Sendable {
         writer.write(clientHostAddress, compact: true)
         writer.writeUnsignedVarint(0)
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.requestData == b.requestData, a.requestPrincipal == b.requestPrincipal, a.clientHostAddress == b.clientHostAddress { true } else { false }
+    }
 }

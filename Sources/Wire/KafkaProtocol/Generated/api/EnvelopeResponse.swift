@@ -30,4 +30,9 @@ public struct EnvelopeResponse: KafkaResponse, Sendable {
         writer.write(errorCode)
         writer.writeUnsignedVarint(0)
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.responseData == b.responseData, a.errorCode == b.errorCode { true } else { false }
+    }
 }

@@ -18,6 +18,7 @@ public struct ExpireDelegationTokenRequest: KafkaRequest, Sendable {
         self.expiryTimePeriodMs = expiryTimePeriodMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -28,6 +29,7 @@ public struct ExpireDelegationTokenRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -36,5 +38,10 @@ public struct ExpireDelegationTokenRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.hmac == b.hmac, a.expiryTimePeriodMs == b.expiryTimePeriodMs { true } else { false }
     }
 }

@@ -19,6 +19,7 @@ public struct ExpireDelegationTokenResponse: ThrottledResponse, Sendable {
         self.throttleTimeMs = throttleTimeMs
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2
@@ -30,6 +31,7 @@ public struct ExpireDelegationTokenResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 2

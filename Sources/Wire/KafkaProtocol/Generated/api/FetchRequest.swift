@@ -119,6 +119,11 @@ public struct FetchRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clusterID == b.clusterID, a.replicaID == b.replicaID, a.replicaState == b.replicaState, a.maxWaitMs == b.maxWaitMs, a.minBytes == b.minBytes, a.maxBytes == b.maxBytes, a.isolationLevel == b.isolationLevel, a.sessionID == b.sessionID, a.sessionEpoch == b.sessionEpoch, a.topics == b.topics, a.forgottenTopicsData == b.forgottenTopicsData, a.rackID == b.rackID { true } else { false }
+    }
+
     /// `ReplicaState` of `FetchRequest`.
     public struct ReplicaState: WireStruct, Sendable {
         public var replicaID: Int32 = -1
@@ -177,6 +182,11 @@ public struct FetchRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -299,6 +309,11 @@ public struct FetchRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 }

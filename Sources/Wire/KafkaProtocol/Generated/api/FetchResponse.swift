@@ -71,6 +71,11 @@ public struct FetchResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.sessionID == b.sessionID, a.responses == b.responses, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `FetchableTopicResponse` of `FetchResponse`.
     public struct FetchableTopicResponse: WireStruct, Sendable {
         /// Versions 4-12.
@@ -104,6 +109,11 @@ public struct FetchResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -213,6 +223,11 @@ public struct FetchResponse: ThrottledResponse, Sendable {
                     writer.endTagged(from: start)
                 }
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.errorCode == b.errorCode, a.highWatermark == b.highWatermark, a.lastStableOffset == b.lastStableOffset, a.logStartOffset == b.logStartOffset, a.divergingEpoch == b.divergingEpoch, a.currentLeader == b.currentLeader, a.snapshotID == b.snapshotID, a.abortedTransactions == b.abortedTransactions, a.preferredReadReplica == b.preferredReadReplica, a.records == b.records { true } else { false }
         }
     }
 

@@ -22,6 +22,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         replicaID = try reader.readInt32()
@@ -40,6 +41,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(replicaID)
@@ -56,6 +58,11 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clusterID == b.clusterID, a.replicaID == b.replicaID, a.maxBytes == b.maxBytes, a.topics == b.topics { true } else { false }
+    }
+
     /// `TopicSnapshot` of `FetchSnapshotRequest`.
     public struct TopicSnapshot: WireStruct, Sendable {
         public var name: String = ""
@@ -67,16 +74,23 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 30, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -98,6 +112,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
             self.replicaDirectoryID = replicaDirectoryID
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partition = try reader.readInt32()
             currentLeaderEpoch = try reader.readInt32()
@@ -116,6 +131,7 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partition)
             writer.write(currentLeaderEpoch)
@@ -144,12 +160,14 @@ public struct FetchSnapshotRequest: KafkaRequest, Sendable {
             self.epoch = epoch
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             endOffset = try reader.readInt64()
             epoch = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(endOffset)
             writer.write(epoch)

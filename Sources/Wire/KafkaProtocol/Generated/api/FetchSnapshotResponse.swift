@@ -22,6 +22,7 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
         self.nodeEndpoints = nodeEndpoints
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -40,6 +41,7 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -57,6 +59,11 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.topics == b.topics, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `TopicSnapshot` of `FetchSnapshotResponse`.
     public struct TopicSnapshot: WireStruct, Sendable {
         public var name: String = ""
@@ -68,16 +75,23 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 37, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -102,6 +116,7 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             self.unalignedRecords = unalignedRecords
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             index = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -122,6 +137,7 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(index)
             writer.write(errorCode)
@@ -152,12 +168,14 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             self.epoch = epoch
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             endOffset = try reader.readInt64()
             epoch = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(endOffset)
             writer.write(epoch)
@@ -176,12 +194,14 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             self.leaderEpoch = leaderEpoch
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             leaderID = try reader.readInt32()
             leaderEpoch = try reader.readInt32()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(leaderID)
             writer.write(leaderEpoch)
@@ -202,6 +222,7 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             nodeID = try reader.readInt32()
             host = try reader.readString(compact: true)
@@ -209,6 +230,7 @@ public struct FetchSnapshotResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(nodeID)
             try writer.write(host, compact: true)

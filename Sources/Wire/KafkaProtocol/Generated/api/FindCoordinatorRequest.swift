@@ -45,4 +45,9 @@ public struct FindCoordinatorRequest: KafkaRequest, Sendable {
             writer.writeUnsignedVarint(0)
         }
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.key == b.key, a.keyType == b.keyType, a.coordinatorKeys == b.coordinatorKeys { true } else { false }
+    }
 }

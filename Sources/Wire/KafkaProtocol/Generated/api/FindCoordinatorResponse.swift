@@ -64,6 +64,11 @@ public struct FindCoordinatorResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.nodeID == b.nodeID, a.host == b.host, a.port == b.port, a.coordinators == b.coordinators { true } else { false }
+    }
+
     /// `Coordinator` of `FindCoordinatorResponse`.
     public struct Coordinator: WireStruct, Sendable {
         public var key: String = ""

@@ -16,12 +16,14 @@ public struct GetTelemetrySubscriptionsRequest: KafkaRequest, Sendable {
         self.clientInstanceID = clientInstanceID
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         clientInstanceID = try reader.readUUID()
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(clientInstanceID)

@@ -31,6 +31,7 @@ public struct GetTelemetrySubscriptionsResponse: ThrottledResponse, Sendable {
         self.requestedMetrics = requestedMetrics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -45,6 +46,7 @@ public struct GetTelemetrySubscriptionsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -57,5 +59,10 @@ public struct GetTelemetrySubscriptionsResponse: ThrottledResponse, Sendable {
         writer.write(deltaTemporality)
         try writer.write(strings: requestedMetrics, compact: true)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.clientInstanceID == b.clientInstanceID, a.subscriptionID == b.subscriptionID, a.acceptedCompressionTypes == b.acceptedCompressionTypes, a.pushIntervalMs == b.pushIntervalMs, a.telemetryMaxBytes == b.telemetryMaxBytes, a.deltaTemporality == b.deltaTemporality, a.requestedMetrics == b.requestedMetrics { true } else { false }
     }
 }

@@ -18,6 +18,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
         self.validateOnly = validateOnly
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -28,6 +29,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 1
@@ -36,6 +38,11 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.resources == b.resources, a.validateOnly == b.validateOnly { true } else { false }
     }
 
     /// `AlterConfigsResource` of `IncrementalAlterConfigsRequest`.
@@ -51,6 +58,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
             self.configs = configs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             resourceType = try reader.readInt8()
@@ -61,6 +69,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             writer.write(resourceType)
@@ -69,6 +78,11 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.resourceType == b.resourceType, a.resourceName == b.resourceName, a.configs == b.configs { true } else { false }
         }
     }
 
@@ -85,6 +99,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
             self.value = value
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 1
             name = try reader.readString(compact: flexible)
@@ -95,6 +110,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 1
             try writer.write(name, compact: flexible)

@@ -15,16 +15,23 @@ public struct InitializeShareGroupStateResponse: KafkaResponse, Sendable {
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         results = try reader.readArray(compact: true, minimum: 18, version: version)
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(results, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.results == b.results { true } else { false }
     }
 
     /// `InitializeStateResult` of `InitializeShareGroupStateResponse`.
@@ -38,16 +45,23 @@ public struct InitializeShareGroupStateResponse: KafkaResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicID = try reader.readUUID()
             partitions = try reader.readArray(compact: true, minimum: 8, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -64,6 +78,7 @@ public struct InitializeShareGroupStateResponse: KafkaResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partition = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -71,6 +86,7 @@ public struct InitializeShareGroupStateResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partition)
             writer.write(errorCode)

@@ -69,6 +69,11 @@ public struct JoinGroupRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.sessionTimeoutMs == b.sessionTimeoutMs, a.rebalanceTimeoutMs == b.rebalanceTimeoutMs, a.memberID == b.memberID, a.groupInstanceID == b.groupInstanceID, a.protocolType == b.protocolType, a.protocols == b.protocols, a.reason == b.reason { true } else { false }
+    }
+
     /// `JoinGroupRequestProtocol` of `JoinGroupRequest`.
     public struct JoinGroupRequestProtocol: WireStruct, Sendable {
         public var name: String = ""
@@ -96,6 +101,11 @@ public struct JoinGroupRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.metadata == b.metadata { true } else { false }
         }
     }
 }

@@ -71,6 +71,11 @@ public struct JoinGroupResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.generationID == b.generationID, a.protocolType == b.protocolType, a.protocolName == b.protocolName, a.leader == b.leader, a.skipAssignment == b.skipAssignment, a.memberID == b.memberID, a.members == b.members { true } else { false }
+    }
+
     /// `JoinGroupResponseMember` of `JoinGroupResponse`.
     public struct JoinGroupResponseMember: WireStruct, Sendable {
         /// Empty on the first join.
@@ -105,6 +110,11 @@ public struct JoinGroupResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.memberID == b.memberID, a.groupInstanceID == b.groupInstanceID, a.metadata == b.metadata { true } else { false }
         }
     }
 }

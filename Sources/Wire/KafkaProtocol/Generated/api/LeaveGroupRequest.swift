@@ -44,6 +44,11 @@ public struct LeaveGroupRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.memberID == b.memberID, a.members == b.members { true } else { false }
+    }
+
     /// `MemberIdentity` of `LeaveGroupRequest`.
     public struct MemberIdentity: WireStruct, Sendable {
         public var memberID: String = ""

@@ -43,6 +43,11 @@ public struct LeaveGroupResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.members == b.members { true } else { false }
+    }
+
     /// `MemberResponse` of `LeaveGroupResponse`.
     public struct MemberResponse: WireStruct, Sendable {
         public var memberID: String = ""

@@ -17,15 +17,22 @@ public struct ListConfigResourcesRequest: KafkaRequest, Sendable {
         self.resourceTypes = resourceTypes
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         if version >= 1 { resourceTypes = try reader.readIntegers(compact: true) }
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         if version >= 1 { try writer.write(integers: resourceTypes, compact: true) } else if !resourceTypes.isEmpty { throw unsupportedField("ListConfigResourcesRequest.resourceTypes", version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.resourceTypes == b.resourceTypes { true } else { false }
     }
 }

@@ -19,6 +19,7 @@ public struct ListConfigResourcesResponse: ThrottledResponse, Sendable {
         self.configResources = configResources
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -27,12 +28,18 @@ public struct ListConfigResourcesResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         writer.write(errorCode)
         try writer.write(configResources, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.configResources == b.configResources { true } else { false }
     }
 
     /// `ConfigResource` of `ListConfigResourcesResponse`.
@@ -47,12 +54,14 @@ public struct ListConfigResourcesResponse: ThrottledResponse, Sendable {
             self.resourceType = resourceType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             resourceName = try reader.readString(compact: true)
             if version >= 1 { resourceType = try reader.readInt8() }
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(resourceName, compact: true)
             if version >= 1 { writer.write(resourceType) }

@@ -20,6 +20,7 @@ public struct ListGroupsRequest: KafkaRequest, Sendable {
         self.typesFilter = typesFilter
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 3
@@ -30,6 +31,7 @@ public struct ListGroupsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 3
@@ -38,5 +40,10 @@ public struct ListGroupsRequest: KafkaRequest, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.statesFilter == b.statesFilter, a.typesFilter == b.typesFilter { true } else { false }
     }
 }

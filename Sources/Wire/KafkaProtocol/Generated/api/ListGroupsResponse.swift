@@ -20,6 +20,7 @@ public struct ListGroupsResponse: ThrottledResponse, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 3
@@ -31,6 +32,7 @@ public struct ListGroupsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         let flexible = version >= 3
@@ -40,6 +42,11 @@ public struct ListGroupsResponse: ThrottledResponse, Sendable {
         if flexible {
             writer.writeUnsignedVarint(0)
         }
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.groups == b.groups { true } else { false }
     }
 
     /// `ListedGroup` of `ListGroupsResponse`.
@@ -59,6 +66,7 @@ public struct ListGroupsResponse: ThrottledResponse, Sendable {
             self.groupType = groupType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             let flexible = version >= 3
             groupID = try reader.readString(compact: flexible)
@@ -70,6 +78,7 @@ public struct ListGroupsResponse: ThrottledResponse, Sendable {
             }
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             let flexible = version >= 3
             try writer.write(groupID, compact: flexible)

@@ -51,6 +51,11 @@ public struct ListOffsetsRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.replicaID == b.replicaID, a.isolationLevel == b.isolationLevel, a.topics == b.topics, a.timeoutMs == b.timeoutMs { true } else { false }
+    }
+
     /// `ListOffsetsTopic` of `ListOffsetsRequest`.
     public struct ListOffsetsTopic: WireStruct, Sendable {
         public var name: String = ""
@@ -78,6 +83,11 @@ public struct ListOffsetsRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 

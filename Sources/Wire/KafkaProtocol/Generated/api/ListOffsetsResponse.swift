@@ -38,6 +38,11 @@ public struct ListOffsetsResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
+    }
+
     /// `ListOffsetsTopicResponse` of `ListOffsetsResponse`.
     public struct ListOffsetsTopicResponse: WireStruct, Sendable {
         public var name: String = ""
@@ -65,6 +70,11 @@ public struct ListOffsetsResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -18,6 +18,7 @@ public struct ListPartitionReassignmentsRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         timeoutMs = try reader.readInt32()
@@ -25,11 +26,17 @@ public struct ListPartitionReassignmentsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(timeoutMs)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.timeoutMs == b.timeoutMs, a.topics == b.topics { true } else { false }
     }
 
     /// `ListPartitionReassignmentsTopics` of `ListPartitionReassignmentsRequest`.
@@ -43,16 +50,23 @@ public struct ListPartitionReassignmentsRequest: KafkaRequest, Sendable {
             self.partitionIndexes = partitionIndexes
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitionIndexes = try reader.readIntegers(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(integers: partitionIndexes, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitionIndexes == b.partitionIndexes { true } else { false }
         }
     }
 }

@@ -21,6 +21,7 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -30,6 +31,7 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -37,6 +39,11 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse, Sendable {
         try writer.write(errorMessage, compact: true)
         try writer.write(topics, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.topics == b.topics { true } else { false }
     }
 
     /// `OngoingTopicReassignment` of `ListPartitionReassignmentsResponse`.
@@ -50,16 +57,23 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 8, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -78,6 +92,7 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse, Sendable {
             self.removingReplicas = removingReplicas
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             replicas = try reader.readIntegers(compact: true)
@@ -86,12 +101,18 @@ public struct ListPartitionReassignmentsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             try writer.write(integers: replicas, compact: true)
             try writer.write(integers: addingReplicas, compact: true)
             try writer.write(integers: removingReplicas, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.replicas == b.replicas, a.addingReplicas == b.addingReplicas, a.removingReplicas == b.removingReplicas { true } else { false }
         }
     }
 }

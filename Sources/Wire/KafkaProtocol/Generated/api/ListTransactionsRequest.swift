@@ -24,6 +24,7 @@ public struct ListTransactionsRequest: KafkaRequest, Sendable {
         self.transactionalIDPattern = transactionalIDPattern
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         stateFilters = try reader.readStrings(compact: true)
@@ -33,6 +34,7 @@ public struct ListTransactionsRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(strings: stateFilters, compact: true)
@@ -40,5 +42,10 @@ public struct ListTransactionsRequest: KafkaRequest, Sendable {
         if version >= 1 { writer.write(durationFilter) } else if durationFilter != -1 { throw unsupportedField("ListTransactionsRequest.durationFilter", version) }
         if version >= 2 { try writer.write(transactionalIDPattern, compact: true) } else if transactionalIDPattern != nil { throw unsupportedField("ListTransactionsRequest.transactionalIDPattern", version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.stateFilters == b.stateFilters, a.producerIDFilters == b.producerIDFilters, a.durationFilter == b.durationFilter, a.transactionalIDPattern == b.transactionalIDPattern { true } else { false }
     }
 }

@@ -21,6 +21,7 @@ public struct ListTransactionsResponse: ThrottledResponse, Sendable {
         self.transactionStates = transactionStates
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -30,6 +31,7 @@ public struct ListTransactionsResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -37,6 +39,11 @@ public struct ListTransactionsResponse: ThrottledResponse, Sendable {
         try writer.write(strings: unknownStateFilters, compact: true)
         try writer.write(transactionStates, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.unknownStateFilters == b.unknownStateFilters, a.transactionStates == b.transactionStates { true } else { false }
     }
 
     /// `TransactionState` of `ListTransactionsResponse`.
@@ -52,6 +59,7 @@ public struct ListTransactionsResponse: ThrottledResponse, Sendable {
             self.transactionState = transactionState
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             transactionalID = try reader.readString(compact: true)
             producerID = try reader.readInt64()
@@ -59,6 +67,7 @@ public struct ListTransactionsResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(transactionalID, compact: true)
             writer.write(producerID)

@@ -52,6 +52,11 @@ public struct MetadataRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.topics == b.topics, a.allowAutoTopicCreation == b.allowAutoTopicCreation, a.includeClusterAuthorizedOperations == b.includeClusterAuthorizedOperations, a.includeTopicAuthorizedOperations == b.includeTopicAuthorizedOperations { true } else { false }
+    }
+
     /// `MetadataRequestTopic` of `MetadataRequest`.
     public struct MetadataRequestTopic: WireStruct, Sendable {
         /// Versions 10+.

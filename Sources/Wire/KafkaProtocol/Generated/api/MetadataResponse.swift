@@ -65,6 +65,11 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.brokers == b.brokers, a.clusterID == b.clusterID, a.controllerID == b.controllerID, a.topics == b.topics, a.clusterAuthorizedOperations == b.clusterAuthorizedOperations, a.errorCode == b.errorCode { true } else { false }
+    }
+
     /// `MetadataResponseBroker` of `MetadataResponse`.
     public struct MetadataResponseBroker: WireStruct, Sendable {
         public var nodeID: Int32 = 0
@@ -154,6 +159,11 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
                 writer.writeUnsignedVarint(0)
             }
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.name == b.name, a.topicID == b.topicID, a.isInternal == b.isInternal, a.partitions == b.partitions, a.topicAuthorizedOperations == b.topicAuthorizedOperations { true } else { false }
+        }
     }
 
     /// `MetadataResponsePartition` of `MetadataResponse`.
@@ -209,6 +219,11 @@ public struct MetadataResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.partitionIndex == b.partitionIndex, a.leaderID == b.leaderID, a.leaderEpoch == b.leaderEpoch, a.replicaNodes == b.replicaNodes, a.isrNodes == b.isrNodes, a.offlineReplicas == b.offlineReplicas { true } else { false }
         }
     }
 }

@@ -59,6 +59,11 @@ public struct OffsetCommitRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.generationIDOrMemberEpoch == b.generationIDOrMemberEpoch, a.memberID == b.memberID, a.groupInstanceID == b.groupInstanceID, a.retentionTimeMs == b.retentionTimeMs, a.topics == b.topics { true } else { false }
+    }
+
     /// `OffsetCommitRequestTopic` of `OffsetCommitRequest`.
     public struct OffsetCommitRequestTopic: WireStruct, Sendable {
         /// Versions 2-9.
@@ -92,6 +97,11 @@ public struct OffsetCommitRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

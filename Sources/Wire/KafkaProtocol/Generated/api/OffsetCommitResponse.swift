@@ -38,6 +38,11 @@ public struct OffsetCommitResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
+    }
+
     /// `OffsetCommitResponseTopic` of `OffsetCommitResponse`.
     public struct OffsetCommitResponseTopic: WireStruct, Sendable {
         /// Versions 2-9.
@@ -71,6 +76,11 @@ public struct OffsetCommitResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

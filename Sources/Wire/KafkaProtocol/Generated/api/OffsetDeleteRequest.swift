@@ -18,16 +18,23 @@ public struct OffsetDeleteRequest: KafkaRequest, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groupID = try reader.readString(compact: false)
         topics = try reader.readArray(compact: false, minimum: 6, version: version)
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(groupID, compact: false)
         try writer.write(topics, compact: false, version: version)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.topics == b.topics { true } else { false }
     }
 
     /// `OffsetDeleteRequestTopic` of `OffsetDeleteRequest`.
@@ -41,14 +48,21 @@ public struct OffsetDeleteRequest: KafkaRequest, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: false)
             partitions = try reader.readArray(compact: false, minimum: 4, version: version)
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: false)
             try writer.write(partitions, compact: false, version: version)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -61,10 +75,12 @@ public struct OffsetDeleteRequest: KafkaRequest, Sendable {
             self.partitionIndex = partitionIndex
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
         }

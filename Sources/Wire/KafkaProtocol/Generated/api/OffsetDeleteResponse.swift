@@ -19,6 +19,7 @@ public struct OffsetDeleteResponse: ThrottledResponse, Sendable {
         self.topics = topics
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         errorCode = try reader.readInt16()
@@ -26,11 +27,17 @@ public struct OffsetDeleteResponse: ThrottledResponse, Sendable {
         topics = try reader.readArray(compact: false, minimum: 6, version: version)
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(errorCode)
         writer.write(throttleTimeMs)
         try writer.write(topics, compact: false, version: version)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
     }
 
     /// `OffsetDeleteResponseTopic` of `OffsetDeleteResponse`.
@@ -44,14 +51,21 @@ public struct OffsetDeleteResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: false)
             partitions = try reader.readArray(compact: false, minimum: 6, version: version)
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: false)
             try writer.write(partitions, compact: false, version: version)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -66,11 +80,13 @@ public struct OffsetDeleteResponse: ThrottledResponse, Sendable {
             self.errorCode = errorCode
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             errorCode = try reader.readInt16()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(errorCode)

@@ -50,6 +50,11 @@ public struct OffsetFetchRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.topics == b.topics, a.groups == b.groups, a.requireStable == b.requireStable { true } else { false }
+    }
+
     /// `OffsetFetchRequestTopic` of `OffsetFetchRequest`.
     public struct OffsetFetchRequestTopic: WireStruct, Sendable {
         public var name: String = ""
@@ -77,6 +82,11 @@ public struct OffsetFetchRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitionIndexes == b.partitionIndexes { true } else { false }
         }
     }
 
@@ -112,6 +122,11 @@ public struct OffsetFetchRequest: KafkaRequest, Sendable {
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.groupID == b.groupID, a.memberID == b.memberID, a.memberEpoch == b.memberEpoch, a.topics == b.topics { true } else { false }
+        }
     }
 
     /// `OffsetFetchRequestTopics` of `OffsetFetchRequest`.
@@ -141,6 +156,11 @@ public struct OffsetFetchRequest: KafkaRequest, Sendable {
             if version >= 10 { writer.write(topicID) }
             try writer.write(integers: partitionIndexes, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitionIndexes == b.partitionIndexes { true } else { false }
         }
     }
 }

@@ -49,6 +49,11 @@ public struct OffsetFetchResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics, a.errorCode == b.errorCode, a.groups == b.groups { true } else { false }
+    }
+
     /// `OffsetFetchResponseTopic` of `OffsetFetchResponse`.
     public struct OffsetFetchResponseTopic: WireStruct, Sendable {
         public var name: String = ""
@@ -76,6 +81,11 @@ public struct OffsetFetchResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -148,6 +158,11 @@ public struct OffsetFetchResponse: ThrottledResponse, Sendable {
             writer.write(errorCode)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.groupID == b.groupID, a.topics == b.topics, a.errorCode == b.errorCode { true } else { false }
+        }
     }
 
     /// `OffsetFetchResponseTopics` of `OffsetFetchResponse`.
@@ -177,6 +192,11 @@ public struct OffsetFetchResponse: ThrottledResponse, Sendable {
             if version >= 10 { writer.write(topicID) }
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

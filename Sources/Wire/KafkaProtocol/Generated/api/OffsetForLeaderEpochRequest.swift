@@ -39,6 +39,11 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.replicaID == b.replicaID, a.topics == b.topics { true } else { false }
+    }
+
     /// `OffsetForLeaderTopic` of `OffsetForLeaderEpochRequest`.
     public struct OffsetForLeaderTopic: WireStruct, Sendable {
         public var topic: String = ""
@@ -66,6 +71,11 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -37,6 +37,11 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
+    }
+
     /// `OffsetForLeaderTopicResult` of `OffsetForLeaderEpochResponse`.
     public struct OffsetForLeaderTopicResult: WireStruct, Sendable {
         public var topic: String = ""
@@ -64,6 +69,11 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitions == b.partitions { true } else { false }
         }
     }
 

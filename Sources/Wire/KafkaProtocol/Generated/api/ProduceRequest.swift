@@ -49,6 +49,11 @@ public struct ProduceRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.transactionalID == b.transactionalID, a.acks == b.acks, a.timeoutMs == b.timeoutMs, a.topicData == b.topicData { true } else { false }
+    }
+
     /// `TopicProduceData` of `ProduceRequest`.
     public struct TopicProduceData: WireStruct, Sendable {
         /// Versions 3-12.
@@ -82,6 +87,11 @@ public struct ProduceRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitionData == b.partitionData { true } else { false }
         }
     }
 

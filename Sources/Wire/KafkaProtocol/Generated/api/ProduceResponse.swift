@@ -61,6 +61,11 @@ public struct ProduceResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.responses == b.responses, a.throttleTimeMs == b.throttleTimeMs, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `TopicProduceResponse` of `ProduceResponse`.
     public struct TopicProduceResponse: WireStruct, Sendable {
         /// Versions 3-12.
@@ -94,6 +99,11 @@ public struct ProduceResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitionResponses == b.partitionResponses { true } else { false }
         }
     }
 
@@ -174,6 +184,11 @@ public struct ProduceResponse: ThrottledResponse, Sendable {
                     writer.endTagged(from: start)
                 }
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.index == b.index, a.errorCode == b.errorCode, a.baseOffset == b.baseOffset, a.logAppendTimeMs == b.logAppendTimeMs, a.logStartOffset == b.logStartOffset, a.recordErrors == b.recordErrors, a.errorMessage == b.errorMessage, a.currentLeader == b.currentLeader { true } else { false }
         }
     }
 

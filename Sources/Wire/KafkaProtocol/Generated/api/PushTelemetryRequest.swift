@@ -43,4 +43,9 @@ public struct PushTelemetryRequest: KafkaRequest, Sendable {
         writer.write(metrics, compact: true)
         writer.writeUnsignedVarint(0)
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clientInstanceID == b.clientInstanceID, a.subscriptionID == b.subscriptionID, a.terminating == b.terminating, a.compressionType == b.compressionType, a.metrics == b.metrics { true } else { false }
+    }
 }

@@ -32,6 +32,11 @@ public struct ReadShareGroupStateRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.topics == b.topics { true } else { false }
+    }
+
     /// `ReadStateData` of `ReadShareGroupStateRequest`.
     public struct ReadStateData: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -53,6 +58,11 @@ public struct ReadShareGroupStateRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -27,6 +27,11 @@ public struct ReadShareGroupStateResponse: KafkaResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.results == b.results { true } else { false }
+    }
+
     /// `ReadStateResult` of `ReadShareGroupStateResponse`.
     public struct ReadStateResult: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -48,6 +53,11 @@ public struct ReadShareGroupStateResponse: KafkaResponse, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -88,6 +98,11 @@ public struct ReadShareGroupStateResponse: KafkaResponse, Sendable {
             writer.write(startOffset)
             try writer.write(stateBatches, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partition == b.partition, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.stateEpoch == b.stateEpoch, a.startOffset == b.startOffset, a.stateBatches == b.stateBatches { true } else { false }
         }
     }
 

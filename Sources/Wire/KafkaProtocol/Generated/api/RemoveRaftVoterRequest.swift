@@ -20,6 +20,7 @@ public struct RemoveRaftVoterRequest: KafkaRequest, Sendable {
         self.voterDirectoryID = voterDirectoryID
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         clusterID = try reader.readNullableString(compact: true)
@@ -28,6 +29,7 @@ public struct RemoveRaftVoterRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(clusterID, compact: true)

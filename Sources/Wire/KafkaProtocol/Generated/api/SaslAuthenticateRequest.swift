@@ -33,4 +33,9 @@ public struct SaslAuthenticateRequest: KafkaRequest, Sendable {
             writer.writeUnsignedVarint(0)
         }
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.authBytes == b.authBytes { true } else { false }
+    }
 }

@@ -45,4 +45,9 @@ public struct SaslAuthenticateResponse: KafkaResponse, Sendable {
             writer.writeUnsignedVarint(0)
         }
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.authBytes == b.authBytes, a.sessionLifetimeMs == b.sessionLifetimeMs { true } else { false }
+    }
 }

@@ -28,4 +28,9 @@ public struct SaslHandshakeResponse: KafkaResponse, Sendable {
         writer.write(errorCode)
         try writer.write(strings: mechanisms, compact: false)
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.mechanisms == b.mechanisms { true } else { false }
+    }
 }

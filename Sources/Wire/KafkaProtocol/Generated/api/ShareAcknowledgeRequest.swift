@@ -45,6 +45,11 @@ public struct ShareAcknowledgeRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.memberID == b.memberID, a.shareSessionEpoch == b.shareSessionEpoch, a.isRenewAck == b.isRenewAck, a.topics == b.topics { true } else { false }
+    }
+
     /// `AcknowledgeTopic` of `ShareAcknowledgeRequest`.
     public struct AcknowledgeTopic: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -66,6 +71,11 @@ public struct ShareAcknowledgeRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -90,6 +100,11 @@ public struct ShareAcknowledgeRequest: KafkaRequest, Sendable {
             writer.write(partitionIndex)
             try writer.write(acknowledgementBatches, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.acknowledgementBatches == b.acknowledgementBatches { true } else { false }
         }
     }
 
@@ -118,6 +133,11 @@ public struct ShareAcknowledgeRequest: KafkaRequest, Sendable {
             writer.write(lastOffset)
             try writer.write(integers: acknowledgeTypes, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.firstOffset == b.firstOffset, a.lastOffset == b.lastOffset, a.acknowledgeTypes == b.acknowledgeTypes { true } else { false }
         }
     }
 }

@@ -48,6 +48,11 @@ public struct ShareAcknowledgeResponse: ThrottledResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.acquisitionLockTimeoutMs == b.acquisitionLockTimeoutMs, a.responses == b.responses, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `ShareAcknowledgeTopicResponse` of `ShareAcknowledgeResponse`.
     public struct ShareAcknowledgeTopicResponse: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -69,6 +74,11 @@ public struct ShareAcknowledgeResponse: ThrottledResponse, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

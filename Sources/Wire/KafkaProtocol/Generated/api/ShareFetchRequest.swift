@@ -74,6 +74,11 @@ public struct ShareFetchRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.memberID == b.memberID, a.shareSessionEpoch == b.shareSessionEpoch, a.maxWaitMs == b.maxWaitMs, a.minBytes == b.minBytes, a.maxBytes == b.maxBytes, a.maxRecords == b.maxRecords, a.batchSize == b.batchSize, a.shareAcquireMode == b.shareAcquireMode, a.isRenewAck == b.isRenewAck, a.topics == b.topics, a.forgottenTopicsData == b.forgottenTopicsData { true } else { false }
+    }
+
     /// `FetchTopic` of `ShareFetchRequest`.
     public struct FetchTopic: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -95,6 +100,11 @@ public struct ShareFetchRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -119,6 +129,11 @@ public struct ShareFetchRequest: KafkaRequest, Sendable {
             writer.write(partitionIndex)
             try writer.write(acknowledgementBatches, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.acknowledgementBatches == b.acknowledgementBatches { true } else { false }
         }
     }
 
@@ -148,6 +163,11 @@ public struct ShareFetchRequest: KafkaRequest, Sendable {
             try writer.write(integers: acknowledgeTypes, compact: true)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.firstOffset == b.firstOffset, a.lastOffset == b.lastOffset, a.acknowledgeTypes == b.acknowledgeTypes { true } else { false }
+        }
     }
 
     /// `ForgottenTopic` of `ShareFetchRequest`.
@@ -171,6 +191,11 @@ public struct ShareFetchRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 }

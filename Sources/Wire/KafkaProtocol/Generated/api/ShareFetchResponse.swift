@@ -47,6 +47,11 @@ public struct ShareFetchResponse: ThrottledResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.acquisitionLockTimeoutMs == b.acquisitionLockTimeoutMs, a.responses == b.responses, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `ShareFetchableTopicResponse` of `ShareFetchResponse`.
     public struct ShareFetchableTopicResponse: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -68,6 +73,11 @@ public struct ShareFetchResponse: ThrottledResponse, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -116,6 +126,11 @@ public struct ShareFetchResponse: ThrottledResponse, Sendable {
             try writer.write(records.orEmpty, compact: true)
             try writer.write(acquiredRecords, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partitionIndex == b.partitionIndex, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.acknowledgeErrorCode == b.acknowledgeErrorCode, a.acknowledgeErrorMessage == b.acknowledgeErrorMessage, a.currentLeader == b.currentLeader, a.records == b.records, a.acquiredRecords == b.acquiredRecords { true } else { false }
         }
     }
 

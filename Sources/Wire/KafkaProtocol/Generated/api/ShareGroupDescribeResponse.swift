@@ -17,6 +17,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(groups, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.groups == b.groups { true } else { false }
     }
 
     /// `DescribedGroup` of `ShareGroupDescribeResponse`.
@@ -56,6 +63,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             self.authorizedOperations = authorizedOperations
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             errorCode = try reader.readInt16()
             errorMessage = try reader.readNullableString(compact: true)
@@ -69,6 +77,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(errorCode)
             try writer.write(errorMessage, compact: true)
@@ -80,6 +89,11 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             try writer.write(members, compact: true, version: version)
             writer.write(authorizedOperations)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.groupID == b.groupID, a.groupState == b.groupState, a.groupEpoch == b.groupEpoch, a.assignmentEpoch == b.assignmentEpoch, a.assignorName == b.assignorName, a.members == b.members, a.authorizedOperations == b.authorizedOperations { true } else { false }
         }
     }
 
@@ -104,6 +118,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             self.assignment = assignment
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             memberID = try reader.readString(compact: true)
             rackID = try reader.readNullableString(compact: true)
@@ -115,6 +130,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(memberID, compact: true)
             try writer.write(rackID, compact: true)
@@ -124,6 +140,11 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             try writer.write(strings: subscribedTopicNames, compact: true)
             try assignment.encode(to: &writer, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.memberID == b.memberID, a.rackID == b.rackID, a.memberEpoch == b.memberEpoch, a.clientID == b.clientID, a.clientHost == b.clientHost, a.subscribedTopicNames == b.subscribedTopicNames, a.assignment == b.assignment { true } else { false }
         }
     }
 
@@ -140,6 +161,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicID = try reader.readUUID()
             topicName = try reader.readString(compact: true)
@@ -147,11 +169,17 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(topicID)
             try writer.write(topicName, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -164,14 +192,21 @@ public struct ShareGroupDescribeResponse: ThrottledResponse, Sendable {
             self.topicPartitions = topicPartitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicPartitions = try reader.readArray(compact: true, minimum: 19, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicPartitions == b.topicPartitions { true } else { false }
         }
     }
 }

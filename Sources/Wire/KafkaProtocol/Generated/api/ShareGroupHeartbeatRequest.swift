@@ -43,4 +43,9 @@ public struct ShareGroupHeartbeatRequest: KafkaRequest, Sendable {
         try writer.write(strings: subscribedTopicNames, compact: true)
         writer.writeUnsignedVarint(0)
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.memberID == b.memberID, a.memberEpoch == b.memberEpoch, a.rackID == b.rackID, a.subscribedTopicNames == b.subscribedTopicNames { true } else { false }
+    }
 }

@@ -69,6 +69,11 @@ public struct ShareGroupHeartbeatResponse: ThrottledResponse, Sendable {
             try writer.write(topicPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicPartitions == b.topicPartitions { true } else { false }
+        }
     }
 
     /// `TopicPartitions` of `ShareGroupHeartbeatResponse`.
@@ -92,6 +97,11 @@ public struct ShareGroupHeartbeatResponse: ThrottledResponse, Sendable {
             writer.write(topicID)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 }

@@ -21,6 +21,7 @@ public struct StreamsGroupDescribeRequest: KafkaRequest, Sendable {
         self.includeTopologyDescription = includeTopologyDescription
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groupIDs = try reader.readStrings(compact: true)
@@ -29,11 +30,17 @@ public struct StreamsGroupDescribeRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(strings: groupIDs, compact: true)
         writer.write(includeAuthorizedOperations)
         if version >= 1 { writer.write(includeTopologyDescription) } else if includeTopologyDescription { throw unsupportedField("StreamsGroupDescribeRequest.includeTopologyDescription", version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupIDs == b.groupIDs, a.includeAuthorizedOperations == b.includeAuthorizedOperations, a.includeTopologyDescription == b.includeTopologyDescription { true } else { false }
     }
 }

@@ -17,6 +17,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
         self.groups = groups
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -24,11 +25,17 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
         try writer.write(groups, compact: true, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.groups == b.groups { true } else { false }
     }
 
     /// `DescribedGroup` of `StreamsGroupDescribeResponse`.
@@ -65,6 +72,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.assignorName = assignorName
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             errorCode = try reader.readInt16()
             errorMessage = try reader.readNullableString(compact: true)
@@ -81,6 +89,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(errorCode)
             try writer.write(errorMessage, compact: true)
@@ -96,6 +105,11 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             if version >= 1 { try writer.write(assignorName, compact: true) }
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.groupID == b.groupID, a.groupState == b.groupState, a.groupEpoch == b.groupEpoch, a.assignmentEpoch == b.assignmentEpoch, a.topology == b.topology, a.members == b.members, a.authorizedOperations == b.authorizedOperations, a.topologyDescription == b.topologyDescription, a.topologyDescriptionStatus == b.topologyDescriptionStatus, a.assignorName == b.assignorName { true } else { false }
+        }
     }
 
     /// `Topology` of `StreamsGroupDescribeResponse`.
@@ -109,16 +123,23 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.subtopologies = subtopologies
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             epoch = try reader.readInt32()
             subtopologies = try reader.readNullableArray(compact: true, minimum: 6, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(epoch)
             try writer.write(subtopologies, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.epoch == b.epoch, a.subtopologies == b.subtopologies { true } else { false }
         }
     }
 
@@ -139,6 +160,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.repartitionSourceTopics = repartitionSourceTopics
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologyID = try reader.readString(compact: true)
             sourceTopics = try reader.readStrings(compact: true)
@@ -148,6 +170,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologyID, compact: true)
             try writer.write(strings: sourceTopics, compact: true)
@@ -155,6 +178,11 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try writer.write(stateChangelogTopics, compact: true, version: version)
             try writer.write(repartitionSourceTopics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.sourceTopics == b.sourceTopics, a.repartitionSinkTopics == b.repartitionSinkTopics, a.stateChangelogTopics == b.stateChangelogTopics, a.repartitionSourceTopics == b.repartitionSourceTopics { true } else { false }
         }
     }
 
@@ -195,6 +223,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.isClassic = isClassic
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             memberID = try reader.readString(compact: true)
             memberEpoch = try reader.readInt32()
@@ -214,6 +243,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(memberID, compact: true)
             writer.write(memberEpoch)
@@ -232,6 +262,11 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             writer.write(isClassic)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.memberID == b.memberID, a.memberEpoch == b.memberEpoch, a.instanceID == b.instanceID, a.rackID == b.rackID, a.clientID == b.clientID, a.clientHost == b.clientHost, a.topologyEpoch == b.topologyEpoch, a.processID == b.processID, a.userEndpoint == b.userEndpoint, a.clientTags == b.clientTags, a.taskOffsets == b.taskOffsets, a.taskEndOffsets == b.taskEndOffsets, a.assignment == b.assignment, a.targetAssignment == b.targetAssignment, a.isClassic == b.isClassic { true } else { false }
+        }
     }
 
     /// `Endpoint` of `StreamsGroupDescribeResponse`.
@@ -245,12 +280,14 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             host = try reader.readString(compact: true)
             port = try reader.readUInt16()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(host, compact: true)
             writer.write(port)
@@ -271,6 +308,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.offset = offset
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologyID = try reader.readString(compact: true)
             partition = try reader.readInt32()
@@ -278,6 +316,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologyID, compact: true)
             writer.write(partition)
@@ -299,6 +338,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.warmupTasks = warmupTasks
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             activeTasks = try reader.readArray(compact: true, minimum: 3, version: version)
             standbyTasks = try reader.readArray(compact: true, minimum: 3, version: version)
@@ -306,11 +346,17 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(activeTasks, compact: true, version: version)
             try writer.write(standbyTasks, compact: true, version: version)
             try writer.write(warmupTasks, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.activeTasks == b.activeTasks, a.standbyTasks == b.standbyTasks, a.warmupTasks == b.warmupTasks { true } else { false }
         }
     }
 
@@ -325,16 +371,23 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologyID = try reader.readString(compact: true)
             partitions = try reader.readIntegers(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologyID, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -349,12 +402,14 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.value = value
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             key = try reader.readString(compact: true)
             value = try reader.readString(compact: true)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(key, compact: true)
             try writer.write(value, compact: true)
@@ -377,6 +432,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.topicConfigs = topicConfigs
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             partitions = try reader.readInt32()
@@ -385,12 +441,18 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(partitions)
             writer.write(replicationFactor)
             try writer.write(topicConfigs, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions, a.replicationFactor == b.replicationFactor, a.topicConfigs == b.topicConfigs { true } else { false }
         }
     }
 
@@ -405,16 +467,23 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.globalStores = globalStores
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologies = try reader.readArray(compact: true, minimum: 3, version: version)
             globalStores = try reader.readArray(compact: true, minimum: 15, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologies, compact: true, version: version)
             try writer.write(globalStores, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologies == b.subtopologies, a.globalStores == b.globalStores { true } else { false }
         }
     }
 
@@ -429,16 +498,23 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.nodes = nodes
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologyID = try reader.readString(compact: true)
             nodes = try reader.readArray(compact: true, minimum: 7, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologyID, compact: true)
             try writer.write(nodes, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.nodes == b.nodes { true } else { false }
         }
     }
 
@@ -461,6 +537,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.successors = successors
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             nodeType = try reader.readInt8()
@@ -471,6 +548,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(nodeType)
@@ -479,6 +557,11 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             try writer.write(strings: stores, compact: true)
             try writer.write(strings: successors, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.nodeType == b.nodeType, a.sourceTopics == b.sourceTopics, a.sinkTopic == b.sinkTopic, a.stores == b.stores, a.successors == b.successors { true } else { false }
         }
     }
 
@@ -493,12 +576,14 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse, Sendable {
             self.processor = processor
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             source = try TopologyDescriptionNode(from: &reader, version: version)
             processor = try TopologyDescriptionNode(from: &reader, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try source.encode(to: &writer, version: version)
             try processor.encode(to: &writer, version: version)

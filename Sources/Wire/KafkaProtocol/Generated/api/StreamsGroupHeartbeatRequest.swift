@@ -92,6 +92,11 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.memberID == b.memberID, a.memberEpoch == b.memberEpoch, a.endpointInformationEpoch == b.endpointInformationEpoch, a.instanceID == b.instanceID, a.rackID == b.rackID, a.rebalanceTimeoutMs == b.rebalanceTimeoutMs, a.topology == b.topology, a.activeTasks == b.activeTasks, a.standbyTasks == b.standbyTasks, a.warmupTasks == b.warmupTasks, a.processID == b.processID, a.userEndpoint == b.userEndpoint, a.clientTags == b.clientTags, a.taskOffsets == b.taskOffsets, a.taskEndOffsets == b.taskEndOffsets, a.shutdownApplication == b.shutdownApplication { true } else { false }
+    }
+
     /// `Topology` of `StreamsGroupHeartbeatRequest`.
     public struct Topology: WireStruct, Sendable {
         public var epoch: Int32 = 0
@@ -113,6 +118,11 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Sendable {
             writer.write(epoch)
             try writer.write(subtopologies, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.epoch == b.epoch, a.subtopologies == b.subtopologies { true } else { false }
         }
     }
 
@@ -158,6 +168,11 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Sendable {
             try writer.write(copartitionGroups, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.sourceTopics == b.sourceTopics, a.sourceTopicRegex == b.sourceTopicRegex, a.stateChangelogTopics == b.stateChangelogTopics, a.repartitionSinkTopics == b.repartitionSinkTopics, a.repartitionSourceTopics == b.repartitionSourceTopics, a.copartitionGroups == b.copartitionGroups { true } else { false }
+        }
     }
 
     /// `CopartitionGroup` of `StreamsGroupHeartbeatRequest`.
@@ -185,6 +200,11 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Sendable {
             try writer.write(integers: sourceTopicRegex, compact: true)
             try writer.write(integers: repartitionSourceTopics, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.sourceTopics == b.sourceTopics, a.sourceTopicRegex == b.sourceTopicRegex, a.repartitionSourceTopics == b.repartitionSourceTopics { true } else { false }
         }
     }
 
@@ -241,6 +261,11 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Sendable {
             writer.write(replicationFactor)
             try writer.write(topicConfigs, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions, a.replicationFactor == b.replicationFactor, a.topicConfigs == b.topicConfigs { true } else { false }
         }
     }
 
@@ -317,6 +342,11 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest, Sendable {
             try writer.write(subtopologyID, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.partitions == b.partitions { true } else { false }
         }
     }
 }

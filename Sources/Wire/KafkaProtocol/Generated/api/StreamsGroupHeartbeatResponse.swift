@@ -90,6 +90,11 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.memberID == b.memberID, a.memberEpoch == b.memberEpoch, a.heartbeatIntervalMs == b.heartbeatIntervalMs, a.acceptableRecoveryLagLegacy == b.acceptableRecoveryLagLegacy, a.taskOffsetIntervalMs == b.taskOffsetIntervalMs, a.acceptableRecoveryLag == b.acceptableRecoveryLag, a.status == b.status, a.activeTasks == b.activeTasks, a.standbyTasks == b.standbyTasks, a.warmupTasks == b.warmupTasks, a.topologyDescriptionRequired == b.topologyDescriptionRequired, a.endpointInformationEpoch == b.endpointInformationEpoch, a.partitionsByUserEndpoint == b.partitionsByUserEndpoint { true } else { false }
+    }
+
     /// `EndpointToPartitions` of `StreamsGroupHeartbeatResponse`.
     public struct EndpointToPartitions: WireStruct, Sendable {
         public var userEndpoint: Endpoint = Endpoint()
@@ -115,6 +120,11 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse, Sendable {
             try writer.write(activePartitions, compact: true, version: version)
             try writer.write(standbyPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.userEndpoint == b.userEndpoint, a.activePartitions == b.activePartitions, a.standbyPartitions == b.standbyPartitions { true } else { false }
         }
     }
 
@@ -164,6 +174,11 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse, Sendable {
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topic == b.topic, a.partitions == b.partitions { true } else { false }
+        }
     }
 
     /// `TaskIDs` of `StreamsGroupHeartbeatResponse`.
@@ -187,6 +202,11 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse, Sendable {
             try writer.write(subtopologyID, compact: true)
             try writer.write(integers: partitions, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -22,6 +22,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
         self.topologyDescription = topologyDescription
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         groupID = try reader.readString(compact: true)
@@ -31,6 +32,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(groupID, compact: true)
@@ -51,16 +53,23 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
             self.globalStores = globalStores
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologies = try reader.readArray(compact: true, minimum: 3, version: version)
             globalStores = try reader.readArray(compact: true, minimum: 15, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologies, compact: true, version: version)
             try writer.write(globalStores, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologies == b.subtopologies, a.globalStores == b.globalStores { true } else { false }
         }
     }
 
@@ -75,16 +84,23 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
             self.nodes = nodes
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             subtopologyID = try reader.readString(compact: true)
             nodes = try reader.readArray(compact: true, minimum: 7, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(subtopologyID, compact: true)
             try writer.write(nodes, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.subtopologyID == b.subtopologyID, a.nodes == b.nodes { true } else { false }
         }
     }
 
@@ -107,6 +123,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
             self.successors = successors
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             nodeType = try reader.readInt8()
@@ -117,6 +134,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             writer.write(nodeType)
@@ -125,6 +143,11 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
             try writer.write(strings: stores, compact: true)
             try writer.write(strings: successors, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.nodeType == b.nodeType, a.sourceTopics == b.sourceTopics, a.sinkTopic == b.sinkTopic, a.stores == b.stores, a.successors == b.successors { true } else { false }
         }
     }
 
@@ -139,12 +162,14 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest, Sendab
             self.processor = processor
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             source = try TopologyDescriptionNode(from: &reader, version: version)
             processor = try TopologyDescriptionNode(from: &reader, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try source.encode(to: &writer, version: version)
             try processor.encode(to: &writer, version: version)

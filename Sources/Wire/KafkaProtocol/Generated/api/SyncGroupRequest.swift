@@ -61,6 +61,11 @@ public struct SyncGroupRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.generationID == b.generationID, a.memberID == b.memberID, a.groupInstanceID == b.groupInstanceID, a.protocolType == b.protocolType, a.protocolName == b.protocolName, a.assignments == b.assignments { true } else { false }
+    }
+
     /// `SyncGroupRequestAssignment` of `SyncGroupRequest`.
     public struct SyncGroupRequestAssignment: WireStruct, Sendable {
         public var memberID: String = ""
@@ -88,6 +93,11 @@ public struct SyncGroupRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.memberID == b.memberID, a.assignment == b.assignment { true } else { false }
         }
     }
 }

@@ -51,4 +51,9 @@ public struct SyncGroupResponse: ThrottledResponse, Sendable {
             writer.writeUnsignedVarint(0)
         }
     }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.protocolType == b.protocolType, a.protocolName == b.protocolName, a.assignment == b.assignment { true } else { false }
+    }
 }

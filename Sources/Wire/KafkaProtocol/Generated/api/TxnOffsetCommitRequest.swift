@@ -65,6 +65,11 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.transactionalID == b.transactionalID, a.groupID == b.groupID, a.producerID == b.producerID, a.producerEpoch == b.producerEpoch, a.generationIDOrMemberEpoch == b.generationIDOrMemberEpoch, a.memberID == b.memberID, a.groupInstanceID == b.groupInstanceID, a.topics == b.topics { true } else { false }
+    }
+
     /// `TxnOffsetCommitRequestTopic` of `TxnOffsetCommitRequest`.
     public struct TxnOffsetCommitRequestTopic: WireStruct, Sendable {
         /// Versions 0-5.
@@ -98,6 +103,11 @@ public struct TxnOffsetCommitRequest: KafkaRequest, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

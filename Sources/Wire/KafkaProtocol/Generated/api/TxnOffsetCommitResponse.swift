@@ -37,6 +37,11 @@ public struct TxnOffsetCommitResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.topics == b.topics { true } else { false }
+    }
+
     /// `TxnOffsetCommitResponseTopic` of `TxnOffsetCommitResponse`.
     public struct TxnOffsetCommitResponseTopic: WireStruct, Sendable {
         /// Versions 0-5.
@@ -70,6 +75,11 @@ public struct TxnOffsetCommitResponse: ThrottledResponse, Sendable {
             if flexible {
                 writer.writeUnsignedVarint(0)
             }
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

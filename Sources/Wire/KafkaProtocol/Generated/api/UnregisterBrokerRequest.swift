@@ -16,12 +16,14 @@ public struct UnregisterBrokerRequest: KafkaRequest, Sendable {
         self.brokerID = brokerID
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         brokerID = try reader.readInt32()
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(brokerID)

@@ -21,6 +21,7 @@ public struct UpdateFeaturesRequest: KafkaRequest, Sendable {
         self.validateOnly = validateOnly
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         timeoutMs = try reader.readInt32()
@@ -29,12 +30,18 @@ public struct UpdateFeaturesRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(timeoutMs)
         try writer.write(featureUpdates, compact: true, version: version)
         if version >= 1 { writer.write(validateOnly) } else if validateOnly { throw unsupportedField("UpdateFeaturesRequest.validateOnly", version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.timeoutMs == b.timeoutMs, a.featureUpdates == b.featureUpdates, a.validateOnly == b.validateOnly { true } else { false }
     }
 
     /// `FeatureUpdateKey` of `UpdateFeaturesRequest`.
@@ -54,6 +61,7 @@ public struct UpdateFeaturesRequest: KafkaRequest, Sendable {
             self.upgradeType = upgradeType
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             feature = try reader.readString(compact: true)
             maxVersionLevel = try reader.readInt16()
@@ -62,6 +70,7 @@ public struct UpdateFeaturesRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(feature, compact: true)
             writer.write(maxVersionLevel)

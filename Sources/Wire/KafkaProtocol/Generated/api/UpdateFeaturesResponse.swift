@@ -22,6 +22,7 @@ public struct UpdateFeaturesResponse: ThrottledResponse, Sendable {
         self.results = results
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -31,6 +32,7 @@ public struct UpdateFeaturesResponse: ThrottledResponse, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -38,6 +40,11 @@ public struct UpdateFeaturesResponse: ThrottledResponse, Sendable {
         try writer.write(errorMessage, compact: true)
         if version <= 1 { try writer.write(results, compact: true, version: version) }
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.throttleTimeMs == b.throttleTimeMs, a.errorCode == b.errorCode, a.errorMessage == b.errorMessage, a.results == b.results { true } else { false }
     }
 
     /// `UpdatableFeatureResult` of `UpdateFeaturesResponse`.
@@ -53,6 +60,7 @@ public struct UpdateFeaturesResponse: ThrottledResponse, Sendable {
             self.errorMessage = errorMessage
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             feature = try reader.readString(compact: true)
             errorCode = try reader.readInt16()
@@ -60,6 +68,7 @@ public struct UpdateFeaturesResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(feature, compact: true)
             writer.write(errorCode)

@@ -26,6 +26,7 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Sendable {
         self.kRaftVersionFeature = kRaftVersionFeature
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         clusterID = try reader.readNullableString(compact: true)
@@ -37,6 +38,7 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Sendable {
         try reader.skipTaggedFields()
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         try writer.write(clusterID, compact: true)
@@ -46,6 +48,11 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Sendable {
         try writer.write(listeners, compact: true, version: version)
         try kRaftVersionFeature.encode(to: &writer, version: version)
         writer.writeUnsignedVarint(0)
+    }
+
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.clusterID == b.clusterID, a.currentLeaderEpoch == b.currentLeaderEpoch, a.voterID == b.voterID, a.voterDirectoryID == b.voterDirectoryID, a.listeners == b.listeners, a.kRaftVersionFeature == b.kRaftVersionFeature { true } else { false }
     }
 
     /// `Listener` of `UpdateRaftVoterRequest`.
@@ -61,6 +68,7 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             name = try reader.readString(compact: true)
             host = try reader.readString(compact: true)
@@ -68,6 +76,7 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)
@@ -87,12 +96,14 @@ public struct UpdateRaftVoterRequest: KafkaRequest, Sendable {
             self.maxSupportedVersion = maxSupportedVersion
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             minSupportedVersion = try reader.readInt16()
             maxSupportedVersion = try reader.readInt16()
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(minSupportedVersion)
             writer.write(maxSupportedVersion)

@@ -19,6 +19,7 @@ public struct UpdateRaftVoterResponse: ThrottledResponse, Sendable {
         self.currentLeader = currentLeader
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         throttleTimeMs = try reader.readInt32()
@@ -36,6 +37,7 @@ public struct UpdateRaftVoterResponse: ThrottledResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(throttleTimeMs)
@@ -66,6 +68,7 @@ public struct UpdateRaftVoterResponse: ThrottledResponse, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             leaderID = try reader.readInt32()
             leaderEpoch = try reader.readInt32()
@@ -74,6 +77,7 @@ public struct UpdateRaftVoterResponse: ThrottledResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(leaderID)
             writer.write(leaderEpoch)

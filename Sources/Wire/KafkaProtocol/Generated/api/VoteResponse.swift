@@ -20,6 +20,7 @@ public struct VoteResponse: KafkaResponse, Sendable {
         self.nodeEndpoints = nodeEndpoints
     }
 
+    @_optimize(none)
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
         try Self.check(version)
         errorCode = try reader.readInt16()
@@ -37,6 +38,7 @@ public struct VoteResponse: KafkaResponse, Sendable {
         }
     }
 
+    @_optimize(none)
     public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
         try Self.check(version)
         writer.write(errorCode)
@@ -53,6 +55,11 @@ public struct VoteResponse: KafkaResponse, Sendable {
         }
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.errorCode == b.errorCode, a.topics == b.topics, a.nodeEndpoints == b.nodeEndpoints { true } else { false }
+    }
+
     /// `TopicData` of `VoteResponse`.
     public struct TopicData: WireStruct, Sendable {
         public var topicName: String = ""
@@ -64,16 +71,23 @@ public struct VoteResponse: KafkaResponse, Sendable {
             self.partitions = partitions
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             topicName = try reader.readString(compact: true)
             partitions = try reader.readArray(compact: true, minimum: 16, version: version)
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             try writer.write(topicName, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicName == b.topicName, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -94,6 +108,7 @@ public struct VoteResponse: KafkaResponse, Sendable {
             self.voteGranted = voteGranted
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             partitionIndex = try reader.readInt32()
             errorCode = try reader.readInt16()
@@ -103,6 +118,7 @@ public struct VoteResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(partitionIndex)
             writer.write(errorCode)
@@ -126,6 +142,7 @@ public struct VoteResponse: KafkaResponse, Sendable {
             self.port = port
         }
 
+        @_optimize(none)
         public init(from reader: inout WireReader, version: Int16) throws(WireError) {
             nodeID = try reader.readInt32()
             host = try reader.readString(compact: true)
@@ -133,6 +150,7 @@ public struct VoteResponse: KafkaResponse, Sendable {
             try reader.skipTaggedFields()
         }
 
+        @_optimize(none)
         public func encode(to writer: inout WireWriter, version: Int16) throws(WireError) {
             writer.write(nodeID)
             try writer.write(host, compact: true)

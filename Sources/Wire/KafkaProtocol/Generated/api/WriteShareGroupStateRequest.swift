@@ -32,6 +32,11 @@ public struct WriteShareGroupStateRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.groupID == b.groupID, a.topics == b.topics { true } else { false }
+    }
+
     /// `WriteStateData` of `WriteShareGroupStateRequest`.
     public struct WriteStateData: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -53,6 +58,11 @@ public struct WriteShareGroupStateRequest: KafkaRequest, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 
@@ -94,6 +104,11 @@ public struct WriteShareGroupStateRequest: KafkaRequest, Sendable {
             if version >= 1 { writer.write(deliveryCompleteCount) }
             try writer.write(stateBatches, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.partition == b.partition, a.stateEpoch == b.stateEpoch, a.leaderEpoch == b.leaderEpoch, a.startOffset == b.startOffset, a.deliveryCompleteCount == b.deliveryCompleteCount, a.stateBatches == b.stateBatches { true } else { false }
         }
     }
 

@@ -27,6 +27,11 @@ public struct WriteShareGroupStateResponse: KafkaResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.results == b.results { true } else { false }
+    }
+
     /// `WriteStateResult` of `WriteShareGroupStateResponse`.
     public struct WriteStateResult: WireStruct, Sendable {
         public var topicID: KafkaUUID = .zero
@@ -48,6 +53,11 @@ public struct WriteShareGroupStateResponse: KafkaResponse, Sendable {
             writer.write(topicID)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.topicID == b.topicID, a.partitions == b.partitions { true } else { false }
         }
     }
 

@@ -28,6 +28,11 @@ public struct WriteTxnMarkersRequest: KafkaRequest, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.markers == b.markers { true } else { false }
+    }
+
     /// `WritableTxnMarker` of `WriteTxnMarkersRequest`.
     public struct WritableTxnMarker: WireStruct, Sendable {
         public var producerID: Int64 = 0
@@ -67,6 +72,11 @@ public struct WriteTxnMarkersRequest: KafkaRequest, Sendable {
             if version >= 2 { writer.write(transactionVersion) }
             writer.writeUnsignedVarint(0)
         }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.producerID == b.producerID, a.producerEpoch == b.producerEpoch, a.transactionResult == b.transactionResult, a.topics == b.topics, a.coordinatorEpoch == b.coordinatorEpoch, a.transactionVersion == b.transactionVersion { true } else { false }
+        }
     }
 
     /// `WritableTxnMarkerTopic` of `WriteTxnMarkersRequest`.
@@ -90,6 +100,11 @@ public struct WriteTxnMarkersRequest: KafkaRequest, Sendable {
             try writer.write(name, compact: true)
             try writer.write(integers: partitionIndexes, compact: true)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitionIndexes == b.partitionIndexes { true } else { false }
         }
     }
 }

@@ -27,6 +27,11 @@ public struct WriteTxnMarkersResponse: KafkaResponse, Sendable {
         writer.writeUnsignedVarint(0)
     }
 
+    @_optimize(none)
+    public static func == (a: Self, b: Self) -> Bool {
+        if a.markers == b.markers { true } else { false }
+    }
+
     /// `WritableTxnMarkerResult` of `WriteTxnMarkersResponse`.
     public struct WritableTxnMarkerResult: WireStruct, Sendable {
         public var producerID: Int64 = 0
@@ -48,6 +53,11 @@ public struct WriteTxnMarkersResponse: KafkaResponse, Sendable {
             writer.write(producerID)
             try writer.write(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.producerID == b.producerID, a.topics == b.topics { true } else { false }
         }
     }
 
@@ -72,6 +82,11 @@ public struct WriteTxnMarkersResponse: KafkaResponse, Sendable {
             try writer.write(name, compact: true)
             try writer.write(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
+        }
+
+        @_optimize(none)
+        public static func == (a: Self, b: Self) -> Bool {
+            if a.name == b.name, a.partitions == b.partitions { true } else { false }
         }
     }
 
