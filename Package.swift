@@ -31,8 +31,8 @@ let swiftTargets: [Target] = [
     shell(
         "Network/KafkaTLS",
         [
-            "CertificateFormats", "Crypto", "CryptoExtras", "KafkaText", "NIOCore", "NIOPosix",
-            "NIOSSL", "NIOTLS",
+            "CMartletSuites", "CertificateFormats", "Crypto", "CryptoExtras", "KafkaText",
+            "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS",
         ]),
     shell(
         "Network/ObjectStore",
@@ -319,6 +319,7 @@ let cTargets: [Target] = [
         name: "CCompression", dependencies: ["CMartletSystemCodecs"],
         path: "Sources/Wire/CCompression",
         linkerSettings: ["z", "lz4", "zstd", "snappy"].map { .linkedLibrary($0) }),
+    .target(name: "CMartletSuites", path: "Sources/Network/CMartletSuites"),
     .target(name: "CFileCalls", path: "Sources/Storage/CFileCalls"),
     .systemLibrary(
         name: "CLMDB", path: "Sources/Streams/CLMDB", providers: [.apt(["liblmdb-dev"])]),

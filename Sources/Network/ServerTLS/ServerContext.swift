@@ -1,4 +1,3 @@
-internal import CNIOBoringSSL
 import KafkaTLS
 import NIOSSL
 
@@ -28,13 +27,6 @@ extension TLSPolicy {
     }
 }
 
-extension ClientTLS {
-    /// Lets all clients of this process offer only the TLS 1.3 suites of `ssl.cipher.suites`.
-    package static func enableSuiteRestriction() {
-        suiteRestriction.withLock { $0 = { try $0.restrictTLS13(to: $1) } }
-    }
-}
-
 extension NIOSSLContext {
     /// Creates the handler for a connection to `host`, which is a name or an IP address. If this
     /// context verifies host names, the handshake of a handler without a host fails.
@@ -47,14 +39,4 @@ extension NIOSSLContext {
 
     /// Creates the handler for an accepted connection.
     package func serverHandler() -> NIOSSLServerHandler { NIOSSLServerHandler(context: self) }
-
-    /// Limits TLS 1.3 to `suites`, in order of preference. Call it before the first connection.
-    fileprivate func restrictTLS13(to suites: [TLS13CipherSuite]) throws(StoreError) {
-        let ids = suites.map(\.id)
-        guard SSL_CTX_set1_tls13_ciphers(try handle(), ids, nil, ids.count) == 1 else {
-            throw StoreError(
-                "ssl.cipher.suites cannot restrict TLS 1.3 in this build: remove the key, or set "
-                    + "ssl.enabled.protocols=TLSv1.2")
-        }
-    }
 }

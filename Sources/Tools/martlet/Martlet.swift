@@ -1,10 +1,8 @@
 import AdminTools
 import Doctor
 import FileTools
-import KafkaTLS
 import PosixFiles
 import RecordTools
-import ServerTLS
 import ToolSupport
 
 #if canImport(Glibc)
@@ -35,7 +33,6 @@ import ToolSupport
         // Ignore SIGPIPE: tools detect a closed pipe themselves.
         signal(SIGPIPE, SIG_IGN)
         unmapRelocations()
-        ClientTLS.enableSuiteRestriction()
         let console = Console()
         do {
             try OpenFileLimit.raiseToHardLimit()

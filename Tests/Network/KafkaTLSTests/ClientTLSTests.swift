@@ -42,20 +42,9 @@ import Testing
         return try Handshake(client, host: chain.host, server.nodeContext(suites: suites))
     }
 
-    @Test func neverUsesAnUnlistedSuite() throws {
-        let client = try client(suites: [Self.aes256])
-        let error = try connect(client, to: ["TLS_AES_128_GCM_SHA256", Self.tls12]).error
-        #expect((error as? UnlistedCipherSuite)?.isRetriable == false)
-        #expect(try connect(client, to: [Self.aes256]).version == .tlsv13)
-    }
-
-    @Test func fallsBackToTLS12UntilThatFails() throws {
-        let client = try client(suites: [Self.aes256, Self.tls12])
-        let offered = ["TLS_AES_128_GCM_SHA256", Self.tls12]
-        #expect(
-            try (connect(client, to: offered).error as? UnlistedCipherSuite)?.isRetriable == true)
-        #expect(try connect(client, to: offered).version == .tlsv12)
-        #expect(try connect(client, to: [Self.aes256]).error != nil)
-        #expect(try connect(client, to: [Self.aes256]).version == .tlsv13)
+    @Test func offersOnlyTheListedSuites() throws {
+        let (client, preferred) = (try client(suites: [Self.aes256]), "TLS_AES_128_GCM_SHA256")
+        #expect(try connect(client, to: [preferred, Self.tls12]).error != nil)
+        #expect(try connect(client, to: [preferred, Self.aes256]).version == .tlsv13)
     }
 }

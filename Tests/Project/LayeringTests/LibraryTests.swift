@@ -32,8 +32,9 @@ import Testing
     @Test func librariesUseOnlyPublicAPI() {
         #expect(Self.modules.isSuperset(of: ["KafkaTLS", "NIOSSL", "CCompression"]))
         #expect(Self.modules.filter { $0.contains("Boring") || $0.hasPrefix("CNIO") } == [])
+        // ADR 30 explains the exception.
         let files = SourceTree.sources.filter {
-            Self.modules.contains($0.target)
+            Self.modules.contains($0.target) && $0.name != "TLS13CipherSuite.swift"
                 && $0.imports.contains { $0.hasPrefix("NIO") || $0.hasPrefix("Crypto") }
         }
         expectNone(/Mirror\(reflecting|@_silgen_name|@_extern|@_spi|@testable|_makeSSL/, in: files)

@@ -92,10 +92,6 @@ extension SecurityFailure {
                 : .untrustedCertificate("it " + fault.text(trustStore: "ssl.truststore.location"))
             return
         }
-        if let error = error as? UnlistedCipherSuite, !error.isRetriable {
-            self = .tls(error.description)
-            return
-        }
         let text = "\(error)"
         guard error is NIOSSLError || error is BoringSSLError, text.contains("sslError"),
             !text.contains("EOF during handshake")

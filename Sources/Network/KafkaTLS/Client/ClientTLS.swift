@@ -1,27 +1,16 @@
 import NIOCore
 import NIOSSL
-import Synchronization
 
-/// Adds TLS to outgoing connections, with only the public API of NIOSSL (ADR 34). It verifies
+/// Adds TLS to outgoing connections, through the public callbacks of NIOSSL (ADR 34). It verifies
 /// certificates and selects keys as Java does.
 ///
 /// Its NIOSSL contexts are private and trust no certificate, so only `PeerVerifier` can accept one.
 public final class ClientTLS: Sendable {
-    /// Limits the TLS 1.3 suites that a context offers.
-    package typealias SuiteRestriction =
-        @Sendable (NIOSSLContext, [TLS13CipherSuite]) throws -> Void
-
-    /// Set by a program that may call BoringSSL. Without it, clients offer all TLS 1.3 suites, and
-    /// close the connection if the server selects one that is not allowed (ADR 30).
-    package static let suiteRestriction = Mutex<SuiteRestriction?>(nil)
-
     private let configuration: TLSConfiguration
     /// `nil` if the configuration turns verification off.
     private let verifier: PeerVerifier?
     private let keys: KeyStore?
     private let suites: [TLS13CipherSuite]
-    /// Whether the last failed handshake was due to a TLS 1.3 suite that is not allowed.
-    private let avoidsTLS13 = Atomic(false)
 
     /// - Parameters:
     ///   - identity: the keys to select from; `nil` to always send the configuration's, if any.
@@ -39,7 +28,8 @@ public final class ClientTLS: Sendable {
         configuration.additionalTrustRoots = []
         // Unlike Java, NIOSSL would accept a certificate for the address to which a name resolves.
         if verifier != nil { configuration.certificateVerification = .noHostnameVerification }
-        _ = try NIOSSLContext(configuration: configuration)
+        let trial = try NIOSSLContext(configuration: configuration)
+        if !suites.isEmpty { try trial.restrictTLS13(to: suites) }
         if let identity {
             for key in identity.identities.dropFirst() {
                 configuration.use(key)
@@ -58,17 +48,13 @@ public final class ClientTLS: Sendable {
         to channel: any Channel, host: String,
         position: ChannelPipeline.SynchronousOperations.Position = .last
     ) throws {
-        let reader = HandshakeReader(
-            allowing: suites, allowsTLS12: configuration.minimumTLSVersion == .tlsv12)
-        let result = HandshakeResult(removing: reader) { [self] error in
-            avoidsTLS13.store(error is UnlistedCipherSuite, ordering: .relaxed)
-        }
+        let reader = HandshakeReader()
+        let result = HandshakeResult(removing: reader)
         let context = try makeContext(NIOLoopBound(reader, eventLoop: channel.eventLoop))
         let handler = try NIOSSLClientHandler(
             context: context, serverHostname: NIOSSLClientHandler.name(forHost: host),
             customVerificationCallback: { [verifier] chain, verdict in
                 do {
-                    try reader.confirmSuite()
                     try verifier?.verify(chain.map { try $0.toDERBytes() }, of: .server, host: host)
                     verdict.succeed(.certificateVerified)
                 } catch {
@@ -83,15 +69,12 @@ public final class ClientTLS: Sendable {
     /// Each connection has its own context, because these callbacks do not identify the connection.
     private func makeContext(_ reader: NIOLoopBound<HandshakeReader>) throws -> NIOSSLContext {
         var configuration = configuration
-        if avoidsTLS13.load(ordering: .relaxed), configuration.minimumTLSVersion == .tlsv12 {
-            configuration.maximumTLSVersion = .tlsv12
-        }
         if let keys {
             configuration.keyLogCallback = { reader.value.captureSecret(in: $0) }
             configuration.sslContextCallback = { reader.value.selectKey(from: keys, $1) }
         }
         let context = try NIOSSLContext(configuration: configuration)
-        if !suites.isEmpty { try Self.suiteRestriction.withLock { $0 }?(context, suites) }
+        if !suites.isEmpty { try context.restrictTLS13(to: suites) }
         return context
     }
 }

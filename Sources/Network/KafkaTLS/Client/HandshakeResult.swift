@@ -8,21 +8,12 @@ final class HandshakeResult: ChannelDuplexHandler, RemovableChannelHandler {
     typealias OutboundIn = ByteBuffer
 
     private let reader: HandshakeReader
-    private let onFailure: (any Error) -> Void
     private var cause: (any Error)?
 
-    /// - Parameter onFailure: called with the first error of the handshake.
-    init(removing reader: HandshakeReader, onFailure: @escaping (any Error) -> Void) {
-        self.reader = reader
-        self.onFailure = onFailure
-    }
+    init(removing reader: HandshakeReader) { self.reader = reader }
 
     /// Records why the handshake fails, unless a cause is already known.
-    func fail(_ error: any Error) {
-        guard cause == nil else { return }
-        cause = error
-        onFailure(error)
-    }
+    func fail(_ error: any Error) { cause = cause ?? error }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         fail(error)
