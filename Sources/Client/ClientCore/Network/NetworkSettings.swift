@@ -12,9 +12,9 @@ public struct NetworkSettings: Sendable {
     /// `client.id`: the name that brokers use in logs and for quotas.
     public var clientID = "martlet"
     /// TLS on all connections, for `security.protocol` SSL and SASL_SSL.
-    public var tls: TLSSettings?
+    @OutOfLine public var tls: TLSSettings?
     /// The SASL mechanism and credentials, for `security.protocol` SASL_PLAINTEXT and SASL_SSL.
-    public var sasl: SaslSettings?
+    @OutOfLine public var sasl: SaslSettings?
     /// `request.timeout.ms`: the maximum wait for a response, after which the connection is closed.
     public var requestTimeout = Duration.seconds(30)
     /// `socket.connection.setup.timeout.ms`: the timeout for each of connecting, negotiating

@@ -1,7 +1,7 @@
 import KafkaConfig
 
 /// The settings that all change data capture sources share.
-package struct CaptureSettings: Sendable {
+package final class CaptureSettings: Sendable {
     /// `incremental.snapshot.watermarking.strategy`
     package enum Watermarks: String, CaseIterable, Sendable {
         case insertInsert = "insert_insert"

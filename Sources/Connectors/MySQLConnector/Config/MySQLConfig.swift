@@ -27,7 +27,7 @@ struct MySQLSettings<Class: ConnectorClass>: ConnectorSettings {
 }
 
 /// The parsed config of a connector.
-struct MySQLConfig: Sendable {
+final class MySQLConfig: Sendable {
     /// `snapshot.locking.mode`
     enum Locking: String, CaseIterable, Sendable {
         case minimal, extended, none
@@ -70,7 +70,7 @@ struct MySQLConfig: Sendable {
     let binlogTimeouts: [(name: String, seconds: Int64)]
     let errors: [(key: String, error: String)]
     private let ignoresBuiltInTables: Bool
-    private var booleanConverters: [(columns: [NamePattern], checksLength: Bool)] = []
+    private let booleanConverters: [(columns: [NamePattern], checksLength: Bool)]
 
     init(_ properties: [String: String], host: String, _ dialect: CaptureDialect) {
         var values = KeyValues(properties, Self.ownKeys(dialect))
