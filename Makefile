@@ -53,13 +53,15 @@ CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore Clu
     ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore Coordinators DiskStates FuzzTargets \
     HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
     Layering LogStorage MetadataQuorum MySQLSchema MySQLWire ObjectStoreCore Parquet PostgresWire RESTCore \
-    Rebalancing RemoteLog Replication SchemaLanguages SchemaRegistry SharePartitions StreamsCore TLSRecords \
+    Rebalancing RemoteLog Replication SchemaLanguages SchemaRegistry SharePartitions StreamsCore \
     protocolgen
 CPU_BOUND_TESTS := ^($(subst $() ,|,$(CPU_BOUND)))Tests[.]
 # Tests of tools block their threads, so the number that run at once is limited.
 FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
 # Spares a sub-make the time that SwiftPM takes to find that nothing needs building.
 BUILT := --assume-old=build --assume-old=build-tests --assume-old=programs
+# Prints how long a stage took. Stages that run side by side share the cores.
+timed = TIMEFORMAT='Stage $(or $1,$@): %0R s, with %0U + %0S s of CPU'; time
 # Client tests mostly wait, so more of them run at once than there are cores.
 CLIENT_TESTS ?= -n 8
 PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT_TESTS)),,tests-clients)
@@ -81,7 +83,7 @@ MAKEFLAGS += --no-print-directory
 build: libraries
 	@test -x $(BINARY) || echo "Building Martlet for release. The first build includes its" \
 	    "dependencies and takes about 16 minutes on two cores."
-	$(RELEASE_BUILD) --product martlet
+	$(timed) $(RELEASE_BUILD) --product martlet
 
 ## start: a node on localhost:9092 with its data under ./data
 start: build
@@ -97,20 +99,22 @@ test:
 	$(MAKE) all-libraries
 	$(MAKE) -j $(if $(VERIFYING),--assume-old=build-products) build-products clients
 	$(MAKE) -j --assume-old=programs test-clients build-in-background
-	$(MAKE) $(BUILT) test-swift
+	$(call timed,test-swift) $(MAKE) $(BUILT) test-swift
 	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
 	    "$(SUITES:%=make test-%;) make verify runs them all."
 
 # Client tests mostly wait, so CPU-bound work runs beside them at idle priority.
 build-in-background:
-	chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
+	$(call timed,build-tests) chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 \
+	    || { tail -n 100 .build/tests.log; exit 1; }
 
 checks-in-background:
-	chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs check-released simulate-seeds
+	$(call timed,checks and seeds) chrt --idle 0 $(MAKE) $(BUILT) \
+	    check-generated check-docs check-released simulate-seeds
 
 # In one build, other products occupy the cores that wait for the broker's large modules.
 build-products: all-libraries
-	$(RELEASE_BUILD)
+	$(timed) $(RELEASE_BUILD)
 
 build-tests: all-libraries
 	$(RELEASE_BUILD) --build-tests
@@ -145,14 +149,14 @@ debug: all-libraries
 
 ## test-clients: the client tests that need no other server; CLIENT_TESTS= replaces pytest's options
 test-clients: $(if $(MARTLET),,programs) clients
-	$(PYTEST) -m "core and not slow" $(CLIENT_TESTS)
+	$(timed) $(PYTEST) -m "core and not slow" $(CLIENT_TESTS)
 
 ## test-postgres, test-mariadb, test-activemq, test-rabbitmq, test-mosquitto, test-kerberos, test-prometheus, test-browser
 $(SUITES:%=test-%): test-%: $(if $(MARTLET),,programs) clients
 	$(PYTEST) -m "$* and not slow" $(CLIENT_TESTS)
 
 test-suites: programs clients servers
-	$(PYTEST) -m "not core and not slow" $(CLIENT_TESTS)
+	$(timed) $(PYTEST) -m "not core and not slow" $(CLIENT_TESTS)
 
 programs: build
 	for product in $(PROGRAMS); do $(RELEASE_BUILD) --product $$product || exit 1; done
@@ -174,10 +178,10 @@ format:
 lint: lint-swift lint-scripts
 
 lint-swift:
-	@$(WITH_SWIFT_SOURCES) swift format lint --strict --parallel
+	@$(timed) $(WITH_SWIFT_SOURCES) swift format lint --strict --parallel
 
 lint-scripts: clients
-	scripts/lint
+	$(timed) scripts/lint
 
 ## generate: write the Swift of every message in Schemas/, the typed config keys, and the tables of docs/
 generate: all-libraries
@@ -269,7 +273,7 @@ simulate-seeds: build-tests
 	$(call seeds,120,--alone)
 seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
 
-## fuzz: all that is parsed, with libFuzzer and the address sanitizer, for so many minutes in all
+## fuzz: all fuzz targets, with libFuzzer and the address sanitizer, for so many minutes in all
 fuzz: libraries
 	scripts/fuzz --minutes $(MINUTES)
 
@@ -285,6 +289,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/deployments/test_add_ons.py
 	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/{broker/test_frames,gateway/test_rest}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,tls/test_tls_records,replication/test_cluster_restart}.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/tls/test_dependent_package.py
 	$(MAKE) simulate-seeds TIMES=5
 	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
@@ -352,10 +357,10 @@ all-libraries: libraries
 	@scripts/install-packages liblmdb-dev
 
 clients:
-	@scripts/install-clients
+	@$(timed) scripts/install-clients
 
 servers:
-	@scripts/install-servers
+	@$(timed) scripts/install-servers
 
 .build/seaweedfs: PACKAGES := seaweedfs
 .build/minio: PACKAGES := minio-server

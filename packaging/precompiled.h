@@ -2,8 +2,12 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <bitset>
+#include <functional>
 #include <iterator>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <variant>
