@@ -19,8 +19,10 @@ let libraries: [Target.Dependency] = ["MartletClient", "MartletTopology", "Martl
 let package = Package(
     name: "Birds",
     dependencies: [.package(url: "URL", exact: "99.0.0")],
-    targets: [.executableTarget(name: "Birds", dependencies: libraries)])
+    targets: [.executableTarget(name: "Birds", dependencies: libraries)] + OWN.map { .target(name: $0) })
 """
+# Names that a user's modules are likely to have.
+OWN = ["CLMDB", "Coordinators", "HTTPServer", "ObjectStore", "Parquet", "SchemaRegistry", "TestSupport", "word-count"]
 PROGRAM = """import MartletClient
 
 let arguments = CommandLine.arguments
@@ -51,7 +53,10 @@ def build(directory):
     subprocess.run(["git", "clone", "--quiet", "--bare", ROOT, repository], check=True)
     subprocess.run(["git", "-C", repository, "tag", "99.0.0"], check=True)
     (package / "Sources/Birds").mkdir(parents=True)
-    (package / "Package.swift").write_text(MANIFEST.replace("URL", repository.as_uri()))
+    (package / "Package.swift").write_text(MANIFEST.replace("URL", repository.as_uri()).replace("OWN", json.dumps(OWN)))
+    for name in OWN:
+        (package / "Sources" / name).mkdir()
+        (package / "Sources" / name / "Empty.swift").touch()
     (package / "Sources/Birds/main.swift").write_text(PROGRAM)
     subprocess.run(["swift", "build"], cwd=package, check=True)
     return package / ".build/debug"
