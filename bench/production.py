@@ -29,7 +29,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests-c
 from certificates import Authority
 from cluster import KAFKA_HOME
 from martlet_server import BINARY, ROOT
-from production_clients import JavaClients, LibrdkafkaClients
+from production_clients import JavaClients, LibrdkafkaClients, gunzip_microseconds
 from production_loads import LOADS, Load
 from production_servers import Deployment, Disk, jit_seconds
 from workload import touch_free_memory
@@ -93,6 +93,8 @@ class Benchmark:
             figures |= {"p50 ms": turn.p50_ms, "p99 ms": turn.p99_ms}
         if load.end_to_end:
             figures["one sync, ms"] = self.disk.sync_ms()
+        if load.settings.get("compression.type") == "gzip":
+            figures["decompression alone, µs/record"] = gunzip_microseconds()
         if load.retention:
             figures["records deleted"] = server.deleted_records(load) - deleted
         if not server.binary:
@@ -123,7 +125,7 @@ class Benchmark:
         results: Results = {name: {} for name in servers}
         for number in range(self.options.rounds or load.rounds):
             for name in reversed(servers) if number % 2 else servers:
-                touch_free_memory(int(min(load.rate * load.nodes * seconds, 250_000) or 250_000) * 1024)
+                touch_free_memory(int(min(load.rate * load.nodes * seconds, 400_000) or 250_000) * 1024)
                 for figure, value in self.turn(servers[name], load, seconds).items():
                     results[name].setdefault(figure, []).append(round(value, 3))
         self.disk.delay_syncs(0)

@@ -5,6 +5,7 @@ import pathlib
 import random
 import subprocess
 import time
+import zlib
 from typing import NamedTuple
 
 from confluent_kafka import Consumer, KafkaError, Message, Producer, TopicPartition
@@ -29,6 +30,16 @@ def values() -> list[bytes]:
 
     return [f'{{"id":"{draw(1 << 128):032x}","items":[{",".join(item() for _ in range(20))}]}}'.encode()
             for _ in range(5000)]
+
+
+def gunzip_microseconds() -> float:
+    """Returns the CPU time that zlib alone needs for one record of a full batch."""
+    records, repeats = values()[:128], 200
+    batch = zlib.compress(b"".join(records), wbits=31)
+    start = time.thread_time()
+    for _ in range(repeats):
+        zlib.decompress(batch, wbits=31, bufsize=1 << 18)
+    return (time.thread_time() - start) / repeats / len(records) * 1e6
 
 
 class JavaClients:

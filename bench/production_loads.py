@@ -30,9 +30,10 @@ class Load:
 
 # Consecutive workloads with equal `nodes` and `retention` run on the same servers.
 LOADS = {
-    "node-100": Load("100 partitions, 10,000/s"),
+    # The turns of the two main workloads outlast the 30 s after which Linux writes dirty pages.
+    "node-100": Load("100 partitions, 10,000/s", seconds=36),
     "slow-disk": Load("1 ms added to each sync, 100 partitions, 10,000/s", sync_delay_ms=1),
-    "node-1000": Load("1,000 partitions, 10,000/s", 1000),
+    "node-1000": Load("1,000 partitions, 10,000/s", 1000, seconds=36),
     "full-100": Load("100 partitions, full rate", rate=0),
     "full-1000": Load("1,000 partitions, full rate", 1000, rate=0),
     "producers": Load("50 producers, 100 partitions, 2,000/s", rate=2000, seconds=2, producers=50),
