@@ -50,10 +50,10 @@ JOBS ?= $(shell nproc)
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run afterwards: beside
 # thousands of CPU-bound tests they would time out.
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
-    ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore Coordinators DiskStates FuzzTargets \
+    ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore KafkaCoordinators DiskStates FuzzTargets \
     HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
-    Layering LogStorage MetadataQuorum MySQLSchema MySQLWire ObjectStoreCore Parquet PostgresWire RESTCore \
-    Rebalancing RemoteLog Replication SchemaLanguages SchemaRegistry SharePartitions StreamsCore \
+    Layering LogStorage MetadataQuorum MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire RESTCore \
+    Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \
     protocolgen
 CPU_BOUND_TESTS := ^($(subst $() ,|,$(CPU_BOUND)))Tests[.]
 # Tests of tools block their threads, so the number that run at once is limited.

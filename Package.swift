@@ -7,24 +7,24 @@ import PackageDescription
 let swiftTargets: [Target] = [
     core("Base/KafkaText", []),
     core("Base/KafkaWire", ["KafkaText"]),
-    shell("Base/ProcessSignals", []),
+    shell("Base/MartletSignals", []),
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
-    core("Wire/KafkaRecords", ["CCompression", "KafkaWire"]),
+    core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
-    core("Formats/Parquet", ["KafkaRecords", "KafkaText"]),
+    core("Formats/MartletParquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
     core("Network/CertificateFormats", ["KafkaText"]),
     shell(
-        "Network/HTTPServer",
+        "Network/MartletHTTPServer",
         ["Hummingbird", "HummingbirdCore", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
     core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSASL", "KafkaWire"]),
     shell(
         "Network/KafkaCredentials",
         [
             "Crypto", "CryptoExtras", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
-            "NIOCore", "NIOSSL", "SimpleHTTP",
+            "MartletHTTPClient", "NIOCore", "NIOSSL",
         ]),
     core("Network/KafkaSASL", ["KafkaText"]),
     core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
@@ -35,18 +35,19 @@ let swiftTargets: [Target] = [
             "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS",
         ]),
     shell(
-        "Network/ObjectStore",
+        "Network/MartletObjectStore",
         [
-            "Crypto", "DequeModule", "KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix",
-            "NIOSSL", "ObjectStoreCore", "SimpleHTTP",
+            "Crypto", "DequeModule", "KafkaTLS", "KafkaText", "MartletHTTPClient", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "NIOSSL", "ObjectStoreCore",
         ]),
     core("Network/ObjectStoreCore", ["Crypto", "KafkaText"]),
     shell(
-        "Network/PooledHTTP", ["AsyncHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL", "SimpleHTTP"]),
-    shell("Network/RegistryClient", ["KafkaText"]),
+        "Network/PooledHTTP",
+        ["AsyncHTTPClient", "MartletHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL"]),
+    shell("Network/MartletRegistryClient", ["KafkaText"]),
     shell("Network/ServerTLS", ["CertificateFormats", "KafkaTLS", "Logging", "NIOSSL"]),
     shell(
-        "Network/SimpleHTTP",
+        "Network/MartletHTTPClient",
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
     core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
@@ -57,23 +58,23 @@ let swiftTargets: [Target] = [
         "Storage/StoreBackends",
         [
             "Crypto", "DequeModule", "KafkaConfig", "KafkaCredentials", "KafkaRecords", "KafkaSASL",
-            "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "NIOCore", "NIOSSL", "ObjectStore",
-            "PosixFiles", "RemoteLog", "SimpleHTTP",
+            "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "MartletHTTPClient",
+            "MartletObjectStore", "NIOCore", "NIOSSL", "PosixFiles", "RemoteLog",
         ]),
     core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),
     core(
-        "Cluster/Coordinators",
+        "Cluster/KafkaCoordinators",
         [
-            "HeapModule", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
-            "Replication",
+            "HeapModule", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
+            "KafkaText", "KafkaWire",
         ]),
     core(
         "Cluster/MetadataQuorum",
         ["DequeModule", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
-        "Cluster/Replication",
+        "Cluster/KafkaReplication",
         ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
         "Cluster/SharePartitions",
@@ -81,21 +82,22 @@ let swiftTargets: [Target] = [
     core(
         "Broker/BrokerCore",
         [
-            "BrokerMetrics", "ClusterController", "Coordinators", "DequeModule", "HeapModule",
-            "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "Replication",
-            "SharePartitions", "ShareStatus", "TierStatus",
+            "BrokerMetrics", "ClusterController", "DequeModule", "HeapModule", "KafkaConfig",
+            "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "MetadataQuorum", "RemoteLog", "SharePartitions", "ShareStatus", "TierStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     shell(
         "Broker/MartletServer",
         [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
-            "ClusterController", "Coordinators", "Crypto", "CryptoExtras", "DequeModule",
-            "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaCredentials", "KafkaProtocol",
-            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "Logging",
-            "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS",
-            "PosixFiles", "RemoteLog", "Replication", "ServerTLS", "SimpleHTTP", "StoreBackends",
+            "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "Hummingbird",
+            "KafkaConfig", "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol",
+            "KafkaReplication", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage",
+            "Logging", "MartletHTTPClient", "MartletHTTPServer", "MetadataQuorum",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
+            "RemoteLog", "ServerTLS", "StoreBackends",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(
@@ -111,7 +113,7 @@ let swiftTargets: [Target] = [
         "Client/ClusterDiagnosis",
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus", "SimpleHTTP",
+            "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus",
             "TierQueries", "TierStatus",
         ]),
     shell(
@@ -125,14 +127,14 @@ let swiftTargets: [Target] = [
     shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
     shell("Client/TierQueries", ["KafkaProtocol", "KafkaWire", "MartletClient", "TierStatus"]),
-    shell("Streams/DiskStates", ["CLMDB", "StreamsCore"]),
+    shell("Streams/DiskStates", ["CMartletLMDB", "StreamsCore"]),
     shell(
         "Streams/MartletStreams",
         [
-            "ClientCore", "CoreMetrics", "HTTPServer", "Hummingbird", "KafkaSASL", "KafkaTLS",
-            "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletTopology", "NIOCore",
-            "ProcessSignals", "RegistryClient", "SchemaLanguages", "ServiceLifecycle", "SimpleHTTP",
-            "StreamsCore",
+            "ClientCore", "CoreMetrics", "Hummingbird", "KafkaSASL", "KafkaTLS", "KafkaText",
+            "KafkaWire", "Logging", "MartletClient", "MartletHTTPClient", "MartletHTTPServer",
+            "MartletRegistryClient", "MartletSignals", "MartletTopology", "NIOCore",
+            "SchemaLanguages", "ServiceLifecycle", "StreamsCore",
         ]),
     shell(
         "Streams/MartletTopology",
@@ -156,10 +158,10 @@ let swiftTargets: [Target] = [
     shell(
         "Connect/MartletConnect",
         [
-            "ClientCore", "ConnectCore", "ConnectWorkerCore", "HTTPServer", "Hummingbird",
-            "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "NIOCore", "NIOSSL", "PooledHTTP", "ProcessSignals", "RegistryClient",
-            "ServerTLS", "SimpleHTTP",
+            "ClientCore", "ConnectCore", "ConnectWorkerCore", "Hummingbird", "KafkaConfig",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
+            "MartletHTTPClient", "MartletHTTPServer", "MartletRegistryClient", "MartletSignals",
+            "NIOCore", "NIOSSL", "PooledHTTP", "ServerTLS",
         ]),
     core("Connectors/AMQPWire", []),
     shell(
@@ -171,8 +173,8 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/HTTPConnector",
         [
-            "HTTPServer", "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient",
-            "MartletConnect", "NIOCore",
+            "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient",
+            "MartletConnect", "MartletHTTPServer", "NIOCore",
         ]),
     shell(
         "Connectors/JMSConnector",
@@ -192,7 +194,7 @@ let swiftTargets: [Target] = [
             "MartletConnect", "MySQLSchema", "MySQLWire", "NIOSSL",
         ]),
     core("Connectors/MySQLSchema", ["KafkaText"]),
-    core("Connectors/MySQLWire", ["CCompression", "Crypto", "KafkaRecords", "KafkaText"]),
+    core("Connectors/MySQLWire", ["CMartletCodecs", "Crypto", "KafkaRecords", "KafkaText"]),
     shell(
         "Connectors/PostgresConnector",
         [
@@ -204,8 +206,8 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/S3Connector",
         [
-            "CCompression", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "NIOCore",
-            "ObjectStore", "Parquet", "PooledHTTP", "SchemaLanguages",
+            "CMartletCodecs", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect",
+            "MartletObjectStore", "MartletParquet", "NIOCore", "PooledHTTP", "SchemaLanguages",
         ]),
     core("Connectors/StompWire", []),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
@@ -214,17 +216,17 @@ let swiftTargets: [Target] = [
         [
             "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
             "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "NIOCore", "RESTCore", "Rebalancing", "RecordDecoding",
-            "RegistryService", "SchemaLanguages", "SchemaRegistry", "ShareStatus", "SharedFetching",
-            "SimpleHTTP", "TierQueries",
+            "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore", "RESTCore",
+            "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages", "ShareStatus",
+            "SharedFetching", "TierQueries",
         ]),
     shell(
         "Gateway/MartletGateway",
         [
-            "ClientCore", "HTTPServer", "Hummingbird", "KafkaProtocol", "KafkaSecurity", "KafkaTLS",
-            "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletConsole", "NIOCore",
-            "RESTCore", "RegistryService", "SchemaLanguages", "SchemaRegistry", "ServerTLS",
-            "SharedFetching",
+            "ClientCore", "Hummingbird", "KafkaProtocol", "KafkaSecurity", "KafkaTLS", "KafkaText",
+            "KafkaWire", "Logging", "MartletClient", "MartletConsole", "MartletHTTPServer",
+            "MartletRegistry", "NIOCore", "RESTCore", "RegistryService", "SchemaLanguages",
+            "ServerTLS", "SharedFetching",
         ]),
     core(
         "Gateway/RESTCore",
@@ -232,32 +234,33 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/RegistryService",
         [
-            "Hummingbird", "KafkaText", "KafkaWire", "Logging", "MartletClient", "NIOCore",
-            "SchemaLanguages", "SchemaRegistry",
+            "Hummingbird", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletRegistry",
+            "NIOCore", "SchemaLanguages",
         ]),
-    core("Gateway/SchemaRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
+    core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
     core(
         "Simulation/ClusterSimulator",
         [
-            "BrokerCore", "ClientCore", "ClusterController", "Coordinators", "HeapModule",
-            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage",
-            "MetadataQuorum", "RemoteLog", "Replication", "StreamsCore",
+            "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
+            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication", "KafkaWire",
+            "LogStorage", "MetadataQuorum", "RemoteLog", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
-            "ClusterController", "ConnectCore", "ConnectWorkerCore", "ConsoleCore", "Coordinators",
-            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MQTTWire", "MetadataQuorum", "MySQLSchema", "MySQLWire",
-            "ObjectStoreCore", "Parquet", "PostgresWire", "RESTCore", "RemoteLog", "Replication",
-            "SchemaLanguages", "StompWire", "StreamsCore", "TierStatus",
+            "ClusterController", "ConnectCore", "ConnectWorkerCore", "ConsoleCore", "KafkaConfig",
+            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MQTTWire", "MartletParquet",
+            "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
+            "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
         "Tools/AdminTools",
         [
-            "BlockingAdmin", "ClusterController", "Coordinators", "KafkaProtocol", "KafkaSecurity",
+            "BlockingAdmin", "ClusterController", "KafkaCoordinators", "KafkaProtocol",
+            "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing",
             "ShareStatus", "TierQueries", "ToolSupport",
         ]),
@@ -267,39 +270,39 @@ let swiftTargets: [Target] = [
             "FileTools", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage", "PosixFiles",
             "ToolSupport",
         ]),
-    shell("Tools/Doctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
+    shell("Tools/MartletDoctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
     shell(
         "Tools/FileTools",
         [
-            "AdminTools", "ClusterController", "Coordinators", "Crypto", "HistoryChecker",
-            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "AdminTools", "ClusterController", "Crypto", "HistoryChecker", "KafkaConfig",
+            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
             "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding",
             "RemoteLog", "StoreBackends", "SwiftASN1", "ToolSupport", "X509",
         ]),
     shell(
         "Tools/RecordTools",
         [
-            "ClientCore", "ClusterDiagnosis", "Coordinators", "Doctor", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "KafkaWire", "MartletClient", "RecordDecoding",
+            "ClientCore", "ClusterDiagnosis", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
+            "KafkaText", "KafkaWire", "MartletClient", "MartletDoctor", "RecordDecoding",
             "ToolSupport",
         ]),
     shell(
         "Tools/Supervision",
         [
-            "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "HTTPServer", "KafkaConfig",
-            "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "NIOCore", "ProcessSignals",
+            "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "KafkaConfig", "KafkaTLS",
+            "KafkaText", "KafkaWire", "Logging", "MartletHTTPServer", "MartletSignals", "NIOCore",
             "ToolSupport",
         ]),
     shell("Tools/ToolSupport", ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
         "Tools/martlet",
         [
-            "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages", "Doctor",
-            "ElasticsearchConnector", "FileTools", "HTTPConnector", "HTTPServer", "JMSConnector",
-            "KafkaConfig", "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect",
-            "MartletGateway", "MartletServer", "MySQLConnector", "PosixFiles", "PostgresConnector",
-            "ProcessSignals", "RESTCore", "RecordTools", "S3Connector", "ServerTLS", "Supervision",
-            "ToolSupport",
+            "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages",
+            "ElasticsearchConnector", "FileTools", "HTTPConnector", "JMSConnector", "KafkaConfig",
+            "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect", "MartletDoctor",
+            "MartletGateway", "MartletHTTPServer", "MartletServer", "MartletSignals",
+            "MySQLConnector", "PosixFiles", "PostgresConnector", "RESTCore", "RecordTools",
+            "S3Connector", "ServerTLS", "Supervision", "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
@@ -316,13 +319,14 @@ let cTargets: [Target] = [
             .brew(["lz4", "snappy", "zstd"]),
         ]),
     .target(
-        name: "CCompression", dependencies: ["CMartletSystemCodecs"],
-        path: "Sources/Wire/CCompression",
+        name: "CMartletCodecs", dependencies: ["CMartletSystemCodecs"],
+        path: "Sources/Wire/CMartletCodecs",
         linkerSettings: ["z", "lz4", "zstd", "snappy"].map { .linkedLibrary($0) }),
     .target(name: "CMartletSuites", path: "Sources/Network/CMartletSuites"),
     .target(name: "CFileCalls", path: "Sources/Storage/CFileCalls"),
     .systemLibrary(
-        name: "CLMDB", path: "Sources/Streams/CLMDB", providers: [.apt(["liblmdb-dev"])]),
+        name: "CMartletLMDB", path: "Sources/Streams/CMartletLMDB",
+        providers: [.apt(["liblmdb-dev"])]),
     .target(name: "CConsolePage", path: "Sources/Gateway/CConsolePage", exclude: ["Page"]),
 ]
 
@@ -352,11 +356,11 @@ let testTargets: [Target] = [
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
     tests("Base/KafkaText", ["KafkaText"], data: ["Golden"]),
     tests("Base/KafkaWire", ["KafkaText", "KafkaWire"]),
-    tests("Base/ProcessSignals", ["ProcessSignals"]),
+    tests("Base/MartletSignals", ["MartletSignals"]),
     tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText", "TestSupport"]),
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
-    tests("Formats/Parquet", ["KafkaText", "Parquet"]),
+    tests("Formats/MartletParquet", ["KafkaText", "MartletParquet"]),
     tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"], data: ["Golden"]),
     tests("Network/CertificateFormats", ["CertificateFormats", "KafkaText"], data: ["Golden"]),
     tests(
@@ -364,7 +368,7 @@ let testTargets: [Target] = [
         ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
     tests(
         "Network/KafkaCredentials",
-        ["KafkaCredentials", "KafkaSecurity", "KafkaText", "SimpleHTTP"]),
+        ["KafkaCredentials", "KafkaSecurity", "KafkaText", "MartletHTTPClient"]),
     tests("Network/KafkaSecurity", ["KafkaSASL", "KafkaSecurity", "KafkaText"], data: ["Golden"]),
     tests(
         "Network/KafkaTLS",
@@ -373,11 +377,13 @@ let testTargets: [Target] = [
             "ServerTLS", "TestSupport",
         ], data: ["Golden"]),
     tests("Network/ObjectStoreCore", ["ObjectStoreCore"]),
-    tests("Network/ObjectStore", ["NIOHTTP1", "ObjectStore", "SimpleHTTP", "TestSupport"]),
-    tests("Network/RegistryClient", ["KafkaText", "RegistryClient"]),
     tests(
-        "Network/SimpleHTTP",
-        ["KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "SimpleHTTP", "TestSupport"]),
+        "Network/MartletObjectStore",
+        ["MartletHTTPClient", "MartletObjectStore", "NIOHTTP1", "TestSupport"]),
+    tests("Network/MartletRegistryClient", ["KafkaText", "MartletRegistryClient"]),
+    tests(
+        "Network/MartletHTTPClient",
+        ["KafkaText", "MartletHTTPClient", "NIOCore", "NIOHTTP1", "NIOPosix", "TestSupport"]),
     tests(
         "Storage/LogStorage",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
@@ -390,8 +396,8 @@ let testTargets: [Target] = [
     tests(
         "Storage/StoreBackends",
         [
-            "KafkaConfig", "KafkaWire", "LogStorage", "NIOCore", "NIOHTTP1", "NIOPosix",
-            "ObjectStore", "PosixFiles", "RemoteLog", "StoreBackends",
+            "KafkaConfig", "KafkaWire", "LogStorage", "MartletObjectStore", "NIOCore", "NIOHTTP1",
+            "NIOPosix", "PosixFiles", "RemoteLog", "StoreBackends",
         ]),
     tests(
         "Cluster/ClusterController",
@@ -400,36 +406,36 @@ let testTargets: [Target] = [
             "KafkaText", "KafkaWire", "TestSupport",
         ]),
     tests(
-        "Cluster/Coordinators",
+        "Cluster/KafkaCoordinators",
         [
-            "Coordinators", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText",
+            "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaText",
             "KafkaWire", "TestSupport",
         ], data: ["Golden", "Transcripts"]),
     tests(
         "Cluster/MetadataQuorum",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum"]),
     tests(
-        "Cluster/Replication",
-        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "Replication"]),
+        "Cluster/KafkaReplication",
+        ["KafkaProtocol", "KafkaRecords", "KafkaReplication", "KafkaWire", "LogStorage"]),
     tests(
         "Cluster/SharePartitions",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "SharePartitions", "ShareStatus"]),
     tests(
         "Broker/BrokerCore",
         [
-            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "Coordinators",
-            "KafkaConfig", "KafkaConnection", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "Replication",
-            "ShareStatus", "TierStatus",
+            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "KafkaConfig",
+            "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "MetadataQuorum", "RemoteLog", "ShareStatus", "TierStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(
         "Broker/MartletServer",
         [
-            "BrokerCore", "Crypto", "HTTPServer", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "Logging", "MartletServer",
-            "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "PosixFiles",
-            "Replication", "TestSupport",
+            "BrokerCore", "Crypto", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "Logging",
+            "MartletHTTPServer", "MartletServer", "MetadataQuorum", "NIOConcurrencyHelpers",
+            "NIOCore", "NIOPosix", "PosixFiles", "TestSupport",
         ], data: ["Golden"]),
     tests("Broker/MartletTesting", ["MartletClient", "MartletTesting"]),
     tests(
@@ -457,8 +463,8 @@ let testTargets: [Target] = [
     tests(
         "Streams/MartletStreams",
         [
-            "DiskStates", "HTTPServer", "KafkaProtocol", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "MartletStreams", "MartletTesting", "MetricsTestKit",
+            "DiskStates", "KafkaProtocol", "KafkaText", "KafkaWire", "Logging", "MartletClient",
+            "MartletHTTPServer", "MartletStreams", "MartletTesting", "MetricsTestKit",
             "RegistryService", "ServiceLifecycle", "StreamsCore", "TestSupport",
         ], data: ["Golden"]),
     tests("Streams/MartletTopology", ["MartletTopology", "TestSupport"]),
@@ -504,14 +510,15 @@ let testTargets: [Target] = [
     tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),
     tests(
         "Connectors/S3Connector",
-        ["MartletConnect", "ObjectStore", "Parquet", "S3Connector", "TestSupport"], data: ["Golden"]
+        ["MartletConnect", "MartletObjectStore", "MartletParquet", "S3Connector", "TestSupport"],
+        data: ["Golden"]
     ),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(
         "Gateway/MartletConsole",
         [
-            "ConsoleCore", "HTTPServer", "KafkaText", "Logging", "MartletClient", "MartletConsole",
-            "MartletTesting", "TestSupport",
+            "ConsoleCore", "KafkaText", "Logging", "MartletClient", "MartletConsole",
+            "MartletHTTPServer", "MartletTesting", "TestSupport",
         ]),
     tests(
         "Gateway/MartletGateway",
@@ -525,10 +532,10 @@ let testTargets: [Target] = [
     tests(
         "Gateway/RegistryService",
         [
-            "HTTPServer", "Logging", "MartletClient", "MartletTesting", "RegistryService",
+            "Logging", "MartletClient", "MartletHTTPServer", "MartletTesting", "RegistryService",
             "TestSupport",
         ]),
-    tests("Gateway/SchemaRegistry", ["KafkaText", "SchemaLanguages", "SchemaRegistry"]),
+    tests("Gateway/MartletRegistry", ["KafkaText", "MartletRegistry", "SchemaLanguages"]),
     tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
@@ -549,7 +556,7 @@ let testTargets: [Target] = [
     tests(
         "Tools/FileTools",
         [
-            "ClusterController", "Coordinators", "FileTools", "KafkaProtocol", "KafkaRecords",
+            "ClusterController", "FileTools", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
             "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles", "RemoteLog",
             "TestSupport", "ToolSupport", "ToolTestSupport",
         ]),
@@ -620,7 +627,7 @@ let package = Package(
     targets: swiftTargets + cTargets + programs + testTargets
 )
 
-// `make test-swift TARGET=LogStorage,Replication` declares only the test targets of those modules,
+// `make test-swift TARGET=LogStorage,KafkaReplication` declares only the test targets of those modules,
 // because SwiftPM builds and links all declared ones together.
 if let selection = Context.environment["MARTLET_TEST_TARGETS"], !selection.isEmpty {
     let selected = selection.split(separator: ",").map { "\($0)Tests" }

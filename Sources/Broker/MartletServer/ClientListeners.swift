@@ -1,5 +1,5 @@
 import BrokerCore
-import HTTPServer
+import MartletHTTPServer
 import NIOConcurrencyHelpers
 import NIOCore
 

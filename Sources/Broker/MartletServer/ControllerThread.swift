@@ -4,7 +4,7 @@ import Foundation
 import KafkaProtocol
 import KafkaWire
 import NIOCore
-import Replication
+import KafkaReplication
 
 /// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {

@@ -1,2 +1,2 @@
 // Re-export `HTTPEndpoint`, because it appears in the public API of `OTLPSettings`.
-@_exported public import struct SimpleHTTP.HTTPEndpoint
+@_exported public import struct MartletHTTPClient.HTTPEndpoint

@@ -4,7 +4,7 @@ import Foundation
 import KafkaWire
 import LogStorage
 import NIOConcurrencyHelpers
-import Replication
+import KafkaReplication
 
 /// Runs the `GroupCommit` of one log directory, and the flushes and checkpoints that it requests.
 ///

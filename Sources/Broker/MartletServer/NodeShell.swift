@@ -1,7 +1,7 @@
 import BrokerCore
 import BrokerMetrics
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
@@ -9,7 +9,7 @@ import LogStorage
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
-import Replication
+import KafkaReplication
 
 /// Connects a node's core to its threads: the event loops, one flush thread per log directory, the
 /// controller's thread, the maintenance thread and the I/O pool. It routes effects between them and

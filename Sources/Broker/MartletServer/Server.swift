@@ -7,7 +7,7 @@ import LogStorage
 import NIOCore
 import NIOPosix
 import PosixFiles
-import Replication
+import KafkaReplication
 
 /// A node running in this process: a broker, a controller or both (`process.roles`).
 ///

@@ -7,7 +7,7 @@ import KafkaText
 import KafkaWire
 import MetadataQuorum
 import NIOCore
-import Replication
+import KafkaReplication
 import StoreBackends
 
 /// The complete configuration of a `Server`.

@@ -1,7 +1,7 @@
 import KafkaText
 import Foundation
 public import MartletConnect
-import ObjectStore
+import MartletObjectStore
 
 /// Writes records to files in a bucket. Uses the class name and configuration keys of Confluent's
 /// connector.

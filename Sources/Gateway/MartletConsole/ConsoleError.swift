@@ -2,7 +2,7 @@ import ConsoleCore
 import KafkaTLS
 import KafkaText
 import MartletClient
-import SchemaRegistry
+import MartletRegistry
 
 /// The reason why a request was rejected, and a suggested remedy.
 struct ConsoleError: Error {

@@ -1,6 +1,6 @@
 import KafkaText
 import ClientCore
-import HTTPServer
+import MartletHTTPServer
 import KafkaTLS
 public import Logging
 import NIOCore

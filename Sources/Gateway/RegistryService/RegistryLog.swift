@@ -2,7 +2,7 @@ import KafkaText
 internal import Logging
 internal import MartletClient
 import SchemaLanguages
-import SchemaRegistry
+import MartletRegistry
 import Synchronization
 
 /// The registry's state, built by replaying its topic from the beginning and then following it.

@@ -4,7 +4,7 @@ import KafkaText
 package import Logging
 import NIOCore
 import SchemaLanguages
-import SchemaRegistry
+import MartletRegistry
 
 /// A schema registry backed by a Kafka topic, for embedding in an HTTP server.
 ///

@@ -1,7 +1,7 @@
 internal import Logging
 internal import MartletClient
 import KafkaWire
-import SchemaRegistry
+import MartletRegistry
 import Synchronization
 
 /// Writes changes one at a time.

@@ -3,7 +3,7 @@ import KafkaTLS
 import KafkaText
 import NIOCore
 import NIOSSL
-import SimpleHTTP
+import MartletHTTPClient
 
 /// An endpoint of an OAuth provider, reached as Kafka's JVM reaches it: with the `ssl.*` options of
 /// the JAAS entry, through the proxy of the system properties, and following redirects.

@@ -3,7 +3,7 @@ import KafkaSecurity
 import KafkaText
 import KafkaWire
 import NIOCore
-import SimpleHTTP
+import MartletHTTPClient
 
 /// An access token and the time for which it remains valid.
 struct RetrievedToken: Sendable {

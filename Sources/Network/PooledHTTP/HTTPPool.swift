@@ -2,7 +2,7 @@ import AsyncHTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import SimpleHTTP
+import MartletHTTPClient
 
 /// An HTTP/1.1 client with a connection pool and proxy support. It follows no redirects and does
 /// not retry.

@@ -1,7 +1,7 @@
 import KafkaRecords
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Fuzz target for a follower replica whose leader may send anything.
 let followerTargets = [FuzzTarget("follower", fuzzFollower)]

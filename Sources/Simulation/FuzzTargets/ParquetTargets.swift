@@ -1,4 +1,4 @@
-import Parquet
+import MartletParquet
 
 /// The fuzz target for Parquet files.
 let parquetTargets = [FuzzTarget("parquet", fuzzFile)]

@@ -1,4 +1,4 @@
-import CLMDB
+import CMartletLMDB
 import Foundation
 import StreamsCore
 

@@ -1,5 +1,5 @@
 import Foundation
-import ProcessSignals
+import MartletSignals
 public import ServiceLifecycle
 
 /// An application is a `Service` (swift-service-lifecycle): graceful shutdown stops it.

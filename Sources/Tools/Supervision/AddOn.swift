@@ -1,12 +1,12 @@
 import CProcessCalls
 import CThreadCalls
 import Foundation
-import HTTPServer
+import MartletHTTPServer
 import KafkaConfig
 import KafkaTLS
 import Logging
 import NIOCore
-import ProcessSignals
+import MartletSignals
 import ToolSupport
 
 /// A service that a node runs in a child process, so that no fault in it can stop the broker

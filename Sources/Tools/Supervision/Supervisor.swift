@@ -1,6 +1,6 @@
 import ConnectWorkerCore
 import Foundation
-import HTTPServer
+import MartletHTTPServer
 import KafkaWire
 import Logging
 import NIOCore

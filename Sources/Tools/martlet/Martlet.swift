@@ -1,5 +1,5 @@
 import AdminTools
-import Doctor
+import MartletDoctor
 import FileTools
 import PosixFiles
 import RecordTools

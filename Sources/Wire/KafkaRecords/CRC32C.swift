@@ -1,4 +1,4 @@
-internal import CCompression
+internal import CMartletCodecs
 
 /// CRC-32C (Castagnoli), the checksum of record batches of format 2.
 public enum CRC32C {

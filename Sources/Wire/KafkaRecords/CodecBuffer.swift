@@ -1,4 +1,4 @@
-internal import CCompression
+internal import CMartletCodecs
 
 /// The output buffer of a C codec, freed when this value is destroyed.
 @safe struct CodecBuffer: ~Copyable {

@@ -1,4 +1,4 @@
-internal import CCompression
+internal import CMartletCodecs
 
 /// Compression and decompression compatible with Kafka's clients.
 ///

@@ -1,4 +1,4 @@
-internal import CCompression
+internal import CMartletCodecs
 
 /// The stream format of snappy-java, which Kafka's Java client writes: a 16-byte header (magic 8,
 /// version 4, minimum compatible version 4), then blocks, each with a 4-byte length prefix.

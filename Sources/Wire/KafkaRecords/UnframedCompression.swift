@@ -1,4 +1,4 @@
-internal import CCompression
+internal import CMartletCodecs
 
 /// Raw compression for file formats, without the framing that Kafka's records use.
 extension Compression {

@@ -1,4 +1,4 @@
-import HTTPServer
+import MartletHTTPServer
 import LogStorage
 import NIOConcurrencyHelpers
 import NIOPosix

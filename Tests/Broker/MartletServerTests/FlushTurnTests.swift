@@ -4,7 +4,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 import PosixFiles
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import MartletServer

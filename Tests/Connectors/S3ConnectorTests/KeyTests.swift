@@ -1,5 +1,5 @@
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 import TestSupport
 import Testing
 

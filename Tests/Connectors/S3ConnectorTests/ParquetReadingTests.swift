@@ -1,5 +1,5 @@
 import MartletConnect
-import Parquet
+import MartletParquet
 import Testing
 
 @testable import S3Connector

@@ -1,7 +1,7 @@
 import MartletConnect
 import Testing
 
-@testable import Parquet
+@testable import MartletParquet
 @testable import S3Connector
 
 @Suite struct ParquetTests {

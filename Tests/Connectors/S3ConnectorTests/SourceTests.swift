@@ -1,5 +1,5 @@
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 import Testing
 
 @testable import S3Connector

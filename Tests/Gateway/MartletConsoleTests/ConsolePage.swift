@@ -1,7 +1,7 @@
 import KafkaText
 import Foundation
 import FoundationNetworking
-import HTTPServer
+import MartletHTTPServer
 import Logging
 import MartletClient
 import MartletTesting

@@ -1,6 +1,6 @@
 import Foundation
 import FoundationNetworking
-import HTTPServer
+import MartletHTTPServer
 import Logging
 import MartletClient
 import MartletTesting

@@ -1,6 +1,6 @@
 import KafkaSecurity
 import KafkaText
-import SimpleHTTP
+import MartletHTTPClient
 import Synchronization
 import Testing
 

@@ -16,7 +16,7 @@ import Testing
     ]
     /// The modules from outside this package that a core may import. None performs I/O.
     private static let pure: Set<String> = [
-        "Builtin", "CCompression", "Crypto", "CryptoExtras", "DequeModule", "HeapModule",
+        "Builtin", "CMartletCodecs", "Crypto", "CryptoExtras", "DequeModule", "HeapModule",
         "Histogram",
     ]
 

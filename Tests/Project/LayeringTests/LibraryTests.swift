@@ -30,7 +30,7 @@ import Testing
     }()
 
     @Test func librariesUseOnlyPublicAPI() {
-        #expect(Self.modules.isSuperset(of: ["KafkaTLS", "NIOSSL", "CCompression"]))
+        #expect(Self.modules.isSuperset(of: ["KafkaTLS", "NIOSSL", "CMartletCodecs"]))
         #expect(Self.modules.filter { $0.contains("Boring") || $0.hasPrefix("CNIO") } == [])
         // ADR 30 explains the exception.
         let files = SourceTree.sources.filter {

@@ -45,7 +45,10 @@ import Testing
         ("KafkaText", ["DateFormatter", "ISO8601", "try Regex(", "0123456789abcdef", "%02x"]),
         ("KafkaTLS", ["makeClientConfiguration", "makeServerConfiguration"]),
         ("PooledHTTP", ["import AsyncHTTPClient"]),
-        ("SimpleHTTP", ["addHTTPClientHandlers", "HTTPRequestEncoder", "HTTPResponseDecoder"]),
+        (
+            "MartletHTTPClient",
+            ["addHTTPClientHandlers", "HTTPRequestEncoder", "HTTPResponseDecoder"]
+        ),
     ])
     func basicsHaveOneImplementation(owner: String, calls: [String]) {
         for file in SourceTree.sources where file.target != owner && !file.isGenerated {

@@ -1,6 +1,6 @@
 import Foundation
 import KafkaConfig
-import ObjectStore
+import MartletObjectStore
 import Testing
 
 @testable import StoreBackends

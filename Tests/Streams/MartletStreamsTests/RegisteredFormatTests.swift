@@ -1,5 +1,5 @@
 import Foundation
-import HTTPServer
+import MartletHTTPServer
 import Logging
 import MartletClient
 import MartletStreams

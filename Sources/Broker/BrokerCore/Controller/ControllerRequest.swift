@@ -1,9 +1,9 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// A request that can be rejected as a whole.
 protocol RejectableRequest: KafkaRequest where Response: RejectableResponse {

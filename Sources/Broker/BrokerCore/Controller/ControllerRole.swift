@@ -5,7 +5,7 @@ import KafkaConnection
 import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// Runs an `ActiveController` while this node leads the quorum, and delivers its responses.
 final class ControllerRole {

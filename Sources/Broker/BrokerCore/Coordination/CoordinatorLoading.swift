@@ -1,5 +1,5 @@
 import BrokerMetrics
-import Coordinators
+import KafkaCoordinators
 import KafkaRecords
 import KafkaWire
 import LogStorage

@@ -1,8 +1,8 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The event loop's interface to coordinator shards.
 extension BrokerLoop: CoordinatorServices {

@@ -1,9 +1,9 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// An in-progress write of one transaction marker to partitions of this node.
 ///

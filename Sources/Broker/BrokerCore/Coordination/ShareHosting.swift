@@ -1,8 +1,8 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 extension ShareMachine: HostedMachine {
     func adopt(_ view: BrokerView) {

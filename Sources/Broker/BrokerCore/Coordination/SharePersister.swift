@@ -1,9 +1,9 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import Replication
+import KafkaReplication
 
 /// One event loop's client of the share coordinators (Kafka's persister).
 ///

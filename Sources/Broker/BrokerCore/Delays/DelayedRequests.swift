@@ -1,7 +1,7 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
-import Replication
+import KafkaReplication
 
 /// Everything that waits on one event loop; the counterpart of Kafka's purgatory.
 ///

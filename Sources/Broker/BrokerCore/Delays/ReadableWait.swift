@@ -1,5 +1,5 @@
 import KafkaWire
-import Replication
+import KafkaReplication
 
 /// A read that waits until all previously acknowledged records are readable.
 ///

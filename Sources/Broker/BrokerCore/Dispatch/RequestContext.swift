@@ -2,7 +2,7 @@ import BrokerMetrics
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
-import Replication
+import KafkaReplication
 
 /// Identifies a client connection on its event loop; never reused.
 public struct ConnectionID: RawRepresentable, Hashable, Sendable {

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Reads the partitions of a Fetch request once. A delayed fetch repeats this each time it is
 /// woken.

@@ -1,5 +1,5 @@
 import KafkaProtocol
-import Replication
+import KafkaReplication
 
 /// The state of a Fetch request, kept while it waits for `minBytes`, a sync, a prefetch or a
 /// download.

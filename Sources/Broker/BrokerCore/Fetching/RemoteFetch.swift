@@ -2,7 +2,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The reads of one Fetch request from below its partitions' local start offsets (ADR 45).
 final class RemoteFetch {

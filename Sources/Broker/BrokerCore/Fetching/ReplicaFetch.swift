@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Fetch handling for followers, and for consumers that may be redirected to a follower.
 extension FetchHandler {

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 extension API {
     /// Clients need READ on the topics; followers and members of the metadata quorum need

@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 extension API {
     static let listOffsets = API(ListOffsetsRequest.self, needs: .named((.describe, .topic))) {

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
-import Replication
+import KafkaReplication
 
 extension API {
     /// Followers have CLUSTER_ACTION and do not need DESCRIBE on the topic.

@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 extension API {
     /// Requires WRITE on the topics, and on the transactional id if there is one.

@@ -1,10 +1,10 @@
 import BrokerMetrics
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The core of one event loop. It routes events to its parts and requests to their handlers
 /// (`API`), which use it through `RequestServices`.

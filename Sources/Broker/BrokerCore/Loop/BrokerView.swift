@@ -1,11 +1,11 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaText
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// An immutable snapshot of the cluster and this node, published as a whole to every event loop.
 ///

@@ -1,4 +1,4 @@
-import Replication
+import KafkaReplication
 
 /// The I/O actions (effects) that an event loop has requested and that the server has not yet
 /// collected for execution.

@@ -1,10 +1,10 @@
 import BrokerMetrics
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 public import KafkaSecurity
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// An action that an event loop's core requests from its shell.
 ///

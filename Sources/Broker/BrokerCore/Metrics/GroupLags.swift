@@ -1,11 +1,11 @@
 import BrokerMetrics
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
 public import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// The lag of a group that this node coordinates.
 public struct GroupLag: Sendable {

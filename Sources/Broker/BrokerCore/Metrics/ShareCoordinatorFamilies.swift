@@ -1,9 +1,9 @@
 import BrokerMetrics
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The metrics of share groups in `group-coordinator-metrics`, and `share-coordinator-metrics`.
 extension NodeMetrics {

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The result of a request to move a replica.
 struct MoveResult {

@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The next step of moving one replica to another log directory, run on an I/O thread.
 ///

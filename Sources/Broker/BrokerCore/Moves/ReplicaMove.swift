@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// An in-progress move of one replica to another log directory.
 final class ReplicaMove: @unchecked Sendable {

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Advances replica moves between log directories, one bounded round at a time.
 ///

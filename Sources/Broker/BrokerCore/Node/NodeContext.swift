@@ -1,11 +1,11 @@
-import Coordinators
+import KafkaCoordinators
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// The actions that the shell must perform after a call of `NodeController`.
 public struct NodeEffects {

@@ -6,7 +6,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// The core of the controller thread. It routes events between the parts that take part in the
 /// metadata quorum, make decisions while this node is the active controller and, on a broker,

@@ -1,10 +1,10 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
 import KafkaText
 import KafkaWire
-import Replication
+import KafkaReplication
 
 /// This node's coordinator shards: one for each local partition of the coordinator topics, active
 /// while this node is its leader.

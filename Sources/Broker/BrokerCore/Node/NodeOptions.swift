@@ -5,7 +5,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// A node's startup options.
 public struct NodeOptions: Sendable {

@@ -4,7 +4,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// Starts a node: directories, metadata log, registration, partitions; in this order.
 ///

@@ -1,7 +1,7 @@
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// The disk work of a clean shutdown.
 struct NodeStop {

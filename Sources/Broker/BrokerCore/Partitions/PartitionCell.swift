@@ -3,7 +3,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// A lock that the host of the broker logic provides: a real mutex in production, a no-op in
 /// simulation.

@@ -1,5 +1,5 @@
 import LogStorage
-import Replication
+import KafkaReplication
 
 extension PartitionCell {
     /// The maximum number of prefetches without progress. If memory is so scarce that the data is

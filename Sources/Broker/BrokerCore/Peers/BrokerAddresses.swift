@@ -1,5 +1,5 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaWire
 
 extension BrokerView {

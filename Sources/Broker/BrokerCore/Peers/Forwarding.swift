@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 extension BrokerLoop {
     /// Routes a request to the active controller, on this node or another.

@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The state of a produce request between its appends.
 struct ProduceProgress {

@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// A fetcher's state for one of its partitions.
 struct FetchedPartition {

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime.
 /// Records that may be committed are set aside instead of deleted (ADR 51).

@@ -3,7 +3,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Replicates some of this node's partitions from one leader: fetches records, appends them, and
 /// truncates records that the leader does not have.

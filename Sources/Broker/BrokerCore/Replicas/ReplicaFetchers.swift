@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The replica fetchers and lag checks of one event loop.
 final class ReplicaFetchers {

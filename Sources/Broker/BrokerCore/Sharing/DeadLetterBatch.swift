@@ -2,7 +2,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// Builds the batch for a group's dead-letter topic. It reads the source records, so it runs on an

@@ -1,12 +1,12 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaRecords
 import KafkaText
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// The reason why dead letters were not written, with the remedy.

@@ -1,9 +1,9 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// The sender of a ShareFetch or ShareAcknowledge request, once it is authorized for its group.

@@ -1,6 +1,6 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaWire
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// The `ShareLeader` of one share-partition, protected by a lock (ADR 39).

@@ -1,7 +1,7 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// Runs the events of a `ShareCell` on one event loop, and performs their effects.

@@ -1,7 +1,7 @@
-import Coordinators
+import KafkaCoordinators
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// An action that a `ShareLeader` requests. Each case names the event that receives its result.

@@ -1,8 +1,8 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import SharePartitions
 import ShareStatus
 

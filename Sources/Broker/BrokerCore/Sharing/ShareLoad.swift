@@ -1,9 +1,9 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// The stored state of a share-partition, with a start offset.

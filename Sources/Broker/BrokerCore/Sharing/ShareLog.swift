@@ -3,7 +3,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import SharePartitions
 
 /// The records of one partition in a ShareFetch response.

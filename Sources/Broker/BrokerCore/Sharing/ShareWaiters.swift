@@ -1,4 +1,4 @@
-import Replication
+import KafkaReplication
 
 /// The fetches that wait for records of one share-partition, oldest first.
 ///

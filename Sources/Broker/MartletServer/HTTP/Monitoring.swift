@@ -1,13 +1,13 @@
 import BrokerCore
 import BrokerMetrics
-import HTTPServer
+import MartletHTTPServer
 import Hummingbird
 import KafkaConfig
 import KafkaTLS
 import Logging
 import NIOCore
 import NIOPosix
-import SimpleHTTP
+import MartletHTTPClient
 
 /// The OpenTelemetry collector to which a node periodically exports its metrics.
 public struct OTLPSettings: Sendable {

@@ -3,7 +3,7 @@ import KafkaConfig
 import KafkaCredentials
 import KafkaSecurity
 import KafkaText
-import SimpleHTTP
+import MartletHTTPClient
 
 /// A listener's rules for validating bearer tokens (`sasl.oauthbearer.*`).
 struct TokenRules: Sendable, Equatable {

@@ -4,7 +4,7 @@ import KafkaCredentials
 import KafkaSecurity
 import KafkaTLS
 import KafkaText
-import SimpleHTTP
+import MartletHTTPClient
 
 /// Validates the bearer tokens of one listener: the signature with the provider's keys, then the
 /// claims.

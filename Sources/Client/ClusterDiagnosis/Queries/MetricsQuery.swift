@@ -1,5 +1,5 @@
 import MartletClient
-import SimpleHTTP
+import MartletHTTPClient
 
 /// Queries a node's HTTP listener.
 enum MetricsQuery {

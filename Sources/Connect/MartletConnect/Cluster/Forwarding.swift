@@ -2,7 +2,7 @@ import KafkaText
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
-import SimpleHTTP
+import MartletHTTPClient
 
 /// Forwards requests that only another worker can handle. The leader decides what runs, and only
 /// the worker that owns a connector or task can restart it.

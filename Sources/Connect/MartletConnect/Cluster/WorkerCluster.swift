@@ -7,7 +7,7 @@ import KafkaSecurity
 import KafkaWire
 import Logging
 import MartletClient
-import SimpleHTTP
+import MartletHTTPClient
 import Synchronization
 
 /// A worker's connection to its group. It reads and writes the internal topics, maintains group

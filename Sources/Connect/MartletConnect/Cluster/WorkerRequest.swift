@@ -4,7 +4,7 @@ import KafkaTLS
 import KafkaText
 import MartletClient
 import NIOCore
-import SimpleHTTP
+import MartletHTTPClient
 
 /// An HTTP request from one worker to another, sent over a new connection.
 struct WorkerRequest: Sendable {

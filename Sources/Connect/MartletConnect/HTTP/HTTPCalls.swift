@@ -1,6 +1,6 @@
 import NIOCore
 import PooledHTTP
-import SimpleHTTP
+import MartletHTTPClient
 
 /// An HTTP client with persistent connections, whose errors tell the worker whether to retry.
 ///

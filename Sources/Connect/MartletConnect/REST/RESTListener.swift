@@ -1,7 +1,7 @@
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
-import HTTPServer
+import MartletHTTPServer
 import Hummingbird
 import KafkaText
 import Logging

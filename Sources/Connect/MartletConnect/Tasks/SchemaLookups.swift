@@ -2,7 +2,7 @@ import ConnectCore
 import ConnectWorkerCore
 import KafkaText
 import KafkaWire
-import RegistryClient
+import MartletRegistryClient
 import Synchronization
 
 /// Performs the schema registry lookups that one task's converters request.

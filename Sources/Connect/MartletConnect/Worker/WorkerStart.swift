@@ -1,13 +1,13 @@
 import ConnectWorkerCore
 import Foundation
-import HTTPServer
+import MartletHTTPServer
 import KafkaConfig
 import KafkaTLS
 import KafkaText
 import Logging
 import MartletClient
 import NIOSSL
-import ProcessSignals
+import MartletSignals
 import ServerTLS
 
 /// The startup steps common to standalone and distributed workers.

@@ -1,4 +1,4 @@
-import HTTPServer
+import MartletHTTPServer
 import KafkaTLS
 public import MartletClient
 public import MartletConnect

@@ -1,4 +1,4 @@
-internal import CCompression
+internal import CMartletCodecs
 import KafkaRecords
 
 /// Decodes the events of a binlog stream of MySQL 5.7 or later, or of MariaDB 10, and verifies

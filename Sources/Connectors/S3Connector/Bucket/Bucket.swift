@@ -1,7 +1,7 @@
 import Foundation
 import MartletConnect
 import NIOCore
-import ObjectStore
+import MartletObjectStore
 import PooledHTTP
 
 extension HTTPPool: HTTPTransport {}

@@ -1,7 +1,7 @@
 import Foundation
 import KafkaText
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 import PooledHTTP
 
 /// The bucket location and credentials settings that all S3 connectors share.

@@ -1,6 +1,6 @@
 import KafkaText
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 
 /// The keys under `s3.credentials.provider.`, which configure the provider class.
 struct ProviderSettings: Sendable {

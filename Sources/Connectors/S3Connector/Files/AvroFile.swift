@@ -1,4 +1,4 @@
-import CCompression
+import CMartletCodecs
 import KafkaRecords
 import MartletConnect
 import SchemaLanguages

@@ -1,4 +1,4 @@
-import Parquet
+import MartletParquet
 
 /// A record serialized for a file.
 enum RecordContent {

@@ -1,6 +1,6 @@
 import Crypto
 import MartletConnect
-import Parquet
+import MartletParquet
 
 /// Turns records into the content of files (`format.class`).
 struct FileFormat {

@@ -1,4 +1,4 @@
-import Parquet
+import MartletParquet
 
 /// The rows of a Parquet file.
 struct ParquetBody: FileBody {

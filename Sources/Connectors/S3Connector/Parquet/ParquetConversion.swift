@@ -1,5 +1,5 @@
 import MartletConnect
-import Parquet
+import MartletParquet
 
 extension ParquetLayout {
     /// Lays out the columns for a Connect schema.

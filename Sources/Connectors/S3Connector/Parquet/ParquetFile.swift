@@ -1,5 +1,5 @@
 import MartletConnect
-import Parquet
+import MartletParquet
 
 /// Reads the records of a Parquet file as Connect data.
 struct ParquetFile: FileContent {

@@ -1,5 +1,5 @@
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 
 /// A file that is being read.
 struct OpenFile {

@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaRecords
 public import MartletConnect
-import ObjectStore
+import MartletObjectStore
 
 /// Reads files from a bucket into Kafka. Uses the class name and configuration keys of Confluent's
 /// connector.

@@ -1,6 +1,6 @@
 import KafkaText
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 
 /// A file to read, and the destination of its records.
 struct SourceFile {

@@ -1,5 +1,5 @@
 import MartletConnect
-import ObjectStore
+import MartletObjectStore
 
 /// How the files of a source are read (`format.class`).
 struct SourceFormat {

@@ -5,7 +5,7 @@ import KafkaText
 import RESTCore
 import RegistryService
 import SchemaLanguages
-import SchemaRegistry
+import MartletRegistry
 
 /// Routes for the registry's subjects, and for encoding keys and values.
 extension ConsoleAPI {

@@ -2,7 +2,7 @@ import ConsoleCore
 import MartletClient
 import RegistryService
 import SchemaLanguages
-import SchemaRegistry
+import MartletRegistry
 import Synchronization
 
 /// Returns the schema registry as the console's user may use it, and starts it if necessary.

@@ -3,7 +3,7 @@ import KafkaText
 import RESTCore
 import RegistryService
 import SchemaLanguages
-import SchemaRegistry
+import MartletRegistry
 
 /// Encodes and decodes keys and values with the schemas in the gateway's registry.
 struct SchemaRecords: Sendable {

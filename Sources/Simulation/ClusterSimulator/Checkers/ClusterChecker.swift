@@ -2,7 +2,7 @@ import BrokerCore
 import ClusterController
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Inspects the nodes' internal state. Their views of each other must be consistent at all times,
 /// and their replicas must be identical after healing.

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaRecords
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Dumps each node's replica of a partition, for debugging a failed seed.
 enum LogDump {

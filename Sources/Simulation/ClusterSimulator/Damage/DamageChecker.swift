@@ -3,7 +3,7 @@ import ClusterController
 import KafkaRecords
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Checks that the victim's damage destroys no record on other nodes, and determines which of the
 /// usual checks the damage invalidates.

@@ -1,7 +1,7 @@
 import BrokerCore
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// A replica's offsets and epochs at one instant.
 struct ReplicaState: CustomStringConvertible {

@@ -1,12 +1,12 @@
 import BrokerCore
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// One process of a node. Runs the production cores, with scheduler events in place of threads.
 final class NodeProcess {

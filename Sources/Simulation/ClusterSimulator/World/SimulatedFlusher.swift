@@ -1,7 +1,7 @@
 import BrokerCore
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The flush and checkpoint threads of one process, for all of its log directories.
 ///

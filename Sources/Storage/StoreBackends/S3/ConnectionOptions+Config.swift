@@ -4,7 +4,7 @@ import KafkaSASL
 import KafkaTLS
 import NIOCore
 import NIOSSL
-import ObjectStore
+import MartletObjectStore
 
 extension ConnectionOptions {
     /// Reads the timeout and the certificate authorities from the config. The proxy is that of the

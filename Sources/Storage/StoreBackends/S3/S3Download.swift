@@ -1,8 +1,8 @@
 import LogStorage
 import NIOCore
-import ObjectStore
+import MartletObjectStore
 import RemoteLog
-import SimpleHTTP
+import MartletHTTPClient
 import Synchronization
 
 /// Verifies that a response contains exactly the requested bytes of an object, and writes them to

@@ -1,8 +1,8 @@
 import KafkaConfig
 import KafkaText
-import ObjectStore
+import MartletObjectStore
 import RemoteLog
-import SimpleHTTP
+import MartletHTTPClient
 
 /// How a store reaches its bucket.
 struct S3Options: Sendable {

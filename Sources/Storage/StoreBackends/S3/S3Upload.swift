@@ -4,9 +4,9 @@ import KafkaRecords
 import KafkaText
 import LogStorage
 import NIOCore
-import ObjectStore
+import MartletObjectStore
 import RemoteLog
-import SimpleHTTP
+import MartletHTTPClient
 
 /// The body of a PUT request. Its files are read twice, for the checksum and to be sent, and at
 /// most one chunk of them is in memory.

@@ -1,5 +1,5 @@
 import KafkaConfig
-import ObjectStore
+import MartletObjectStore
 import RemoteLog
 
 /// The `rsm.config.*` keys of Aiven's plug-in, so that a broker's file from Kafka names the same

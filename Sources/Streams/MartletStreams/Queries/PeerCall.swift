@@ -2,7 +2,7 @@ import ClientCore
 import KafkaSASL
 import KafkaText
 import NIOCore
-import SimpleHTTP
+import MartletHTTPClient
 import StreamsCore
 
 /// A client for another instance. The path names the target; request and response bodies are

@@ -1,4 +1,4 @@
-import HTTPServer
+import MartletHTTPServer
 import Hummingbird
 import KafkaSASL
 import KafkaTLS

@@ -1,6 +1,6 @@
 import KafkaText
 import Logging
-import RegistryClient
+import MartletRegistryClient
 import SchemaLanguages
 public import StreamsCore
 import Synchronization

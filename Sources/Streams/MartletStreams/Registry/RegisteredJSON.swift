@@ -1,7 +1,7 @@
 import Foundation
 import KafkaText
 import MartletTopology
-import RegistryClient
+import MartletRegistryClient
 import SchemaLanguages
 public import StreamsCore
 

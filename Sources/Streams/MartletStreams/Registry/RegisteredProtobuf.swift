@@ -1,5 +1,5 @@
 import KafkaText
-import RegistryClient
+import MartletRegistryClient
 import SchemaLanguages
 public import StreamsCore
 

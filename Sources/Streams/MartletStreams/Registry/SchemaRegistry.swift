@@ -3,8 +3,8 @@ public import KafkaSASL
 import KafkaText
 import MartletClient
 import NIOCore
-import RegistryClient
-import SimpleHTTP
+import MartletRegistryClient
+import MartletHTTPClient
 
 /// The connection settings for a schema registry: Martlet's (`martlet gateway`), Confluent's, or
 /// any other with the same API.

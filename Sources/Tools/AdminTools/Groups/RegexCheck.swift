@@ -1,4 +1,4 @@
-import Coordinators
+import KafkaCoordinators
 
 /// `consumer-groups --validate-regex`: checks a subscription pattern as the broker would.
 enum RegexCheck {
@@ -6,7 +6,7 @@ enum RegexCheck {
     static func verdict(on regex: String) -> String {
         let subject = "The regular expression `\(regex)` is"
         do {
-            _ = try Coordinators.TopicPattern(regex)
+            _ = try KafkaCoordinators.TopicPattern(regex)
             return "\(subject) valid."
         } catch { return "\(subject) invalid: \(error.reason)." }
     }

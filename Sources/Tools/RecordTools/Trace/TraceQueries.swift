@@ -1,4 +1,4 @@
-import Coordinators
+import KafkaCoordinators
 import ClusterDiagnosis
 import KafkaRecords
 import MartletClient

@@ -1,4 +1,4 @@
-import Doctor
+import MartletDoctor
 import MartletClient
 import ToolSupport
 

@@ -1,6 +1,6 @@
 import BrokerCore
 import CProcessCalls
-import HTTPServer
+import MartletHTTPServer
 import KafkaConfig
 import KafkaTLS
 import KafkaText

@@ -1,5 +1,5 @@
 import Dispatch
-import ProcessSignals
+import MartletSignals
 import Synchronization
 
 /// Waits for a termination signal or a fatal node failure.

@@ -1,4 +1,4 @@
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire

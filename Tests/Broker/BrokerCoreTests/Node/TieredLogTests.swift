@@ -4,7 +4,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

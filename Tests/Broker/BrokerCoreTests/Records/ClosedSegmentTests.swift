@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

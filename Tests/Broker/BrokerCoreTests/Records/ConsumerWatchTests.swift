@@ -5,7 +5,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
-@testable import Replication
+@testable import KafkaReplication
 
 /// A consumer with a fetch session. Its requests list only partitions whose position has changed.
 private final class SessionReader {

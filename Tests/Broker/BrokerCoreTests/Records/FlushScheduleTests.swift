@@ -1,7 +1,7 @@
 import BrokerCore
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import Testing
 
 /// Tests when partitions are flushed, in virtual time.

@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KafkaWire
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -3,7 +3,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
-@testable import Replication
+@testable import KafkaReplication
 
 /// Tests that a leader reads only the active partitions for its followers (ADR 26).
 @Suite struct FollowerWatchTests {

@@ -3,7 +3,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

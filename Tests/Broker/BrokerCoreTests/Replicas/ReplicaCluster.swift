@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import Replication
+import KafkaReplication
 import ShareStatus
 import Testing
 

@@ -1,11 +1,11 @@
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import Synchronization
 
 @testable import BrokerCore

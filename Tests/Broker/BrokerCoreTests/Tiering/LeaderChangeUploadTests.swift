@@ -1,7 +1,7 @@
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

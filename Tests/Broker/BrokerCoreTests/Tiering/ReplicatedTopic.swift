@@ -3,7 +3,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

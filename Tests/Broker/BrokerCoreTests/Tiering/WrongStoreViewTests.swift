@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 extension API {
     static let deleteRecords = API(DeleteRecordsRequest.self, needs: .named((.delete, .topic))) {

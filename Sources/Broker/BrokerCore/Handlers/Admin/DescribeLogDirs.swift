@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import Replication
+import KafkaReplication
 
 extension API {
     static let describeLogDirs = API(DescribeLogDirsRequest.self, needsOfCluster: .describe) {

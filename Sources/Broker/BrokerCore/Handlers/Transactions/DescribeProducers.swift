@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaWire
-import Replication
+import KafkaReplication
 
 extension API {
     static let describeProducers = API(

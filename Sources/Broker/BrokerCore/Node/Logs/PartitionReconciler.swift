@@ -4,7 +4,7 @@ import KafkaConfig
 import KafkaText
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Reconciles this node's replicas with the committed metadata: sets their roles and configs, and
 /// queues the creation and removal of their logs.

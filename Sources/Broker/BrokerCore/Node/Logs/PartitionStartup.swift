@@ -2,7 +2,7 @@ import BrokerMetrics
 import ClusterController
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Decides which of the logs found at startup are opened, and detects replicas that lost records.
 final class PartitionStartup {

@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaText
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The partitions that this node holds, and their roles according to the image.
 ///

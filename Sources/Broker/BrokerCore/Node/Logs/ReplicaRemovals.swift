@@ -3,7 +3,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Why a replica leaves this node, which determines what happens to its files.
 enum RemovalCause: Sendable {

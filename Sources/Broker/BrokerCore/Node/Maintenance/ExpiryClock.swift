@@ -2,7 +2,7 @@ import BrokerMetrics
 import KafkaProtocol
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// The time by which a node deletes expired data. It is never ahead of the wall clock, and does not
 /// follow a wall clock that is ahead on this node alone (ADR 51).

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// Compacts the node's logs, or its share of them, the dirtiest first, one at a time.
 ///

@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import Replication
+import KafkaReplication
 
 /// A node's periodic tasks: checkpoints, retention, producer expiry and file deletion.
 ///

@@ -3,7 +3,7 @@ import DequeModule
 import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
-import Replication
+import KafkaReplication
 
 /// Connects this node's member of the metadata quorum to the other members, and passes on its
 /// commits and leadership changes in order.

@@ -1,6 +1,6 @@
 import BrokerMetrics
 import ClusterController
-import Coordinators
+import KafkaCoordinators
 import KafkaConfig
 import KafkaSecurity
 import KafkaWire

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// Downloads the remote records that fetches and lookups wait for (ADR 45).
 ///

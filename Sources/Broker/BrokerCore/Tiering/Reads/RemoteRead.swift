@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// An event loop's request for the records at an offset below a partition's local start.
 struct RemoteRead: Sendable {

@@ -2,7 +2,7 @@ import KafkaRecords
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// Appends records from the store to a follower's log, as if the leader had sent them.
 ///

@@ -3,7 +3,7 @@ import KafkaConfig
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// Polls the source of one read-only partition, and applies the result to the replica.
 final class SourcePoller {

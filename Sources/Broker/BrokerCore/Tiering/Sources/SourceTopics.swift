@@ -4,7 +4,7 @@ import KafkaConfig
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// Follows the catalogs of read-only topics in another cluster's store, which it never writes.
 ///

@@ -2,7 +2,7 @@ import BrokerMetrics
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// The state of a leader's log at one instant.
 struct LeaderLogState: Sendable {

@@ -1,7 +1,7 @@
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// The open files of a closed segment.
 struct SegmentFiles: Sendable {

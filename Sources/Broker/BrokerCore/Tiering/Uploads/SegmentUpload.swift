@@ -1,7 +1,7 @@
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// The upload of one closed segment, under a key that is never used again.
 ///

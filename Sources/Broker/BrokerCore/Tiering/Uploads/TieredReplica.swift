@@ -2,7 +2,7 @@ import ClusterController
 import KafkaWire
 import LogStorage
 import RemoteLog
-import Replication
+import KafkaReplication
 
 /// Surveys one tiered replica periodically, and runs the work of its role.
 ///

@@ -1,4 +1,0 @@
-public import Replication
-
-/// The request that awaits a coordinator's response.
-public typealias Caller = WaitTicket

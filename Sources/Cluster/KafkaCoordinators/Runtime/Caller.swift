@@ -1,0 +1,4 @@
+public import KafkaReplication
+
+/// The request that awaits a coordinator's response.
+public typealias Caller = WaitTicket

@@ -1,0 +1,48 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import Testing
+
+@testable import KafkaCoordinators
+
+/// Tests the expiration of committed offsets in groups of any size.
+@Suite struct OffsetExpiryTests {
+    /// Each argument is a number of offsets and the number of tombstones in each batch. The group's
+    /// own tombstone is last.
+    @Test(
+        arguments: [(4999, [5000]), (5000, [5000, 1]), (10_000, [5000, 5000, 1])]
+            as [(Int32, [Int])])
+    func limitsTombstonesPerBatch(_ count: Int32, _ expected: [Int]) throws {
+        #expect(GroupMachine.batchRecords == 5000)
+        let harness = GroupHarness(["t": count])
+        let request = OffsetCommitRequest(
+            groupID: "g", generationIDOrMemberEpoch: -1,
+            topics: [
+                .init(
+                    name: "t",
+                    partitions: (0..<count).map { .init(partitionIndex: $0, committedOffset: 1) })
+            ])
+        let response: OffsetCommitResponse? = harness.run {
+            $0.commitOffsets(request, version: 9, $1, harness.now)
+        }
+        #expect(response?.topics.first?.partitions.allSatisfy { $0.errorCode == 0 } == true)
+        let start = harness.log.endOffset
+        harness.settings.offsetsRetentionMs = 1000
+        harness.advance(harness.settings.offsetsRetentionCheckIntervalMs)
+        #expect(try batches(of: harness.log, from: start) == expected)
+        try harness.reload()
+        #expect(harness.machineGroup == nil)
+        #expect(harness.log.endOffset == start + Int64(count) + 1)
+    }
+
+    /// Returns the record count of each batch from `start` onward.
+    private func batches(of log: MemoryCoordinatorLog, from start: Offset) throws -> [Int] {
+        let bytes = log.batches
+        var counts: [Int] = []
+        var batches = BatchIterator(bytes.span.bytes)
+        while let batch = try batches.next() {
+            if batch.header.baseOffset >= start { counts.append(Int(batch.header.recordCount)) }
+        }
+        return counts
+    }
+}
