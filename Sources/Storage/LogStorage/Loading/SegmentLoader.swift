@@ -55,10 +55,12 @@ struct SegmentLoader {
     /// deleted any. It starts at 0: with a wrong checkpoint, it would copy its leader only from
     /// that offset. Recovery needs this before `logStart`, or it would discard the empty segment.
     private func isUnused(_ segments: [LogSegment]) -> Bool {
-        guard manifest == nil, remoteStart == nil, segments.count == 1,
-            segments[0].baseOffset == .zero, segments[0].size == 0
+        guard manifest == nil, remoteStart == nil,
+            segments.allSatisfy({ $0.baseOffset == .zero && $0.size == 0 })
         else { return false }
-        return cleanShutdown || recoveryPoint == .zero && epochs.entries.isEmpty
+        if cleanShutdown { return !segments.isEmpty }
+        // A power failure can lose the empty segment, and leave an earlier replica's recovery point.
+        return recoveryPoint < logStartOffset && epochs.entries.isEmpty
     }
 
     /// Returns the log start offset, given the first segment's base offset.
@@ -81,7 +83,7 @@ struct SegmentLoader {
     mutating func load(_ names: [String]) throws(FileError) -> LoadedLog {
         let files = try settledFiles(names)
         var segments = try openSegments(files)
-        if isUnused(segments) { logStartOffset = .zero }
+        if !names.isEmpty, isUnused(segments) { logStartOffset = .zero }
         findLosses(segments, names)
         var snapshots = files.filter { $0.kind == .producerSnapshot }.map(\.baseOffset).sorted()
         var unsynced = UnsyncedFiles()
