@@ -31,16 +31,18 @@ extension X509Certificate {
     /// Returns whether the key usage, the extended key usage and the Netscape certificate type
     /// allow it to identify this side of a connection.
     package func mayIdentify(_ role: TLSRole) -> Bool {
+        let netscapeBit: UInt8 = role == .client ? 0x80 : 0x40
+        return maySign && (netscapeType ?? .max) & netscapeBit != 0 && hasPurpose(role)
+    }
+
+    /// Returns whether the extended key usage, if there is one, covers this side of a connection.
+    package func hasPurpose(_ role: TLSRole) -> Bool {
         let anyPurpose = "2.5.29.37.0"
         // Java accepts the two purposes of Server Gated Cryptography for servers.
         let purposes =
             role == .client
             ? [anyPurpose, "1.3.6.1.5.5.7.3.2"]
             : [anyPurpose, "1.3.6.1.5.5.7.3.1", "1.3.6.1.4.1.311.10.3.3", "2.16.840.1.113730.4.1"]
-        let netscapeBit: UInt8 = role == .client ? 0x80 : 0x40
-        guard maySign,
-            (netscapeType ?? .max) & netscapeBit != 0
-        else { return false }
         return extendedKeyUsage?.contains { purposes.contains($0) } ?? true
     }
 

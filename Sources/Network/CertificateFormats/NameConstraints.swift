@@ -48,6 +48,8 @@ package struct CertificatePath {
     package static let maxComparisons = 1 << 20
 
     let certificates: [X509Certificate]
+    /// The CAs between the peer and the trust anchor.
+    package var intermediates: ArraySlice<X509Certificate> { certificates.dropFirst().dropLast() }
 
     /// - Parameter certificates: from the peer's own certificate to the trust anchor.
     package init(_ certificates: [X509Certificate]) { self.certificates = certificates }

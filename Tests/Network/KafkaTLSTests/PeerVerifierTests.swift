@@ -88,6 +88,7 @@ import Testing
         #expect(throws: CertificateFault.nameNotPermitted) {
             try verify("CN outside, with an email name")
         }
+        #expect(throws: CertificateFault.wrongUsage) { try verify("CA for email") }
         for host in ["other.test", "", nil] {
             #expect(throws: CertificateFault.wrongHostName) { try verify("control", host: host) }
         }

@@ -58,6 +58,9 @@ package struct PeerVerifier: Sendable {
         if !trusted(leaf.subject, now).contains(where: { $0.encoded == leaf.encoded }) {
             var search = PathSearch(chain, now: now) { path throws(CertificateFault) in
                 guard leaf.mayIdentify(role) else { throw .wrongUsage }
+                // Java ignores this, but public roots rely on it to confine a CA, as to email.
+                guard anchors != nil || path.intermediates.allSatisfy({ $0.hasPurpose(role) })
+                else { throw .wrongUsage }
                 // Report a certificate for another host as such, not as a violated constraint.
                 try Self.checkConstraints(of: path, host: matchesHost == true ? host : nil)
             }

@@ -34,7 +34,7 @@ def issue(name: str, issuer: Issued | None, *extensions: x509.ExtensionType, key
     draft = draft.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
     draft = draft.add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()), False)
     for extension in extensions:
-        draft = draft.add_extension(extension, True)
+        draft = draft.add_extension(extension, not isinstance(extension, x509.ExtendedKeyUsage))
     return Issued(key, draft.sign(signer, signing.pop("digest", hashes.SHA256()), **signing))
 
 
@@ -69,6 +69,7 @@ def names() -> Cases:
     limited = ca("limited root", None, local)
     return {
         "control": chain([], alternative(HOST)),
+        "CA for email": chain([x509.ExtendedKeyUsage([x509.OID_EMAIL_PROTECTION])], alternative(HOST)),
         "DNS name outside the constraint": chain([team], alternative(HOST)),
         "CN outside, with an email name": chain([team], alternative(x509.RFC822Name("a@team.example"))),
         "CN outside, with an IP address": chain([team], alternative(inside)),
