@@ -18,8 +18,9 @@ final class FileRegionReader: ChannelDuplexHandler {
     /// so that they may be sent.
     private var flushed = 0
 
-    /// The maximum number of bytes per file read.
-    private static let partBytes = 131_072
+    /// The maximum number of bytes per write. NIOSSL keeps a buffer for a connection's largest
+    /// write, and seven full records just fit in 128 KiB.
+    private static let partBytes = 7 * 16_384
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         waiting.append(Write(data: unwrapOutboundIn(data), promise: promise))
@@ -50,7 +51,15 @@ final class FileRegionReader: ChannelDuplexHandler {
     private func send(_ context: ChannelHandlerContext) {
         while flushed > 0, context.channel.isWritable, let write = waiting.first {
             switch write.data {
-            case .byteBuffer(let bytes): leave(bytes, context)
+            case .byteBuffer(var bytes):
+                if bytes.readableBytes > Self.partBytes,
+                    let part = bytes.readSlice(length: Self.partBytes)
+                {
+                    waiting[waiting.startIndex].data = .byteBuffer(bytes)
+                    context.write(wrapOutboundOut(part), promise: nil)
+                } else {
+                    leave(bytes, context)
+                }
             case .fileRegion(var region):
                 let part: ByteBuffer
                 do { part = try Self.part(&region, context.channel.allocator) } catch {
