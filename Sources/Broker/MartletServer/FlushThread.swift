@@ -93,12 +93,18 @@ final class FlushThread: @unchecked Sendable {
                     background.submit { [self] _ in checkpoint(cells) }
                 }
             } catch {
-                failed(directory, error)
+                journalFailed(error)
             }
         }
-        do throws(FileError) { try commits.stop() } catch { failed(directory, error) }
+        do throws(FileError) { try commits.stop() } catch { journalFailed(error) }
         ended.lock()
         ended.unlock(withValue: true)
+    }
+
+    private func journalFailed(_ error: FileError) {
+        // If another file has replaced the journal, its entries exist only in the page cache.
+        if error.operation == "check" { for cell in commits.dirty { flush(cell) } }
+        failed(directory, error)
     }
 
     /// Waits for partitions or a checkpoint to become due. Returns `nil` if the thread must end.

@@ -33,7 +33,7 @@ package final class GroupCommit {
     private let checkpointNs: Int64
     private var staged: [(cell: PartitionCell, ticket: JournalTicket)] = []
     /// The partitions that the next checkpoint must flush, and when the first was added.
-    private var dirty: [PartitionCell] = []
+    package private(set) var dirty: [PartitionCell] = []
     private var dirtyIDs: Set<ObjectIdentifier> = []
     private var dirtySince: Int64 = 0
     private var lastCommit: Int64?
@@ -115,7 +115,13 @@ package final class GroupCommit {
     ///
     /// - Throws: if the shutdown must keep the journal. The caller takes the directory offline.
     package func stop() throws(FileError) {
-        try Journal.checkOwner(journal, in: directory, fileSystem)
+        do throws(FileError) {
+            try Journal.checkOwner(journal, in: directory, fileSystem)
+        } catch {
+            guard error.isOutOfDescriptors else { throw error }
+            // Report EIO, because a lack of descriptors leaves the directory online.
+            throw FileError(operation: "check", path: error.path, code: 5, message: error.message)
+        }
     }
 
     // MARK: Checkpoints
@@ -140,8 +146,9 @@ package final class GroupCommit {
     package func beginCheckpoint(now: Int64) throws(FileError) -> [PartitionCell]? {
         guard let journal, let due = nextDue, due <= now else { return nil }
         guard !dirty.isEmpty else {
-            lastCommit = nil
+            lastCommit = now  // Schedules another attempt if this one fails.
             try journal.close()
+            lastCommit = nil
             return nil
         }
         isCheckpointing = true
