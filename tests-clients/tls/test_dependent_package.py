@@ -22,7 +22,7 @@ let package = Package(
     targets: [.executableTarget(name: "Birds", dependencies: libraries)] + OWN.map { .target(name: $0) })
 """
 # Names that a user's modules are likely to have.
-OWN = ["CMartletLMDB", "Coordinators", "HTTPServer", "ObjectStore", "Parquet", "SchemaRegistry", "TestSupport", "word-count"]
+OWN = ["CLMDB", "Coordinators", "HTTPServer", "ObjectStore", "Parquet", "SchemaRegistry", "TestSupport", "word-count"]
 PROGRAM = """import MartletClient
 
 let arguments = CommandLine.arguments
