@@ -57,7 +57,7 @@ extension PartitionLog {
         if topicID == .metadataTopic { loader.gaps.denseFrom = .zero }
         let names = try isNew ? [] : loader.prepare()
         do throws(FileError) {
-            var loaded = try loader.load(names)
+            var loaded = try loader.load(names, isNew: isNew)
             if isNew || !cleanShutdown || loaded.offsets.end == .zero {
                 // An empty log is created without syncing, and after a crash it is unknown which
                 // directory entries are durable. The first flush syncs them.

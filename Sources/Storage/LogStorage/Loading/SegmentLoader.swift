@@ -80,10 +80,11 @@ struct SegmentLoader {
         return max(logStartOffset, min(earliest.startOffset, firstSegment))
     }
 
-    mutating func load(_ names: [String]) throws(FileError) -> LoadedLog {
+    /// - Parameter isNew: whether the caller has just created the directory, and chosen its start.
+    mutating func load(_ names: [String], isNew: Bool) throws(FileError) -> LoadedLog {
         let files = try settledFiles(names)
         var segments = try openSegments(files)
-        if !names.isEmpty, isUnused(segments) { logStartOffset = .zero }
+        if !isNew, isUnused(segments) { logStartOffset = .zero }
         findLosses(segments, names)
         var snapshots = files.filter { $0.kind == .producerSnapshot }.map(\.baseOffset).sorted()
         var unsynced = UnsyncedFiles()
