@@ -31,7 +31,8 @@ final class MoveRecovery {
     func unplaceCopies(_ opens: inout [PlannedOpen]) {
         let byName = Dictionary(grouping: opens.indices) { opens[$0].load.name.topicPartition }
         var placed: Set<Int> = []
-        for indices in byName.values where indices.count > 1 {
+        let duplicates: [[Int]] = byName.values.filter { $0.count > 1 }
+        for indices in duplicates.sorted(by: { $0[0] < $1[0] }) {
             let copies = indices.filter { isPlacedCopy(opens[$0]) }
             if copies.count < indices.count { placed.formUnion(copies) }
         }

@@ -140,9 +140,13 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         }
         let file = OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem)
         if kind == .highWatermark, let written = highWatermarks.removeValue(forKey: directory),
-            written.elementsEqual(entries, by: ==), try fileSystem.status(file.path) != nil
+            // The order depends on hashing, but rarely changes.
+            written.elementsEqual(entries, by: ==)
+                || Dictionary(written, uniquingKeysWith: { $1 })
+                    == Dictionary(entries, uniquingKeysWith: { $1 }),
+            try fileSystem.status(file.path) != nil
         {
-            highWatermarks[directory] = written
+            highWatermarks[directory] = entries
             return
         }
         let offsets = Dictionary(entries) { $1 }
