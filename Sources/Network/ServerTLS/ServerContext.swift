@@ -3,7 +3,7 @@ import NIOSSL
 
 extension TLSPolicy {
     /// Creates the context of a listener, or of a node's connections to other nodes. It negotiates
-    /// only the allowed versions and suites, and verifies certificates and selects keys as Java does.
+    /// only the allowed versions and suites, and verifies certificates and selects keys like Java.
     ///
     /// - Parameter identity: the key store from which the configuration's key was taken.
     /// - Throws: NIOSSL's errors, or `StoreError`.

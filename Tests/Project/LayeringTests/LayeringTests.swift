@@ -87,8 +87,8 @@ import Testing
     @Test func coresHaveNoClockAndNoRandomnessOfTheirOwn() {
         let clocks = /\b(?:ContinuousClock|SuspendingClock|SystemRandomNumberGenerator)\b/
         expectNone(clocks, in: cores)
-        expectNone(
-            /\.(?:random\(in: [^,)]*\)|randomElement\(\)|shuffled\(\)|shuffle\(\))/, in: cores)
+        expectNone(/\.random\(in: (?:[^,()]|\([^()]*\))*\)/, in: cores)
+        expectNone(/\.(?:randomElement|shuffled|shuffle)\(\)/, in: cores)
     }
 
     /// The in-memory file system stands in for a shell, and tests may use it from any thread.

@@ -38,7 +38,7 @@ final class HeartbeatInbox: @unchecked Sendable {
     /// - Returns: Whether the loop may respond on behalf of the controller, and whether this is the
     ///   loop's first heartbeat, after which it must call `tick` periodically.
     func record(_ contact: Contact, on loop: Int32) -> (mayRespond: Bool, isFirst: Bool) {
-        lock.withLock {
+        lock.locked {
             let isFirst = stalls.watch(loop, now: contact.receivedMs)
             guard contacts.count < Self.limit else { return (false, isFirst) }
             contacts.append(contact)
@@ -47,17 +47,17 @@ final class HeartbeatInbox: @unchecked Sendable {
     }
 
     /// Records that a loop is running. The next call is due after `LoopStalls.tickMs`.
-    func tick(of loop: Int32, now: Int64) { lock.withLock { stalls.tick(of: loop, now: now) } }
+    func tick(of loop: Int32, now: Int64) { lock.locked { stalls.tick(of: loop, now: now) } }
 
     // MARK: Controller thread
 
     /// Lets the loops respond until `endMs` (monotonic). After that, a hung or deposed controller
     /// leaves heartbeats unanswered, which makes the brokers search for its successor.
-    func setLease(until endMs: Int64) { lock.withLock { leaseEndMs = endMs } }
+    func setLease(until endMs: Int64) { lock.locked { leaseEndMs = endMs } }
 
     /// Removes and returns the heartbeats, oldest first.
     func takeContacts() -> [Contact] {
-        lock.withLock {
+        lock.locked {
             defer { contacts = [] }
             return contacts
         }
@@ -65,7 +65,7 @@ final class HeartbeatInbox: @unchecked Sendable {
 
     /// Returns the stalls of the loops, including any that has not ended by `now`.
     func stalls(until now: Int64) -> LoopStalls {
-        lock.withLock {
+        lock.locked {
             stalls.recordOverdueLoops(now: now)
             return stalls
         }

@@ -36,7 +36,7 @@ final class MetadataCache: @unchecked Sendable {
     }
 
     /// The size of the cached partitions, in bytes.
-    var byteCount: Int { lock.withLock { storedBytes } }
+    var byteCount: Int { lock.locked { storedBytes } }
 
     /// Completes `outline`. The image of `cluster`, and `lingering`, must be those of the view.
     func response(
@@ -44,15 +44,15 @@ final class MetadataCache: @unchecked Sendable {
     ) -> EncodedMetadataResponse {
         let format = Format(listener: cluster.listener, version: version)
         let known =
-            lock.withLock { parts[format] }
+            lock.locked { parts[format] }
             ?? add(MetadataEncoder(cluster, version: version, lingering: lingering), for: format)
         return EncodedMetadataResponse(outline, encoder: known.encoder) { topic in
-            lock.withLock { known.partitions[topic.id] } ?? add(topic, to: known)
+            lock.locked { known.partitions[topic.id] } ?? add(topic, to: known)
         }
     }
 
     private func add(_ encoder: MetadataEncoder, for format: Format) -> Parts {
-        lock.withLock {
+        lock.locked {
             let added = parts[format] ?? Parts(encoder)
             parts[format] = added
             return added
@@ -61,7 +61,7 @@ final class MetadataCache: @unchecked Sendable {
 
     private func add(_ topic: TopicImage, to known: Parts) -> EncodedPartitions {
         let encoded = known.encoder.partitions(of: topic)
-        lock.withLock {
+        lock.locked {
             guard storedBytes + encoded.byteCount <= maxBytes,
                 known.partitions.updateValue(encoded, forKey: topic.id) == nil
             else { return }

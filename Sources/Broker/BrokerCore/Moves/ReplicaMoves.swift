@@ -28,7 +28,7 @@ public final class ReplicaMoves: @unchecked Sendable {
         requestLock = makeLock()
     }
 
-    func locked<R>(_ body: () -> R) -> R { lock.withLock(body) }
+    func locked<R>(_ body: () -> R) -> R { lock.locked(body) }
 
     func whileRequesting<R>(_ body: () -> R) -> R {
         requestLock.enter()

@@ -135,7 +135,7 @@ public struct CoordinatorCells: Sendable {
 }
 
 extension NodeCoordinators {
-    /// Empties the history of topic changes, so that the coordinators examine all subscribed topics.
+    /// Empties the history of topic changes, so that coordinators examine all subscribed topics.
     func resetTopicChanges(at version: Int64) { topicChanges = GroupTopicChanges(since: version) }
 
     /// Records the changed topics for the group coordinators. Assignments depend on the partitions

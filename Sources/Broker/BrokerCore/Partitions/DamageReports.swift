@@ -22,7 +22,7 @@ final class DamageReports: @unchecked Sendable {
     /// Reports the findings from opening a log.
     func opened(_ log: PartitionLog) {
         if let found = log.setAside {
-            lock.withLock { counts.bytes += found.bytes }
+            lock.locked { counts.bytes += found.bytes }
             report(NodeEvent(found))
         }
         for reason in log.ignoredFiles {
@@ -33,7 +33,7 @@ final class DamageReports: @unchecked Sendable {
 
     /// Counts the findings from replaying a journal.
     func count(_ replay: JournalReplay.Result) {
-        lock.withLock {
+        lock.locked {
             counts.damage += replay.damage?.frames ?? 0
             for files in replay.setAside { counts.bytes += files.bytes }
         }
@@ -42,7 +42,7 @@ final class DamageReports: @unchecked Sendable {
     /// Reports `error` if it means damage.
     func readFailed(_ error: LogError, in partition: TopicPartition) {
         guard case .corrupt(let reason) = error else { return }
-        let isNew = lock.withLock {
+        let isNew = lock.locked {
             counts.damage += 1
             if reported.count == Self.maxRemembered { reported = [] }
             return reported.insert(reason).inserted
@@ -54,7 +54,7 @@ final class DamageReports: @unchecked Sendable {
     func setAside(
         _ records: PartitionReplica.SetAsideRecords, of partition: TopicPartition, leader: BrokerID
     ) {
-        lock.withLock {
+        lock.locked {
             counts.records += Int(records.offsets.upperBound - records.offsets.lowerBound)
             counts.bytes += records.files.bytes
         }
@@ -69,14 +69,14 @@ final class DamageReports: @unchecked Sendable {
     /// caller holds the partition's lock.
     func check(_ replica: PartitionReplica) -> [WaitTicket] {
         guard let (violation, wakes) = replica.failIfInconsistent() else { return [] }
-        lock.withLock { counts.damage += 1 }
+        lock.locked { counts.damage += 1 }
         report(.replication(.inconsistent(replica.log.topicPartition, reason: violation)))
         return wakes
     }
 
     /// The counts as metrics.
     var families: [MetricFamily] {
-        let counts = lock.withLock { self.counts }
+        let counts = lock.locked { self.counts }
         func counter(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
             MetricFamily(MetricName(name), .counter, help, value)
         }

@@ -19,7 +19,7 @@ extension PartitionLock {
     public func tryEnter() -> Bool { false }
 
     /// Runs `body` with the lock held.
-    @inline(__always) func withLock<Value>(_ body: () -> Value) -> Value {
+    @inline(__always) func locked<Value>(_ body: () -> Value) -> Value {
         enter()
         defer { leave() }
         return body()

@@ -19,7 +19,7 @@ final class RateBucket: @unchecked Sendable {
     }
 
     /// The time of the last use (monotonic, ns).
-    var lastUse: Int64 { lock.withLock { lastNs } }
+    var lastUse: Int64 { lock.locked { lastNs } }
 
     /// Returns whether the bucket is exhausted at `now`.
     ///
@@ -31,7 +31,7 @@ final class RateBucket: @unchecked Sendable {
     /// Returns the time in ms until tokens are available again, or `nil` if they are available now.
     func pauseMs(rate: Int64?, now: ClockReading) -> Int64? {
         guard let rate else { return nil }
-        let left = lock.withLock { refilled(rate, now) }
+        let left = lock.locked { refilled(rate, now) }
         return left > 0 ? nil : Int64(min(1 - left / Double(max(1, rate)) * 1000, 1e9))
     }
 
@@ -40,7 +40,7 @@ final class RateBucket: @unchecked Sendable {
     /// - Parameter maxDebt: the maximum overdraft; any excess is forgiven.
     func use(_ bytes: Int, rate: Int64?, now: ClockReading, maxDebt: Int = .max) {
         guard let rate, bytes > 0 else { return }
-        lock.withLock { left = max(-Double(maxDebt), refilled(rate, now) - Double(bytes)) }
+        lock.locked { left = max(-Double(maxDebt), refilled(rate, now) - Double(bytes)) }
     }
 
     private func refilled(_ rate: Int64, _ now: ClockReading) -> Double {

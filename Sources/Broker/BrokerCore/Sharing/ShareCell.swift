@@ -50,9 +50,9 @@ final class ShareCell: @unchecked Sendable {
 
     /// Records the ticket of the requested watch. Returns whether the watch is still needed.
     func watchStarted(_ ticket: WaitTicket) -> Bool {
-        lock.withLock { leader.watchStarted(ticket) }
+        lock.locked { leader.watchStarted(ticket) }
     }
 
     /// Returns the current state for metrics and tools, or `nil` unless it is loaded and valid.
-    func report(now: ClockReading) -> ShareReport? { lock.withLock { leader.report(now: now) } }
+    func report(now: ClockReading) -> ShareReport? { lock.locked { leader.report(now: now) } }
 }

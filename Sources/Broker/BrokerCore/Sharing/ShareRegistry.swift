@@ -34,13 +34,13 @@ final class ShareRegistry: @unchecked Sendable {
 
     /// Returns a group's share-partition, if it is loaded or loading.
     func cell(_ group: String, _ id: TopicIDPartition) -> ShareCell? {
-        lock.withLock { cells[UTF8Key(group)]?[id] }
+        lock.locked { cells[UTF8Key(group)]?[id] }
     }
 
     /// Adds `cell` unless another loop has just added the same share-partition. Returns the one
     /// that is registered.
     func insert(_ cell: ShareCell) -> ShareCell {
-        lock.withLock {
+        lock.locked {
             let group = UTF8Key(cell.key.groupID)
             if let existing = cells[group]?[cell.id] { return existing }
             cells[group, default: [:]][cell.id] = cell
@@ -50,7 +50,7 @@ final class ShareRegistry: @unchecked Sendable {
 
     /// Removes a share-partition that has been unloaded.
     func remove(_ cell: ShareCell) {
-        lock.withLock {
+        lock.locked {
             let group = UTF8Key(cell.key.groupID)
             guard cells[group]?[cell.id] === cell else { return }
             cells[group]?[cell.id] = nil
@@ -60,7 +60,7 @@ final class ShareRegistry: @unchecked Sendable {
 
     /// Returns the share-partitions of a group, or of all groups, in a deterministic order.
     func cells(of group: String?) -> [ShareCell] {
-        let found: [ShareCell] = lock.withLock {
+        let found: [ShareCell] = lock.locked {
             guard let group else { return cells.values.flatMap(\.values) }
             return cells[UTF8Key(group)].map { Array($0.values) } ?? []
         }
@@ -69,7 +69,7 @@ final class ShareRegistry: @unchecked Sendable {
 
     /// Adds `bytes`, which may be negative, to the memory in use. Returns the new total.
     @discardableResult func charge(_ bytes: Int) -> Int {
-        lock.withLock {
+        lock.locked {
             memoryBytes += bytes
             return memoryBytes
         }

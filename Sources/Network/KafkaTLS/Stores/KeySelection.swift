@@ -9,7 +9,7 @@ import CertificateFormats
 extension KeyStore {
     /// Returns the indexes of the keys that suit a handshake, in the order of Java's key managers.
     ///
-    /// The peer's signature schemes decide the key type, and the store's order the key of that type.
+    /// The peer's signature schemes decide the key type, and the store's order the key.
     ///
     /// - Parameter role: the side that owns this store.
     package func candidates(for request: CertificateRequest, as role: TLSRole) -> [Int] {

@@ -51,7 +51,7 @@ struct PathSearch {
         where next.namesIssuer(issuer) && !path.contains(where: { $0.encoded == next.encoded }) {
             do throws(CertificateFault) {
                 guard isAnchor ? issuer.mayBeIssuingAnchor : issuer.mayIssue else {
-                    // A certificate that merely shares the name of a trusted one is not issued by it.
+                    // A certificate may share the name of a trusted one that did not issue it.
                     if next.subject == issuer.subject { continue }
                     throw .issuerNotAuthority
                 }

@@ -59,7 +59,7 @@ struct SegmentLoader {
             segments.allSatisfy({ $0.baseOffset == .zero && $0.size == 0 })
         else { return false }
         if cleanShutdown { return !segments.isEmpty }
-        // A power failure can lose the empty segment, and leave an earlier replica's recovery point.
+        // A power failure can lose the empty segment, and leave an old replica's recovery point.
         return recoveryPoint < logStartOffset && epochs.entries.isEmpty
     }
 

@@ -42,24 +42,24 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         checkpointLock = makeLock()
     }
 
-    var online: [LogDirectory] { lock.withLock { directories.online } }
-    var all: [LogDirectory] { lock.withLock { directories.all } }
+    var online: [LogDirectory] { lock.locked { directories.online } }
+    var all: [LogDirectory] { lock.locked { directories.all } }
     func isOnline(_ path: String) -> Bool {
-        lock.withLock { directories.directory(at: path)?.isOnline ?? false }
+        lock.locked { directories.directory(at: path)?.isOnline ?? false }
     }
 
     func choices(preferring id: KafkaUUID?) -> [LogDirectory] {
-        lock.withLock { directories.choices(preferring: id) }
+        lock.locked { directories.choices(preferring: id) }
     }
     func countPartitions(_ change: Int, in path: String) {
-        lock.withLock { directories.countPartitions(change, in: path) }
+        lock.locked { directories.countPartitions(change, in: path) }
     }
-    func cordon(_ paths: Set<String>) { lock.withLock { directories.cordon(paths) } }
+    func cordon(_ paths: Set<String>) { lock.locked { directories.cordon(paths) } }
     func fail(_ path: String, reason: String) -> Bool {
-        lock.withLock { directories.fail(path, reason: reason) }
+        lock.locked { directories.fail(path, reason: reason) }
     }
     func releaseLocks() {
-        lock.withLock {
+        lock.locked {
             directories.releaseLocks()
             metadata?.releaseLocks()
         }
@@ -84,34 +84,34 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     }
 
     /// Enables checkpoints, once all partitions found on disk have been opened.
-    func partitionsAreOpen() { lock.withLock { isComplete = true } }
+    func partitionsAreOpen() { lock.locked { isComplete = true } }
 
     /// Sets the partitions that later checkpoints cover.
-    func publish(_ topics: [KafkaUUID: TopicCells]) { lock.withLock { self.topics = topics } }
+    func publish(_ topics: [KafkaUUID: TopicCells]) { lock.locked { self.topics = topics } }
 
     /// Frees file descriptors by closing the files of all partitions that no other thread is using.
     ///
     /// Never waits for a partition, so the caller may hold the lock of one.
     public func closeIdleFiles() {
-        for topic in lock.withLock({ topics }).values {
+        for topic in lock.locked({ topics }).values {
             for case let cell? in topic.partitions { cell.closeFilesUnlessBusy() }
         }
     }
 
     private func cells(in directory: String) -> [PartitionCell] {
-        lock.withLock { topics }.values.flatMap { $0.partitions.compactMap { $0 } }
+        lock.locked { topics }.values.flatMap { $0.partitions.compactMap { $0 } }
             .filter { $0.logDirectory == directory }
     }
 
     public func cleanedOffset(of partition: TopicPartition, in directory: String) -> Offset? {
-        lock.withLock { cleaned[directory]?[partition] }
+        lock.locked { cleaned[directory]?[partition] }
     }
 
     @discardableResult
     public func recordCleaned(
         _ partition: TopicPartition, to offset: Offset?, in directory: String
     ) -> Bool {
-        lock.withLock {
+        lock.locked {
             let old = cleaned[directory]?[partition]
             cleaned[directory, default: [:]][partition] = offset
             return old != offset
@@ -119,7 +119,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     }
 
     public func recordMove(_ partition: TopicPartition, from source: String, to target: String) {
-        lock.withLock {
+        lock.locked {
             cleaned[target, default: [:]][partition] = cleaned[source]?.removeValue(
                 forKey: partition)
             directories.countPartitions(-1, in: source)
@@ -132,7 +132,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     ) throws(FileError) {
         checkpointLock.enter()
         defer { checkpointLock.leave() }
-        guard lock.withLock({ isComplete }) else { return }
+        guard lock.locked({ isComplete }) else { return }
         var entries = moves.offsets(kind, in: directory).map { ($0.key, $0.value) }
         for cell in cells(in: directory) {
             let recorded = cell.locked { offset(kind, of: $0, in: directory) }
@@ -157,7 +157,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
 
     /// Records partitions that may appear in the directory's checkpoints from now on.
     func recordCheckpoint(_ names: Set<TopicPartition>, in directory: String) {
-        lock.withLock { checkpointed[directory, default: []].formUnion(names) }
+        lock.locked { checkpointed[directory, default: []].formUnion(names) }
     }
 
     public func forget(
@@ -165,14 +165,14 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     ) throws(FileError) {
         checkpointLock.enter()
         defer { checkpointLock.leave() }
-        let isNamed = lock.withLock { !(checkpointed[directory]?.isDisjoint(with: names) ?? true) }
+        let isNamed = lock.locked { !(checkpointed[directory]?.isDisjoint(with: names) ?? true) }
         guard isNamed else { return }
         sometimes(.checkpointForgets)
         highWatermarks[directory] = nil
         for kind in OffsetCheckpoint.Kind.allCases {
             try OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem).remove(names)
         }
-        lock.withLock { checkpointed[directory, default: []].subtract(names) }
+        lock.locked { checkpointed[directory, default: []].subtract(names) }
     }
 
     /// Returns a replica's checkpoint value, or `nil` if it can be derived from the log itself.

@@ -132,7 +132,7 @@ final class CommittedMetadata {
         return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
     }
 
-    /// Returns this node's dynamic security configs as they will be after the uncommitted `records`.
+    /// Returns this node's dynamic security configs after the uncommitted `records`.
     func securityConfigs(after records: [MetadataRecord]) -> DynamicSecurityConfigs {
         func configs(of resource: ConfigResource) -> ConfigSet {
             replayedImage.configs[resource].applying(records, of: resource)
