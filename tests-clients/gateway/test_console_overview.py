@@ -92,6 +92,8 @@ def test_a_topic_lists_its_consumers(user, node):
     expect(table.get_by_role("row", name="behind").locator("td").nth(3)).to_have_text("6")
     expect(table.get_by_role("row", name="behind").locator("td").nth(4)).to_have_text(re.compile(r"\d m?s$"))
     check_looks(user, "topic-consumers")
+    # The overview's test expects no other lag on the shared node.
+    node.commit("behind", "read", 10)
 
 
 def test_configs_have_units_and_overrides_come_first(user, node, tmp_path):
