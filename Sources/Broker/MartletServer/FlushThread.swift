@@ -102,8 +102,7 @@ final class FlushThread: @unchecked Sendable {
     }
 
     private func journalFailed(_ error: FileError) {
-        // If another file has replaced the journal, its entries exist only in the page cache.
-        if error.operation == "check" { for cell in commits.dirty { flush(cell) } }
+        for cell in commits.unprotected { flush(cell) }
         failed(directory, error)
     }
 

@@ -33,11 +33,12 @@ package final class GroupCommit {
     private let checkpointNs: Int64
     private var staged: [(cell: PartitionCell, ticket: JournalTicket)] = []
     /// The partitions that the next checkpoint must flush, and when the first was added.
-    package private(set) var dirty: [PartitionCell] = []
+    private var dirty: [PartitionCell] = []
     private var dirtyIDs: Set<ObjectIdentifier> = []
     private var dirtySince: Int64 = 0
     private var lastCommit: Int64?
-    private var isCheckpointing = false
+    /// The partitions of the running checkpoint.
+    private var checkpointing: [PartitionCell]?
     private var fullPause: Int64 = 0
     /// When the next step of writeback is due, and its first index in `dirty`.
     private var nextWriteback = (bytes: writebackStep.bytes, time: Int64.min, index: 0)
@@ -115,20 +116,22 @@ package final class GroupCommit {
     ///
     /// - Throws: if the shutdown must keep the journal. The caller takes the directory offline.
     package func stop() throws(FileError) {
-        do throws(FileError) {
-            try Journal.checkOwner(journal, in: directory, fileSystem)
-        } catch {
-            guard error.isOutOfDescriptors else { throw error }
-            // Report EIO, because a lack of descriptors leaves the directory online.
-            throw FileError(operation: "check", path: error.path, code: 5, message: error.message)
-        }
+        try Journal.checkRemovable(journal, in: directory, fileSystem)
+    }
+
+    /// The partitions to flush before a failure takes the directory offline. If another file has
+    /// replaced the journal, their newest records exist only in the page cache.
+    package var unprotected: [PartitionCell] {
+        journal?.isReplaced == true ? (checkpointing ?? []) + dirty : []
     }
 
     // MARK: Checkpoints
 
     /// When `beginCheckpoint` has work; `nil` if it has none.
     package var nextDue: Int64? {
-        guard let journal, let lastCommit, !isCheckpointing, !journal.hasFailed else { return nil }
+        guard let journal, let lastCommit, checkpointing == nil, !journal.hasFailed else {
+            return nil
+        }
         if dirty.isEmpty { return lastCommit + 2 * checkpointNs }
         return journal.needsCheckpoint(of: dirty.count) ? 0 : dirtySince + checkpointNs
     }
@@ -151,17 +154,16 @@ package final class GroupCommit {
             lastCommit = nil
             return nil
         }
-        isCheckpointing = true
-        try journal.beginCheckpoint()
-        fullPause = min((now - dirtySince) / Int64(3 * dirty.count), Self.maxPauseNs)
-        dirtyIDs = []
         let cells = exchange(&dirty, with: [])
+        (checkpointing, dirtyIDs) = (cells, [])
+        try journal.beginCheckpoint()
+        fullPause = min((now - dirtySince) / Int64(3 * cells.count), Self.maxPauseNs)
         return PlantedBug.skippedCheckpoint.isPlanted ? [] : cells
     }
 
     /// Frees the space in the journal that the running checkpoint covers.
     package func completeCheckpoint() {
-        isCheckpointing = false
+        checkpointing = nil
         journal?.completeCheckpoint()
     }
 }

@@ -42,6 +42,8 @@ package final class Journal {
     private var isFull = false
     /// Whether a write has failed. The file is then kept as it is, for the next start.
     package private(set) var hasFailed = false
+    /// Whether another file may have taken its place, so that replay would miss its entries.
+    package private(set) var isReplaced = false
     /// The total size of the committed frames.
     package private(set) var committedBytes = 0
 
@@ -168,7 +170,7 @@ package final class Journal {
 
     /// Throws if the directory's file may have entries that `journal` did not write, because an
     /// operator has put it there since startup. Only the next replay can judge them.
-    package static func checkOwner(
+    private static func checkOwner(
         _ journal: Journal?, in directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) {
         let path = SmallFile.path(directory, fileName)
@@ -179,10 +181,27 @@ package final class Journal {
                 .readBytes(at: 0, count: JournalFrame.headerBytes)
             if JournalFrame.header(start)?.fileID == id { return }
         }
+        throw disown(journal, at: path, because: "the file was added or replaced after startup")
+    }
+
+    /// Throws unless a shutdown may remove the directory's file. The error is never transient.
+    package static func checkRemovable(
+        _ journal: Journal?, in directory: String, _ fileSystem: any FileSystem
+    ) throws(FileError) {
+        do throws(FileError) { try checkOwner(journal, in: directory, fileSystem) } catch {
+            guard error.isOutOfDescriptors else { throw error }
+            throw disown(journal, at: error.path, because: "its writer is unknown: \(error)")
+        }
+    }
+
+    private static func disown(_ journal: Journal?, at path: String, because reason: String)
+        -> FileError
+    {
         journal?.hasFailed = true
-        throw FileError(
+        journal?.isReplaced = true
+        return FileError(
             operation: "check", path: path, code: 17,
-            message: "the file was added or replaced after startup; restart the node to replay it")
+            message: "\(reason); restart the node to replay it")
     }
 
     /// Durably removes a directory's journal, if it has one. All its logs must be flushed.

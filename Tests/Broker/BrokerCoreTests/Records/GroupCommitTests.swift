@@ -125,6 +125,20 @@ import Testing
         #expect(try open(0, left).logEndOffset == Offset(2))
     }
 
+    @Test(arguments: [false, true])
+    func logsOfAReplacedJournalAreFlushed(duringCheckpoint: Bool) throws {
+        try stage()
+        _ = try commits.commit(now: 0)
+        if duringCheckpoint { #expect(try commits.beginCheckpoint(now: Self.interval)?.count == 3) }
+        #expect(commits.unprotected.isEmpty)
+        try files.remove("/d/martlet.journal")
+        try files.open("/d/martlet.journal", .create).truncate(to: 1 << 16)
+        #expect(throws: FileError.self) { try commits.stop() }
+        for cell in commits.unprotected { _ = try cell.flush(.flushed) }
+        let left = files.afterPowerCut()
+        #expect(try (0..<Int32(3)).map { try open($0, left).logEndOffset.rawValue } == [2, 2, 2])
+    }
+
     @Test func partitionThatHasMovedAwayIsNotJournaled() throws {
         cells[0].moved(to: "/other")
         #expect(try stage().concurrent.first === cells[0])
