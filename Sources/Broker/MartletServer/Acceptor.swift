@@ -1,7 +1,7 @@
 import BrokerCore
-import MartletHTTPServer
 import KafkaProtocol
 import KafkaTLS
+import MartletHTTPServer
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix

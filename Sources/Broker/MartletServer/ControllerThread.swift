@@ -2,9 +2,9 @@ import BrokerCore
 import Dispatch
 import Foundation
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import NIOCore
-import KafkaReplication
 
 /// Runs the node's controller and its timers serially on one thread.
 final class ControllerThread: @unchecked Sendable {

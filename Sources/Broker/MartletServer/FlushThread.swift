@@ -1,10 +1,10 @@
 import BrokerCore
 import CThreadCalls
 import Foundation
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import NIOConcurrencyHelpers
-import KafkaReplication
 
 /// Runs the `GroupCommit` of one log directory, and the flushes and checkpoints that it requests.
 ///

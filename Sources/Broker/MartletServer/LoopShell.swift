@@ -1,11 +1,11 @@
 import BrokerCore
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import LogStorage
 import NIOCore
-import KafkaReplication
 import Synchronization
 
 /// Performs the I/O of one event loop. It passes socket and timer events to the broker's request

@@ -1,15 +1,15 @@
 import BrokerCore
 import BrokerMetrics
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
-import KafkaReplication
 
 /// Connects a node's core to its threads: the event loops, one flush thread per log directory, the
 /// controller's thread, the maintenance thread and the I/O pool. It routes effects between them and

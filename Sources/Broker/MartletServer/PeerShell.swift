@@ -1,8 +1,8 @@
-import KafkaWire
 import BrokerCore
 import Glibc
 import KafkaSecurity
 import KafkaTLS
+import KafkaWire
 import NIOCore
 import NIOPosix
 import NIOSSL

@@ -1,13 +1,13 @@
 import BrokerCore
 import ClusterController
 import KafkaConfig
+import KafkaReplication
 import KafkaWire
-import Logging
 import LogStorage
+import Logging
 import NIOCore
 import NIOPosix
 import PosixFiles
-import KafkaReplication
 
 /// A node running in this process: a broker, a controller or both (`process.roles`).
 ///

@@ -2,12 +2,12 @@ import BrokerCore
 public import ClusterController
 import Foundation
 import KafkaConfig
+import KafkaReplication
 public import KafkaSecurity
 import KafkaText
 import KafkaWire
 import MetadataQuorum
 import NIOCore
-import KafkaReplication
 import StoreBackends
 
 /// The complete configuration of a `Server`.

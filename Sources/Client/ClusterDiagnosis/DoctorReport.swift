@@ -1,5 +1,5 @@
-import KafkaText
 import BlockingAdmin
+import KafkaText
 
 /// The findings of the checks for a `ClusterSnapshot`, as text and as JSON.
 package struct DoctorReport {

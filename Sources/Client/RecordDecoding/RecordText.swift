@@ -1,6 +1,6 @@
 import BlockingAdmin
-import KafkaText
 import KafkaRecords
+import KafkaText
 import KafkaWire
 
 /// How `dump-log` prints keys and values.

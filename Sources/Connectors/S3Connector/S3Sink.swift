@@ -1,5 +1,5 @@
-import KafkaText
 import Foundation
+import KafkaText
 public import MartletConnect
 import MartletObjectStore
 

@@ -1,8 +1,8 @@
-import KafkaText
 import ClientCore
-import MartletHTTPServer
 import KafkaTLS
+import KafkaText
 public import Logging
+import MartletHTTPServer
 import NIOCore
 import RESTCore
 

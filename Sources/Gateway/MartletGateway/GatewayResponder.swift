@@ -1,5 +1,5 @@
-import KafkaText
 import Hummingbird
+import KafkaText
 import Logging
 import MartletConsole
 import NIOCore

@@ -1,6 +1,6 @@
-import KafkaText
 import Foundation
 import Hummingbird
+import KafkaText
 import NIOCore
 import RESTCore
 

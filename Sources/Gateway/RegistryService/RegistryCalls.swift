@@ -1,6 +1,6 @@
 import KafkaText
-import SchemaLanguages
 import MartletRegistry
+import SchemaLanguages
 
 /// Access to the registry for other parts of the same process, such as the console.
 extension RegistryResponder {

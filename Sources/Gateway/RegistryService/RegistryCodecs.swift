@@ -1,6 +1,6 @@
 import KafkaText
-import SchemaLanguages
 import MartletRegistry
+import SchemaLanguages
 import Synchronization
 
 /// A cache of codecs, and of the results of registrations.

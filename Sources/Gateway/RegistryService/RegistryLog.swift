@@ -1,8 +1,8 @@
 import KafkaText
 internal import Logging
 internal import MartletClient
-import SchemaLanguages
 import MartletRegistry
+import SchemaLanguages
 import Synchronization
 
 /// The registry's state, built by replaying its topic from the beginning and then following it.

@@ -2,9 +2,9 @@ import Foundation
 package import Hummingbird
 import KafkaText
 package import Logging
+import MartletRegistry
 import NIOCore
 import SchemaLanguages
-import MartletRegistry
 
 /// A schema registry backed by a Kafka topic, for embedding in an HTTP server.
 ///

@@ -1,6 +1,6 @@
+import KafkaWire
 internal import Logging
 internal import MartletClient
-import KafkaWire
 import MartletRegistry
 import Synchronization
 

@@ -1,9 +1,9 @@
 import KafkaSecurity
 import KafkaTLS
 import KafkaText
+import MartletHTTPClient
 import NIOCore
 import NIOSSL
-import MartletHTTPClient
 
 /// An endpoint of an OAuth provider, reached as Kafka's JVM reaches it: with the `ssl.*` options of
 /// the JAAS entry, through the proxy of the system properties, and following redirects.

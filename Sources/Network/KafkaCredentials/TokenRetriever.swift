@@ -2,8 +2,8 @@ import Foundation
 import KafkaSecurity
 import KafkaText
 import KafkaWire
-import NIOCore
 import MartletHTTPClient
+import NIOCore
 
 /// An access token and the time for which it remains valid.
 struct RetrievedToken: Sendable {

@@ -1,6 +1,6 @@
 import Foundation
-import ObjectStoreCore
 import MartletHTTPClient
+import ObjectStoreCore
 
 /// A request to a bucket, before it is signed.
 package struct BucketRequest: Sendable {

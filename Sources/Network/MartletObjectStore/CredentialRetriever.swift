@@ -1,7 +1,7 @@
 import Foundation
 import KafkaText
-import ObjectStoreCore
 import MartletHTTPClient
+import ObjectStoreCore
 
 /// Obtains the credentials of a provider. Each call reads the profile and token files again,
 /// because Kubernetes and other tools replace them while the process runs.

@@ -1,6 +1,6 @@
+import MartletHTTPClient
 import NIOCore
 import ObjectStoreCore
-import MartletHTTPClient
 
 /// Sends the HTTP requests of an object store client. The owner chooses the implementation, so that
 /// the server need not link a pooled client (ADR 33).

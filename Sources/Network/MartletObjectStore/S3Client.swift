@@ -1,5 +1,5 @@
-import ObjectStoreCore
 import MartletHTTPClient
+import ObjectStoreCore
 
 /// A client for one bucket of Amazon S3 or a compatible store. It does not retry requests.
 package struct S3Client: Sendable {

@@ -1,12 +1,12 @@
 import DequeModule
 import KafkaTLS
 import KafkaText
+import MartletHTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
 import ObjectStoreCore
-import MartletHTTPClient
 import Synchronization
 
 /// How a client reaches an object store.

@@ -1,8 +1,8 @@
 import AsyncHTTPClient
+import MartletHTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import MartletHTTPClient
 
 /// An HTTP/1.1 client with a connection pool and proxy support. It follows no redirects and does
 /// not retry.

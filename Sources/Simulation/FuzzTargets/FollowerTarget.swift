@@ -1,7 +1,7 @@
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Fuzz target for a follower replica whose leader may send anything.
 let followerTargets = [FuzzTarget("follower", fuzzFollower)]

@@ -1,12 +1,12 @@
 import CProcessCalls
 import CThreadCalls
 import Foundation
-import MartletHTTPServer
 import KafkaConfig
 import KafkaTLS
 import Logging
-import NIOCore
+import MartletHTTPServer
 import MartletSignals
+import NIOCore
 import ToolSupport
 
 /// A service that a node runs in a child process, so that no fault in it can stop the broker

@@ -1,8 +1,8 @@
 import ConnectWorkerCore
 import Foundation
-import MartletHTTPServer
 import KafkaWire
 import Logging
+import MartletHTTPServer
 import NIOCore
 
 /// Runs one add-on in a child process, and restarts it with backoff whenever it exits or exceeds

@@ -1,6 +1,6 @@
 import AdminTools
-import MartletDoctor
 import FileTools
+import MartletDoctor
 import PosixFiles
 import RecordTools
 import ToolSupport

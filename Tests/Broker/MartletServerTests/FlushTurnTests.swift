@@ -1,10 +1,10 @@
 import BrokerCore
 import Foundation
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import PosixFiles
-import KafkaReplication
 import Testing
 
 @testable import MartletServer

@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaWire
 import Testing
-import BlockingAdmin
 
 @testable import ClusterDiagnosis
 

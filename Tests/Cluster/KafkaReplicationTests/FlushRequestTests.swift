@@ -1,7 +1,7 @@
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import Testing
 
 /// Tests which flush urgency a replica requests, and when it requests again.

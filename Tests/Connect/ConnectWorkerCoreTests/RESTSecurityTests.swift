@@ -1,7 +1,7 @@
-import KafkaText
 import ConnectWorkerCore
 import KafkaConfig
 import KafkaSecurity
+import KafkaText
 import Testing
 
 private struct Files: ConfigFiles {

@@ -1,9 +1,9 @@
-import KafkaText
 import Foundation
 import FoundationNetworking
-import MartletHTTPServer
+import KafkaText
 import Logging
 import MartletClient
+import MartletHTTPServer
 import MartletTesting
 import Testing
 

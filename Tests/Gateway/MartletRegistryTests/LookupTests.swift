@@ -1,6 +1,6 @@
 import KafkaText
-import SchemaLanguages
 import MartletRegistry
+import SchemaLanguages
 import Testing
 
 /// Lookups across modes, contexts and aliases.

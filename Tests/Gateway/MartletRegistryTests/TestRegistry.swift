@@ -1,6 +1,6 @@
 import KafkaText
-import SchemaLanguages
 import MartletRegistry
+import SchemaLanguages
 import Testing
 
 /// A registry with its topic in memory.

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaRecords
+import KafkaText
 import KafkaWire
 import Testing
 

@@ -1,6 +1,6 @@
-import KafkaText
 import ClientCore
 import KafkaProtocol
+import KafkaText
 import Testing
 
 @testable import RESTCore

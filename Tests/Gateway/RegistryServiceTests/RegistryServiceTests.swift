@@ -1,8 +1,8 @@
 import Foundation
 import FoundationNetworking
-import MartletHTTPServer
 import Logging
 import MartletClient
+import MartletHTTPServer
 import MartletTesting
 import RegistryService
 import TestSupport

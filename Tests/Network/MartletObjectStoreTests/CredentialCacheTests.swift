@@ -1,6 +1,6 @@
 import Foundation
-import NIOHTTP1
 import MartletHTTPClient
+import NIOHTTP1
 import Synchronization
 import TestSupport
 import Testing

@@ -1,6 +1,6 @@
 import Foundation
-import TestSupport
 import KafkaProtocol
+import TestSupport
 
 /// A message that Apache Kafka wrote: one line of `KafkaProtocolTests/Golden/messages.txt`.
 struct Golden {

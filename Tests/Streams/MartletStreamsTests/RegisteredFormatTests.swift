@@ -1,7 +1,7 @@
 import Foundation
-import MartletHTTPServer
 import Logging
 import MartletClient
+import MartletHTTPServer
 import MartletStreams
 import MartletTesting
 import RegistryService

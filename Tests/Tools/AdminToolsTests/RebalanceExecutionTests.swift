@@ -2,8 +2,8 @@ import KafkaWire
 import Testing
 import ToolSupport
 
-@testable import Rebalancing
 @testable import AdminTools
+@testable import Rebalancing
 
 /// Tests how `rebalance` determines and reports a plan's progress.
 @Suite struct RebalanceExecutionTests {

@@ -3,8 +3,8 @@ import KafkaWire
 import Testing
 import ToolSupport
 
-@testable import MartletClient
 @testable import AdminTools
+@testable import MartletClient
 
 @Suite struct ConfigArgumentTests {
     @Test func bracketsGroupListValues() throws {

@@ -1,5 +1,5 @@
-import Foundation
 import ClientCore
+import Foundation
 import KafkaRecords
 import KafkaWire
 import Testing

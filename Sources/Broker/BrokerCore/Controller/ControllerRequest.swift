@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import MetadataQuorum
-import KafkaReplication
 
 /// A request that can be rejected as a whole.
 protocol RejectableRequest: KafkaRequest where Response: RejectableResponse {

@@ -3,9 +3,9 @@ import DequeModule
 import KafkaConfig
 import KafkaConnection
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import MetadataQuorum
-import KafkaReplication
 
 /// Runs an `ActiveController` while this node leads the quorum, and delivers its responses.
 final class ControllerRole {

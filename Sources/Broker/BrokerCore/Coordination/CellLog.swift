@@ -1,8 +1,8 @@
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The log of a coordinator: a local partition of `__consumer_offsets`, `__transaction_state` or
 /// `__share_group_state`. Each call takes the partition's lock.

@@ -1,6 +1,6 @@
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaWire
 
 /// The metadata image as group coordinators see it.

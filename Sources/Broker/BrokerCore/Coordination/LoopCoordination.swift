@@ -1,8 +1,8 @@
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The event loop's interface to coordinator shards.
 extension BrokerLoop: CoordinatorServices {

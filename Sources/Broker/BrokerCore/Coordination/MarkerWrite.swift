@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// An in-progress write of one transaction marker to partitions of this node.
 ///

@@ -1,9 +1,9 @@
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A coordinator state machine hosted by this node: how it receives the node's state and how its
 /// commands are executed.

@@ -1,8 +1,8 @@
 import ClusterController
 import KafkaCoordinators
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 extension ShareMachine: HostedMachine {
     func adopt(_ view: BrokerView) {

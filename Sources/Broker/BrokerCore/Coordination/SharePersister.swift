@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaText
 import KafkaWire
-import KafkaReplication
 
 /// One event loop's client of the share coordinators (Kafka's persister).
 ///

@@ -1,7 +1,7 @@
 import KafkaCoordinators
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// Everything that waits on one event loop; the counterpart of Kafka's purgatory.
 ///

@@ -1,5 +1,5 @@
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// A read that waits until all previously acknowledged records are readable.
 ///

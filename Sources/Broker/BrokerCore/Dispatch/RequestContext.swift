@@ -1,8 +1,8 @@
 import BrokerMetrics
 import KafkaProtocol
+import KafkaReplication
 public import KafkaSecurity
 import KafkaWire
-import KafkaReplication
 
 /// Identifies a client connection on its event loop; never reused.
 public struct ConnectionID: RawRepresentable, Hashable, Sendable {

@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
-import KafkaReplication
 
 /// The operations of an event loop that a request handler may use.
 ///

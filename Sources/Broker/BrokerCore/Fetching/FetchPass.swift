@@ -1,8 +1,8 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Reads the partitions of a Fetch request once. A delayed fetch repeats this each time it is
 /// woken.

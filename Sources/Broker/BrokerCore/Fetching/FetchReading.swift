@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The kind of fetcher, which determines the readable records.
 enum FetchReader: Equatable, Sendable {

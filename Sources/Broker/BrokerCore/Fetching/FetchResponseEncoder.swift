@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Encodes fetch results in the format of `FetchResponse`, without building one (ADR 25).
 struct FetchResponseEncoder {

@@ -1,6 +1,6 @@
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// The fetch sessions of one event loop (KIP-227), with each session's delayed fetch and its watch,
 /// which tracks the partitions that may have changed so that idle ones are not read (ADR 26).

@@ -1,8 +1,8 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The reads of one Fetch request from below its partitions' local start offsets (ADR 45).
 final class RemoteFetch {

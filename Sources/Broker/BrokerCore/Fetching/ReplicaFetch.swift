@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Fetch handling for followers, and for consumers that may be redirected to a follower.
 extension FetchHandler {

@@ -1,5 +1,5 @@
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// Tracks which partitions of a fetch session must be read, so that the cost of fetching from one
 /// does not depend on the number of idle ones (ADR 26).

@@ -1,8 +1,8 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 extension API {
     /// Clients need READ on the topics; followers and members of the metadata quorum need

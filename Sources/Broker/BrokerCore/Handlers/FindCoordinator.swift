@@ -1,6 +1,6 @@
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaSecurity
 import KafkaText

@@ -1,9 +1,9 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 extension API {
     static let listOffsets = API(ListOffsetsRequest.self, needs: .named((.describe, .topic))) {

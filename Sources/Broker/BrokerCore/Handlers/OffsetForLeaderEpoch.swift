@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
-import KafkaReplication
 
 extension API {
     /// Followers have CLUSTER_ACTION and do not need DESCRIBE on the topic.

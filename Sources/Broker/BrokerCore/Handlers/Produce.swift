@@ -1,9 +1,9 @@
 import BrokerMetrics
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 extension API {
     /// Requires WRITE on the topics, and on the transactional id if there is one.

@@ -1,10 +1,10 @@
 import BrokerMetrics
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 public import KafkaSecurity
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The core of one event loop. It routes events to its parts and requests to their handlers
 /// (`API`), which use it through `RequestServices`.

@@ -1,11 +1,11 @@
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaText
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// An immutable snapshot of the cluster and this node, published as a whole to every event loop.
 ///

@@ -1,10 +1,10 @@
 import BrokerMetrics
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 public import KafkaSecurity
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// An action that an event loop's core requests from its shell.
 ///

@@ -2,10 +2,10 @@ import BrokerMetrics
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 public import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// The lag of a group that this node coordinates.
 public struct GroupLag: Sendable {

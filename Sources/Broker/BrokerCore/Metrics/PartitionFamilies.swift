@@ -1,7 +1,7 @@
 import BrokerMetrics
 import ClusterController
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// Replica and log metrics: `ReplicaManager`, `Partition`, `Log` and `LogManager`, plus the
 /// per-topic metrics of exporters that monitor a cluster from outside (`kafka_topic_…`).

@@ -1,6 +1,6 @@
 import BrokerMetrics
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// A snapshot of a node's partitions at the time of a metrics request, ordered by topic and
 /// partition.

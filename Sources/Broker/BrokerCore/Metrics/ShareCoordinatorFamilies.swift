@@ -1,9 +1,9 @@
 import BrokerMetrics
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The metrics of share groups in `group-coordinator-metrics`, and `share-coordinator-metrics`.
 extension NodeMetrics {

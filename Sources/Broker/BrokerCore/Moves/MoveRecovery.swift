@@ -1,7 +1,7 @@
 import ClusterController
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Resumes at startup the moves between log directories that the previous process left unfinished.
 final class MoveRecovery {

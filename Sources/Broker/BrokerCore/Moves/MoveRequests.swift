@@ -1,8 +1,8 @@
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The result of a request to move a replica.
 struct MoveResult {

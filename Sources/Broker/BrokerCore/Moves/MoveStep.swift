@@ -1,7 +1,7 @@
 import ClusterController
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The next step of moving one replica to another log directory, run on an I/O thread.
 ///

@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// An in-progress move of one replica to another log directory.
 final class ReplicaMove: @unchecked Sendable {

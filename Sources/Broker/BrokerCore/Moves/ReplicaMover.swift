@@ -1,8 +1,8 @@
 import ClusterController
 import KafkaConfig
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Advances replica moves between log directories, one bounded round at a time.
 ///

@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A node's replica moves between log directories (KIP-113), and the preferred directories of
 /// replicas that do not exist yet.

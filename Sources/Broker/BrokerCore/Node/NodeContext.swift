@@ -1,11 +1,11 @@
-import KafkaCoordinators
 import BrokerMetrics
 import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import KafkaReplication
 
 /// The actions that the shell must perform after a call of `NodeController`.
 public struct NodeEffects {

@@ -3,10 +3,10 @@ import ClusterController
 public import KafkaConfig
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import KafkaReplication
 
 /// The core of the controller thread. It routes events between the parts that take part in the
 /// metadata quorum, make decisions while this node is the active controller and, on a broker,

@@ -2,9 +2,9 @@ import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaText
 import KafkaWire
-import KafkaReplication
 
 /// This node's coordinator shards: one for each local partition of the coordinator topics, active
 /// while this node is its leader.

@@ -2,10 +2,10 @@ import BrokerMetrics
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import KafkaReplication
 
 /// A node's startup options.
 public struct NodeOptions: Sendable {

@@ -1,10 +1,10 @@
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import KafkaReplication
 
 /// Starts a node: directories, metadata log, registration, partitions; in this order.
 ///

@@ -1,7 +1,7 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import KafkaReplication
 
 /// The disk work of a clean shutdown.
 struct NodeStop {

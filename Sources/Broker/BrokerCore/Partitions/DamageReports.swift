@@ -1,7 +1,7 @@
 import BrokerMetrics
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Logs and counts the damage that a node finds in its replicas, and the data that it sets aside.
 /// Any thread may use it, also while it holds a partition's lock.

@@ -1,5 +1,5 @@
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// Limits on how far syncs may lag behind appends when no response waits for them.
 public struct FlushPace: Sendable {

@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Makes the partitions of one log directory durable: small appends together through the journal,
 /// others by a flush of their own. Also schedules the journal's checkpoints (ADR 54).

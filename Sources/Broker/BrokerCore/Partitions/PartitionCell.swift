@@ -1,9 +1,9 @@
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A lock that the host of the broker logic provides: a real mutex in production, a no-op in
 /// simulation.

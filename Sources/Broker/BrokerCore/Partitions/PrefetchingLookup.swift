@@ -1,5 +1,5 @@
-import LogStorage
 import KafkaReplication
+import LogStorage
 
 extension PartitionCell {
     /// The maximum number of prefetches without progress. If memory is so scarce that the data is

@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import MetadataQuorum
-import KafkaReplication
 
 extension BrokerLoop {
     /// Routes a request to the active controller, on this node or another.

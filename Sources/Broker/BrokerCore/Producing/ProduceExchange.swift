@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A produce request and its response under construction.
 ///

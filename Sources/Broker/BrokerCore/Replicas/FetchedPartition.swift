@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A fetcher's state for one of its partitions.
 struct FetchedPartition {

@@ -1,6 +1,6 @@
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// A fetcher's side of its fetch session (KIP-227). It tracks the partitions that the leader has
 /// cached, so that a request lists only changes.

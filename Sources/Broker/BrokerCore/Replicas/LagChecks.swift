@@ -1,5 +1,5 @@
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// Checks the followers' lag (`replica.lag.time.max.ms`) for one event loop's share of the
 /// partitions that this node leads (ADR 48).

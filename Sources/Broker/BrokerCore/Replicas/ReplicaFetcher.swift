@@ -1,9 +1,9 @@
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Replicates some of this node's partitions from one leader: fetches records, appends them, and
 /// truncates records that the leader does not have.

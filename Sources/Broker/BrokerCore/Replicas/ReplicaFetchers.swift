@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The replica fetchers and lag checks of one event loop.
 final class ReplicaFetchers {

@@ -1,8 +1,8 @@
 import BrokerMetrics
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// One attempt to restart a follower's log after records that are in the remote store (KIP-405,
 /// KIP-1023). Used only on its fetcher's event loop.

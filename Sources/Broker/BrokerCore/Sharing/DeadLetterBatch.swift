@@ -1,8 +1,8 @@
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import SharePartitions
 
 /// Builds the batch for a group's dead-letter topic. It reads the source records, so it runs on an

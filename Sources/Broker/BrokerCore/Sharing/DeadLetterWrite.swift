@@ -1,12 +1,12 @@
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import SharePartitions
 
 /// The reason why dead letters were not written, with the remedy.

@@ -1,7 +1,7 @@
 import ClusterController
+import KafkaReplication
 import KafkaText
 import KafkaWire
-import KafkaReplication
 import SharePartitions
 
 /// One event loop's state for share fetches: the sessions that its connections have opened, cached

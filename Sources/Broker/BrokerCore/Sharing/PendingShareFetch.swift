@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import SharePartitions
 
 /// A ShareFetch request from the end of its acknowledgements to its response.

@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
-import KafkaReplication
 import SharePartitions
 
 /// The sender of a ShareFetch or ShareAcknowledge request, once it is authorized for its group.

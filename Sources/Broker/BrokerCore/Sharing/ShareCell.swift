@@ -1,6 +1,6 @@
 import KafkaCoordinators
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 import SharePartitions
 
 /// The `ShareLeader` of one share-partition, protected by a lock (ADR 39).

@@ -1,7 +1,7 @@
 import KafkaCoordinators
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import SharePartitions
 
 /// Runs the events of a `ShareCell` on one event loop, and performs their effects.

@@ -1,7 +1,7 @@
 import KafkaCoordinators
+import KafkaReplication
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import SharePartitions
 
 /// An action that a `ShareLeader` requests. Each case names the event that receives its result.

@@ -1,8 +1,8 @@
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import SharePartitions
 import ShareStatus
 

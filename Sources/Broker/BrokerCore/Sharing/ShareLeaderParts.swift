@@ -1,6 +1,6 @@
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 import SharePartitions
 
 /// One attempt of a fetch to acquire records of one share-partition.

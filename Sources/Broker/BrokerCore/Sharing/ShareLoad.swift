@@ -1,9 +1,9 @@
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import SharePartitions
 
 /// The stored state of a share-partition, with a start offset.

@@ -1,9 +1,9 @@
 import KafkaProtocol
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import SharePartitions
 
 /// The records of one partition in a ShareFetch response.

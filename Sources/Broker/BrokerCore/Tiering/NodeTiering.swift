@@ -1,7 +1,7 @@
 import BrokerMetrics
+import KafkaReplication
 import KafkaWire
 import RemoteLog
-import KafkaReplication
 
 /// A node's work with remote stores: uploads, expiry, downloads and the backup of the metadata.
 ///

@@ -1,7 +1,7 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import TierStatus
 
 extension BrokerView {

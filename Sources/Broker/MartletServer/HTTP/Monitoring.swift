@@ -1,13 +1,13 @@
 import BrokerCore
 import BrokerMetrics
-import MartletHTTPServer
 import Hummingbird
 import KafkaConfig
 import KafkaTLS
 import Logging
+import MartletHTTPClient
+import MartletHTTPServer
 import NIOCore
 import NIOPosix
-import MartletHTTPClient
 
 /// The OpenTelemetry collector to which a node periodically exports its metrics.
 public struct OTLPSettings: Sendable {

@@ -1,6 +1,6 @@
 import BrokerMetrics
-import NIOCore
 import MartletHTTPClient
+import NIOCore
 
 /// Periodically exports the node's metrics to an OpenTelemetry collector (`martlet.otlp.endpoint`).
 final class OTLPExporter: Sendable {

@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaText
 import KafkaWire
-import BlockingAdmin
 
 /// Checks of consumer groups and transactions.
 extension ClusterSnapshot {

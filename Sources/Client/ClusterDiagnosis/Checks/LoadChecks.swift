@@ -1,5 +1,5 @@
-import KafkaWire
 import BlockingAdmin
+import KafkaWire
 
 /// Checks of how load is distributed.
 extension ClusterSnapshot {

@@ -1,5 +1,5 @@
-import KafkaWire
 import BlockingAdmin
+import KafkaWire
 
 /// Checks of disks, clocks and processes.
 extension ClusterSnapshot {

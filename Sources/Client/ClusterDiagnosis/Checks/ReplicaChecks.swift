@@ -1,5 +1,5 @@
-import KafkaWire
 import BlockingAdmin
+import KafkaWire
 
 /// Checks of replicas that stay out of sync, and of which broker causes that.
 extension ClusterSnapshot {

@@ -1,8 +1,8 @@
+import BlockingAdmin
 import KafkaConfig
 import KafkaProtocol
 import KafkaText
 import MartletClient
-import BlockingAdmin
 
 /// Queries each broker's identity and configuration.
 struct BrokerQueries {

@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaText
 import MartletClient
-import BlockingAdmin
 
 /// Collects the certificates of a cluster: the one that each TLS listener presents, including those
 /// between nodes, and the others in the stores of the brokers whose metrics are available.

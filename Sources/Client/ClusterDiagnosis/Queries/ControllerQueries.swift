@@ -1,9 +1,9 @@
+import BlockingAdmin
 import KafkaProtocol
 import KafkaText
 import MartletClient
 import NIOCore
 import NIOPosix
-import BlockingAdmin
 
 /// Finds out which brokers reach an active controller.
 struct ControllerQueries {

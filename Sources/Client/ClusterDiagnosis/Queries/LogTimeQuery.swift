@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaText
 import MartletClient
-import BlockingAdmin
 
 /// Queries the brokers' HTTP listeners for the time at which a partition's high watermark passed an
 /// offset.

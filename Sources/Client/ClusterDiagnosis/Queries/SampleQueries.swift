@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaText
 import MartletClient
-import BlockingAdmin
 
 /// Samples the cluster's changing state: partitions, disks, groups and voters.
 struct SampleQueries {

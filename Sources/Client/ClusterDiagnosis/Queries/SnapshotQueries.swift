@@ -1,5 +1,5 @@
-import MartletClient
 import BlockingAdmin
+import MartletClient
 import TierQueries
 import TierStatus
 

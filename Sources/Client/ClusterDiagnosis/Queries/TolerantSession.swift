@@ -1,5 +1,5 @@
-import MartletClient
 import BlockingAdmin
+import MartletClient
 
 /// An admin session for `doctor` that continues after a failed query, and records the failure (a
 /// gap) so that the report can list the skipped checks.

@@ -1,6 +1,6 @@
-import KafkaText
 import KafkaProtocol
 import KafkaRecords
+import KafkaText
 import KafkaWire
 import LogStorage
 

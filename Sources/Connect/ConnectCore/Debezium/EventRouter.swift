@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 
 /// Debezium's transform for the outbox pattern. Each row inserted into the outbox table becomes a
 /// message in the topic that the row selects.

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 import SchemaLanguages
 
 /// Tracks a converter's schema registry lookups and caches their results.

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 
 /// Drops every record that it is applied to. A predicate selects the records.
 struct Filter: Transformation {

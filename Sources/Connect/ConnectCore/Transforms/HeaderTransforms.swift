@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 
 /// Copies or moves fields of the key or value into headers.
 struct HeaderFrom: PartTransformation {

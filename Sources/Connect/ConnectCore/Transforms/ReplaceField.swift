@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 
 /// Filters and renames fields.
 struct ReplaceField: PartTransformation {

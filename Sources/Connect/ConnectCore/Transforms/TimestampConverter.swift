@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 
 /// Converts timestamps between strings, Unix time and Connect's logical types.
 struct TimestampConverter: PartTransformation {

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaConfig
+import KafkaText
 
 /// Rewrites the topic of records whose topic matches a regular expression.
 struct RegexRouter: Transformation {

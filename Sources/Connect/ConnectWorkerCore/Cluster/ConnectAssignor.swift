@@ -1,5 +1,5 @@
-import KafkaText
 internal import ClientCore
+import KafkaText
 
 /// The leader's incremental cooperative assignor of connectors and tasks (KIP-415).
 ///

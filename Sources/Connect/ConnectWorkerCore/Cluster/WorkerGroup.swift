@@ -1,5 +1,5 @@
-import KafkaText
 package import ClientCore
+import KafkaText
 package import KafkaWire
 
 /// A worker's group state and the protocol payloads that it exchanges, independent of the requests

@@ -1,5 +1,5 @@
-import KafkaText
 public import ConnectCore
+import KafkaText
 
 /// Source offsets by connector and source partition, in Kafka Connect's storage format:
 /// `["connector",{"filename":"a.txt"}]` → `{"position":8}`.

@@ -1,5 +1,5 @@
-import KafkaText
 import ConnectCore
+import KafkaText
 
 /// A record of the `config.storage.topic` topic, in Kafka Connect's format.
 public enum ConfigRecord: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import KafkaText
 import ConnectCore
+import KafkaText
 
 /// The encoding of a session key in the config topic.
 extension SessionKey {

@@ -1,5 +1,5 @@
-import KafkaText
 import ConnectCore
+import KafkaText
 
 /// The status of a connector or task, with the worker that runs it.
 public struct AssignedStatus: Sendable, Equatable {

@@ -1,7 +1,7 @@
-import KafkaText
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
+import KafkaText
 import MartletHTTPClient
 
 /// Forwards requests that only another worker can handle. The leader decides what runs, and only

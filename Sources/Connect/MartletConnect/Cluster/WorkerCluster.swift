@@ -1,9 +1,9 @@
-import KafkaText
 import ClientCore
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 import Logging
 import MartletClient

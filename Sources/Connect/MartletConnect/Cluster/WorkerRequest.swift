@@ -3,8 +3,8 @@ import ConnectWorkerCore
 import KafkaTLS
 import KafkaText
 import MartletClient
-import NIOCore
 import MartletHTTPClient
+import NIOCore
 
 /// An HTTP request from one worker to another, sent over a new connection.
 struct WorkerRequest: Sendable {

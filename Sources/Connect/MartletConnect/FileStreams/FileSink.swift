@@ -1,6 +1,6 @@
-import KafkaText
 import ConnectCore
 import ConnectWorkerCore
+import KafkaText
 import Synchronization
 
 #if canImport(Glibc)

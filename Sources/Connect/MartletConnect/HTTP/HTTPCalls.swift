@@ -1,6 +1,6 @@
+import MartletHTTPClient
 import NIOCore
 import PooledHTTP
-import MartletHTTPClient
 
 /// An HTTP client with persistent connections, whose errors tell the worker whether to retry.
 ///

@@ -1,6 +1,6 @@
-import KafkaText
 import ConnectWorkerCore
 import Foundation
+import KafkaText
 import KafkaWire
 import Logging
 import MartletClient

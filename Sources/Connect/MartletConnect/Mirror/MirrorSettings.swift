@@ -1,7 +1,7 @@
 import ConnectCore
-import KafkaText
 import ConnectWorkerCore
 import KafkaConfig
+import KafkaText
 import Logging
 import MartletClient
 

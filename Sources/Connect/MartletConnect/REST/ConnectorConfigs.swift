@@ -1,8 +1,8 @@
-import KafkaText
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
 import KafkaConfig
+import KafkaText
 
 /// The endpoints that create and reconfigure connectors, and config validation.
 extension ConnectAPI {

@@ -1,10 +1,10 @@
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
-import MartletHTTPServer
 import Hummingbird
 import KafkaText
 import Logging
+import MartletHTTPServer
 import NIOCore
 import Synchronization
 

@@ -1,5 +1,5 @@
-import KafkaText
 import ConnectWorkerCore
+import KafkaText
 import MartletClient
 import Synchronization
 

@@ -1,9 +1,9 @@
-import KafkaTLS
-import KafkaText
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
 import KafkaConfig
+import KafkaTLS
+import KafkaText
 import Logging
 import Synchronization
 

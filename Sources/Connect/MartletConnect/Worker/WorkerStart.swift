@@ -1,13 +1,13 @@
 import ConnectWorkerCore
 import Foundation
-import MartletHTTPServer
 import KafkaConfig
 import KafkaTLS
 import KafkaText
 import Logging
 import MartletClient
-import NIOSSL
+import MartletHTTPServer
 import MartletSignals
+import NIOSSL
 import ServerTLS
 
 /// The startup steps common to standalone and distributed workers.

@@ -1,7 +1,7 @@
-import MartletHTTPServer
 import KafkaTLS
 public import MartletClient
 public import MartletConnect
+import MartletHTTPServer
 
 /// Listens for HTTP requests and produces a record for each. Uses the class name and configuration
 /// keys of Platformatory's connector.

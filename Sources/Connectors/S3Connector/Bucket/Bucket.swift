@@ -1,7 +1,7 @@
 import Foundation
 import MartletConnect
-import NIOCore
 import MartletObjectStore
+import NIOCore
 import PooledHTTP
 
 extension HTTPPool: HTTPTransport {}

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaRecords
+import KafkaText
 public import MartletConnect
 import MartletObjectStore
 

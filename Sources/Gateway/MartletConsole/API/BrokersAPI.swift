@@ -1,6 +1,6 @@
 import BlockingAdmin
-import KafkaText
 import Hummingbird
+import KafkaText
 import MartletClient
 import TierQueries
 

@@ -1,6 +1,6 @@
-import KafkaText
 import Hummingbird
 import KafkaConfig
+import KafkaText
 import MartletClient
 
 /// Routes for topic, broker and group configs, including the documentation of each key.

@@ -1,5 +1,5 @@
-import KafkaText
 import Hummingbird
+import KafkaText
 
 /// Routes for connectors and their tasks. They require a configured Connect worker.
 extension ConsoleAPI {

@@ -1,5 +1,5 @@
-import KafkaText
 import Hummingbird
+import KafkaText
 import RESTCore
 
 /// A parsed console API request.

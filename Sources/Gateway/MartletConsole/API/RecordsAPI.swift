@@ -1,6 +1,6 @@
 import ConsoleCore
-import KafkaText
 import Hummingbird
+import KafkaText
 import KafkaWire
 import MartletClient
 

@@ -2,10 +2,10 @@ import ConsoleCore
 import Foundation
 import Hummingbird
 import KafkaText
+import MartletRegistry
 import RESTCore
 import RegistryService
 import SchemaLanguages
-import MartletRegistry
 
 /// Routes for the registry's subjects, and for encoding keys and values.
 extension ConsoleAPI {

@@ -1,5 +1,5 @@
-import KafkaText
 import Hummingbird
+import KafkaText
 import MartletClient
 
 /// Routes for topics and their partitions.

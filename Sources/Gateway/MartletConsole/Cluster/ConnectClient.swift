@@ -1,7 +1,7 @@
 import KafkaText
 import MartletClient
-import NIOCore
 import MartletHTTPClient
+import NIOCore
 
 /// A client for a Connect worker's REST API. It opens one connection per request.
 struct ConnectClient: Sendable {

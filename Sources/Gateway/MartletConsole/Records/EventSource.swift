@@ -1,5 +1,5 @@
-import KafkaText
 import Hummingbird
+import KafkaText
 import NIOCore
 
 /// A stream of server-sent events that lasts until the browser disconnects.

@@ -1,8 +1,8 @@
 import ConsoleCore
 import MartletClient
+import MartletRegistry
 import RegistryService
 import SchemaLanguages
-import MartletRegistry
 import Synchronization
 
 /// Returns the schema registry as the console's user may use it, and starts it if necessary.

@@ -1,7 +1,7 @@
-import KafkaTLS
-import KafkaText
 import ClientCore
 import Hummingbird
+import KafkaTLS
+import KafkaText
 import Logging
 import MartletClient
 import RESTCore

@@ -1,9 +1,9 @@
 import ClientCore
 import KafkaText
+import MartletRegistry
 import RESTCore
 import RegistryService
 import SchemaLanguages
-import MartletRegistry
 
 /// Encodes and decodes keys and values with the schemas in the gateway's registry.
 struct SchemaRecords: Sendable {

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaSecurity
+import KafkaText
 
 /// The v3 routes for the cluster, brokers, configs and ACLs.
 extension Route {

@@ -1,5 +1,5 @@
-import KafkaText
 import KafkaSecurity
+import KafkaText
 
 /// The data for the routes' examples, built by the same code as real responses.
 enum Example {

@@ -1,6 +1,6 @@
-public import KafkaText
 public import ClientCore
 import KafkaProtocol
+public import KafkaText
 
 /// An error response, with the codes that REST Proxy clients expect.
 public struct RESTError: Error, Sendable, Equatable {

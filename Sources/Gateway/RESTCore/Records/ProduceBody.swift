@@ -1,5 +1,5 @@
-import KafkaText
 public import ClientCore
+import KafkaText
 
 /// The parsed body of a v2 produce request: `{"records":[{"key":…,"value":…,"partition":…}]}`.
 public struct ProduceBody: Sendable {

@@ -1,5 +1,5 @@
-import KafkaText
 public import ClientCore
+import KafkaText
 
 /// Encodes the responses to produce requests.
 public enum ProduceReply {

@@ -1,7 +1,7 @@
-import KafkaText
 public import ClientCore
 import KafkaRecords
 import KafkaSecurity
+import KafkaText
 
 /// A record in the v3 format:
 /// `{"partition_id":0,"headers":[…],"key":{"type":"STRING","data":"…"},"value":{…}}`.

@@ -1,5 +1,5 @@
-public import KafkaText
 public import KafkaSecurity
+public import KafkaText
 
 /// An ACL, or an ACL filter in which nil matches anything.
 public struct ACLFields: Sendable, Equatable {

@@ -1,8 +1,8 @@
 import BrokerCore
 import ClusterController
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Inspects the nodes' internal state. Their views of each other must be consistent at all times,
 /// and their replicas must be identical after healing.

@@ -1,8 +1,8 @@
 import ClusterController
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Dumps each node's replica of a partition, for debugging a failed seed.
 enum LogDump {

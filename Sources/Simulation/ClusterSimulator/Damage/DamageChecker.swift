@@ -1,9 +1,9 @@
 import BrokerCore
 import ClusterController
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Checks that the victim's damage destroys no record on other nodes, and determines which of the
 /// usual checks the damage invalidates.

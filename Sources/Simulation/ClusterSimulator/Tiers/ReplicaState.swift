@@ -1,7 +1,7 @@
 import BrokerCore
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A replica's offsets and epochs at one instant.
 struct ReplicaState: CustomStringConvertible {

@@ -1,12 +1,12 @@
 import BrokerCore
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
-import KafkaReplication
 
 /// One process of a node. Runs the production cores, with scheduler events in place of threads.
 final class NodeProcess {

@@ -1,7 +1,7 @@
 import BrokerCore
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The flush and checkpoint threads of one process, for all of its log directories.
 ///

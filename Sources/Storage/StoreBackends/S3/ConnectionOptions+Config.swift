@@ -2,9 +2,9 @@ import KafkaConfig
 import KafkaCredentials
 import KafkaSASL
 import KafkaTLS
+import MartletObjectStore
 import NIOCore
 import NIOSSL
-import MartletObjectStore
 
 extension ConnectionOptions {
     /// Reads the timeout and the certificate authorities from the config. The proxy is that of the

@@ -1,8 +1,8 @@
 import LogStorage
-import NIOCore
-import MartletObjectStore
-import RemoteLog
 import MartletHTTPClient
+import MartletObjectStore
+import NIOCore
+import RemoteLog
 import Synchronization
 
 /// Verifies that a response contains exactly the requested bytes of an object, and writes them to

@@ -1,8 +1,8 @@
 import KafkaConfig
 import KafkaText
+import MartletHTTPClient
 import MartletObjectStore
 import RemoteLog
-import MartletHTTPClient
 
 /// How a store reaches its bucket.
 struct S3Options: Sendable {

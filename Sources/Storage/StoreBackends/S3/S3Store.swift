@@ -1,8 +1,8 @@
 import KafkaText
 import LogStorage
+import MartletHTTPClient
 import MartletObjectStore
 import RemoteLog
-import MartletHTTPClient
 
 /// A remote store in a bucket of Amazon S3 or a compatible service.
 ///

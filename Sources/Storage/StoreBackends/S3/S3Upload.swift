@@ -3,10 +3,10 @@ import Glibc
 import KafkaRecords
 import KafkaText
 import LogStorage
-import NIOCore
-import MartletObjectStore
-import RemoteLog
 import MartletHTTPClient
+import MartletObjectStore
+import NIOCore
+import RemoteLog
 
 /// The body of a PUT request. Its files are read twice, for the checksum and to be sent, and at
 /// most one chunk of them is in memory.

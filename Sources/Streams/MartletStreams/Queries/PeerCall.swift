@@ -1,8 +1,8 @@
 import ClientCore
 import KafkaSASL
 import KafkaText
-import NIOCore
 import MartletHTTPClient
+import NIOCore
 import StreamsCore
 
 /// A client for another instance. The path names the target; request and response bodies are

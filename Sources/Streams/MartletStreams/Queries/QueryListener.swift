@@ -1,9 +1,9 @@
-import MartletHTTPServer
 import Hummingbird
 import KafkaSASL
 import KafkaTLS
 import KafkaText
 import Logging
+import MartletHTTPServer
 import NIOCore
 import StreamsCore
 

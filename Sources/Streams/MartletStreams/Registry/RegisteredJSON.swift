@@ -1,7 +1,7 @@
 import Foundation
 import KafkaText
-import MartletTopology
 import MartletRegistryClient
+import MartletTopology
 import SchemaLanguages
 public import StreamsCore
 

@@ -2,9 +2,9 @@ public import ClientCore
 public import KafkaSASL
 import KafkaText
 import MartletClient
-import NIOCore
-import MartletRegistryClient
 import MartletHTTPClient
+import MartletRegistryClient
+import NIOCore
 
 /// The connection settings for a schema registry: Martlet's (`martlet gateway`), Confluent's, or
 /// any other with the same API.

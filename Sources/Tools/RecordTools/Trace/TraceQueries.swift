@@ -1,5 +1,5 @@
-import KafkaCoordinators
 import ClusterDiagnosis
+import KafkaCoordinators
 import KafkaRecords
 import MartletClient
 import ToolSupport

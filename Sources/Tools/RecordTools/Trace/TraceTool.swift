@@ -1,5 +1,5 @@
-import MartletDoctor
 import MartletClient
+import MartletDoctor
 import ToolSupport
 
 /// `martlet trace`: shows the information that nodes still have about one record.

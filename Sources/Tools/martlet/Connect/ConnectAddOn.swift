@@ -1,8 +1,8 @@
 import BrokerCore
-import MartletHTTPServer
 import KafkaConfig
 import Logging
 import MartletConnect
+import MartletHTTPServer
 import MartletServer
 import Supervision
 import ToolSupport

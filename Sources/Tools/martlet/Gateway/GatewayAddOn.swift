@@ -1,11 +1,11 @@
 import BrokerCore
 import CProcessCalls
-import MartletHTTPServer
 import KafkaConfig
 import KafkaTLS
 import KafkaText
 import Logging
 import MartletGateway
+import MartletHTTPServer
 import MartletServer
 import RESTCore
 import ServerTLS

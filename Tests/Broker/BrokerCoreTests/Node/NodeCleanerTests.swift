@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import Testing
 
 @testable import BrokerCore

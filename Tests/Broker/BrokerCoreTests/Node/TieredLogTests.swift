@@ -1,10 +1,10 @@
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import Testing
 
 @testable import BrokerCore

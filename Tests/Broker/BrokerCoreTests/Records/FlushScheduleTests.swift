@@ -1,7 +1,7 @@
 import BrokerCore
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import Testing
 
 /// Tests when partitions are flushed, in virtual time.

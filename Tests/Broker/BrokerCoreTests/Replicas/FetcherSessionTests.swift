@@ -1,6 +1,6 @@
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 import Testing
 
 @testable import BrokerCore

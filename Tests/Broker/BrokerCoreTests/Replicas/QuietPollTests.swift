@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -1,8 +1,8 @@
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 import Testing
 
 @testable import BrokerCore

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaRecords
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 import ShareStatus
 import Testing
 

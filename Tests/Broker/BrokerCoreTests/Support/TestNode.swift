@@ -1,11 +1,11 @@
 import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
+import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import Synchronization
 
 @testable import BrokerCore

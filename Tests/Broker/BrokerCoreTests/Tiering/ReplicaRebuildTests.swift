@@ -1,8 +1,8 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 import Testing
 import TierStatus
 

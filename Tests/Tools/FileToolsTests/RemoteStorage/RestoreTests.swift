@@ -1,6 +1,6 @@
 import ClusterController
-import KafkaCoordinators
 import Foundation
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire

@@ -1,6 +1,6 @@
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 extension API {
     static let alterReplicaLogDirs = API(

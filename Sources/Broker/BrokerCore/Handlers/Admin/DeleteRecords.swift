@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 extension API {
     static let deleteRecords = API(DeleteRecordsRequest.self, needs: .named((.delete, .topic))) {

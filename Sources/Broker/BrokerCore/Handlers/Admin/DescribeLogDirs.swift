@@ -1,7 +1,7 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaText
 import KafkaWire
-import KafkaReplication
 
 extension API {
     static let describeLogDirs = API(DescribeLogDirsRequest.self, needsOfCluster: .describe) {

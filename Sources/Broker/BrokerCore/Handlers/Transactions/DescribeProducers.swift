@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 extension API {
     static let describeProducers = API(

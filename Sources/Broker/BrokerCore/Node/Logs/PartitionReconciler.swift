@@ -1,10 +1,10 @@
 import BrokerMetrics
 import ClusterController
 import KafkaConfig
+import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Reconciles this node's replicas with the committed metadata: sets their roles and configs, and
 /// queues the creation and removal of their logs.

@@ -1,8 +1,8 @@
 import BrokerMetrics
 import ClusterController
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Decides which of the logs found at startup are opened, and detects replicas that lost records.
 final class PartitionStartup {

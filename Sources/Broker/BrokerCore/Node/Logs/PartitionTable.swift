@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The partitions that this node holds, and their roles according to the image.
 ///

@@ -1,9 +1,9 @@
 import BrokerMetrics
 import ClusterController
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Why a replica leaves this node, which determines what happens to its files.
 enum RemovalCause: Sendable {

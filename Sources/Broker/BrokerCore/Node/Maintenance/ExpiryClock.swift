@@ -1,8 +1,8 @@
 import BrokerMetrics
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The time by which a node deletes expired data. It is never ahead of the wall clock, and does not
 /// follow a wall clock that is ahead on this node alone (ADR 51).

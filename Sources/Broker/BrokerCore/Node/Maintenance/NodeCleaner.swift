@@ -1,8 +1,8 @@
 import ClusterController
 import KafkaConfig
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// Compacts the node's logs, or its share of them, the dirtiest first, one at a time.
 ///

@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// A node's periodic tasks: checkpoints, retention, producer expiry and file deletion.
 ///

@@ -1,6 +1,6 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
-import KafkaReplication
 
 /// The conditions under which maintenance has work although no new event arrives. Each takes the
 /// lock of every partition.

@@ -1,9 +1,9 @@
 import BrokerMetrics
 import DequeModule
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import MetadataQuorum
-import KafkaReplication
 
 /// Connects this node's member of the metadata quorum to the other members, and passes on its
 /// commits and leadership changes in order.

@@ -1,7 +1,7 @@
 import BrokerMetrics
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaSecurity
 import KafkaWire
 import MetadataQuorum

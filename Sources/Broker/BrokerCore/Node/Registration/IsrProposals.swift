@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaProtocol
-import KafkaWire
 import KafkaReplication
+import KafkaWire
 
 /// The ISR changes that this node's leaders propose to the controller. They are batched into
 /// AlterPartition requests, with one request in flight at a time.

@@ -1,8 +1,8 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// Downloads the remote records that fetches and lookups wait for (ADR 45).
 ///

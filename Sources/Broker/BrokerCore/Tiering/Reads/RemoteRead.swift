@@ -1,8 +1,8 @@
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// An event loop's request for the records at an offset below a partition's local start.
 struct RemoteRead: Sendable {

@@ -1,8 +1,8 @@
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// Appends records from the store to a follower's log, as if the leader had sent them.
 ///

@@ -1,9 +1,9 @@
 import BrokerMetrics
 import KafkaConfig
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// Polls the source of one read-only partition, and applies the result to the replica.
 final class SourcePoller {

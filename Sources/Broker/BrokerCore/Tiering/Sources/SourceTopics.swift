@@ -1,10 +1,10 @@
 import BrokerMetrics
 import ClusterController
 import KafkaConfig
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// Follows the catalogs of read-only topics in another cluster's store, which it never writes.
 ///

@@ -1,7 +1,7 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// One replica's knowledge of the store. It alone sets `cell.remote` and the log's uploaded end
 /// from the partition's catalogs.

@@ -1,8 +1,8 @@
 import BrokerMetrics
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// The state of a leader's log at one instant.
 struct LeaderLogState: Sendable {

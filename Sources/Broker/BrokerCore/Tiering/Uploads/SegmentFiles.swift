@@ -1,7 +1,7 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// The open files of a closed segment.
 struct SegmentFiles: Sendable {

@@ -1,7 +1,7 @@
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// The upload of one closed segment, under a key that is never used again.
 ///

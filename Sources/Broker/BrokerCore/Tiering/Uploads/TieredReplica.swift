@@ -1,8 +1,8 @@
 import ClusterController
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import RemoteLog
-import KafkaReplication
 
 /// Surveys one tiered replica periodically, and runs the work of its role.
 ///

@@ -1,6 +1,6 @@
-import KafkaText
 import ClientCore
 import KafkaSecurity
+import KafkaText
 import KafkaWire
 import MartletClient
 import RESTCore

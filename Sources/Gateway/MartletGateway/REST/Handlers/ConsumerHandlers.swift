@@ -1,6 +1,6 @@
-import KafkaText
 import ClientCore
 import Foundation
+import KafkaText
 import KafkaWire
 import RESTCore
 

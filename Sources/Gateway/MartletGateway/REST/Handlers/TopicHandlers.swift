@@ -1,5 +1,5 @@
-import KafkaText
 import ClientCore
+import KafkaText
 import KafkaWire
 import MartletClient
 import RESTCore

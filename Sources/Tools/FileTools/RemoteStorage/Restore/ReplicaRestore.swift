@@ -1,6 +1,6 @@
 import ClusterController
-import KafkaCoordinators
 import KafkaConfig
+import KafkaCoordinators
 import KafkaRecords
 import KafkaWire
 import LogStorage
