@@ -170,7 +170,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("workloads", nargs="*", default=["*"], help="names or patterns; default: all")
     parser.add_argument("--servers", nargs="+", choices=SERVERS, help="default: all that are available")
     parser.add_argument("--baseline", type=os.path.abspath, help="another Martlet binary, run with its defaults")
-    parser.add_argument("--rounds", type=int, help="default: 3, or 1 for `long`")
+    parser.add_argument("--rounds", type=int, help="the default depends on the workload")
     parser.add_argument("--seconds", type=float, help="of a turn; the default depends on the workload")
     parser.add_argument("--warm-up", type=float, default=48,
                         help="the most seconds for a new Kafka node (default: 48);\n"

@@ -50,5 +50,6 @@ LOADS = {
     "cluster-100": Load("3 nodes, 100 partitions, 3,000/s", rate=3000, nodes=3),
     "end-to-end": Load("3 nodes, 100 partitions, 1,000/s, `linger.ms=0`, to the consumer", rate=1000, nodes=3,
                        end_to_end=True, settings={"linger.ms": "0"}),
-    "cluster-1000": Load("3 nodes, 1,000 partitions, 3,000/s", 1000, rate=3000, nodes=3),
+    # The disk is still writing the new partitions during the first seconds.
+    "cluster-1000": Load("3 nodes, 1,000 partitions, 3,000/s", 1000, rate=3000, nodes=3, seconds=10, rounds=5),
 }
