@@ -51,8 +51,10 @@ class Faults:
         node.spawn_again()
 
     def kill_the_controller(self):
-        number = wait_for(self.cluster.controller, "controller")
-        self.kill(self.cluster.node(number))
+        # Ask a broker, because the controllers' listeners may require a certificate.
+        command = [BINARY, "metadata-quorum", "--bootstrap-server", self.cluster.bootstrap, "describe", "--status"]
+        status = subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout.split()
+        self.kill(self.cluster.node(int(status[status.index("LeaderId:") + 1])))
 
     def pause(self):
         node = self.any_node()
