@@ -186,6 +186,19 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case inferredStart = "inferred-start"
     /// Time-based retention trusts one node's wall clock.
     case trustedClock = "trusted-clock"
+    // Healing
+    /// The scrubber does not compare the checksums of batches.
+    case blindScrub = "blind-scrub"
+    /// A repair installs its copy although it lacks some of the damaged range.
+    case partialRepair = "partial-repair"
+    /// An election that compares logs picks the shortest.
+    case electedShortest = "elected-shortest"
+    /// An election that compares logs proceeds with too few replicas.
+    case hastyElection = "hasty-election"
+    /// A leader whose disk has stalled keeps its partitions.
+    case ignoredStall = "ignored-stall"
+    /// A directory that was full keeps rejecting writes after space is freed.
+    case foreverFull = "forever-full"
     // Connections
     /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"

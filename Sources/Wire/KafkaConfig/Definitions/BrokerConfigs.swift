@@ -3,7 +3,7 @@ public enum BrokerConfigs {
     /// Every key, including internal and dynamic-only ones.
     public static let all: [ConfigDefinition] =
         node + network + log + replication + groups + shareGroups + transactions + tieredStorage
-        + quotas + security + sasl + martlet + remoteStore
+        + quotas + security + sasl + martlet + healing + remoteStore
 
     private static let byName = ConfigTable(all)
 
@@ -25,6 +25,7 @@ public enum BrokerConfigs {
     public static let dynamicOnly = [
         "leader.replication.throttled.rate", "follower.replication.throttled.rate",
         "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
+        "martlet.repair.accepted.loss", "martlet.scrub.request",
         "replica.alter.log.dirs.io.max.bytes.per.second",
     ]
 

@@ -196,6 +196,8 @@ extension ConfigKey<Int64> {
     public static var logSegmentBytes: Self { Self("log.segment.bytes") }
     public static var logSegmentDeleteDelayMs: Self { Self("log.segment.delete.delay.ms") }
     public static var martletConnectMemoryMax: Self { Self("martlet.connect.memory.max") }
+    public static var martletDiskMinFreeBytes: Self { Self("martlet.disk.min.free.bytes") }
+    public static var martletDiskStallMs: Self { Self("martlet.disk.stall.ms") }
     public static var martletFastFailoverMs: Self { Self("martlet.fast.failover.ms") }
     public static var martletFlushIntervalBytes: Self { Self("martlet.flush.interval.bytes") }
     public static var martletFlushIntervalMs: Self { Self("martlet.flush.interval.ms") }
@@ -209,6 +211,8 @@ extension ConfigKey<Int64> {
     public static var martletRemoteS3TimeoutMs: Self { Self("martlet.remote.s3.timeout.ms") }
     public static var martletRemoteSourcePollMs: Self { Self("martlet.remote.source.poll.ms") }
     public static var martletRemoteUploadIntervalMs: Self { Self("martlet.remote.upload.interval.ms") }
+    public static var martletScrubBytesPerSecond: Self { Self("martlet.scrub.bytes.per.second") }
+    public static var martletScrubIntervalMs: Self { Self("martlet.scrub.interval.ms") }
     public static var martletShareDelayMaxMs: Self { Self("martlet.share.delay.max.ms") }
     public static var martletShareDelayMs: Self { Self("martlet.share.delay.ms") }
     public static var martletShareLookAheadRecords: Self { Self("martlet.share.look.ahead.records") }
@@ -412,6 +416,7 @@ extension ConfigKey<String> {
     public static var martletRemoteSourceTopic: Self { Self("martlet.remote.source.topic") }
     public static var martletRemoteStorage: Self { Self("martlet.remote.storage") }
     public static var martletSchemaCompatibilityLevel: Self { Self("martlet.schema.compatibility.level") }
+    public static var martletScrubRequest: Self { Self("martlet.scrub.request") }
     public static var martletShareOrder: Self { Self("martlet.share.order") }
     public static var maxConnectionsPerIPOverrides: Self { Self("max.connections.per.ip.overrides") }
     public static var messageTimestampType: Self { Self("message.timestamp.type") }
@@ -516,4 +521,5 @@ extension ConfigKey<[String]?> {
     public static var logDirs: Self { Self("log.dirs") }
     public static var martletGatewayAllowedOrigins: Self { Self("martlet.gateway.allowed.origins") }
     public static var martletInternalTopics: Self { Self("martlet.internal.topics") }
+    public static var martletRepairAcceptedLoss: Self { Self("martlet.repair.accepted.loss") }
 }
