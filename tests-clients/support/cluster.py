@@ -11,6 +11,7 @@ import time
 
 import wire
 from fault_proxy import FaultProxy
+from gray_faults import GrayFaults
 from martlet_server import BINARY, Server, free_port, wait_for
 
 CLUSTER_ID = "bWFydGxldC1jbHVzdGVyMQ"
@@ -64,6 +65,8 @@ class Node(Server):
         if cluster.proxied:
             self.proxies = [FaultProxy(self.port), FaultProxy(self.controller_port)]
             self.advertised, self.advertised_controller = (proxy.port for proxy in self.proxies)
+            self.broker_proxy, self.controller_proxy = self.proxies
+        self.faults = GrayFaults(self, number) if cluster.gray else None
 
     def write_config(self, settings={}):
         """With everything that the command line would override."""
@@ -165,7 +168,7 @@ class Node(Server):
 class Cluster:
     """Nodes with a static quorum, or one of changing voters that begins with node 1 (`dynamic`):
     `size` combined ones unless `roles` has `process.roles` of each; `proxied` ones can be cut off;
-    those whose numbers `apache` has are Apache Kafka's."""
+    those whose numbers `apache` has are Apache Kafka's; `gray` ones have `faults`."""
 
     node_type = Node
     # The security settings that librdkafka and the Java programs need.
@@ -173,8 +176,9 @@ class Cluster:
     java_settings = []
 
     def __init__(
-            self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), **settings):
-        self.dynamic = dynamic
+            self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), gray=False,
+            **settings):
+        self.dynamic, self.gray = dynamic, gray
         self.apache = apache
         self.quorum_key = f"controller.quorum.{'bootstrap.servers' if dynamic else 'voters'}"
         self.roles = roles or ["broker,controller"] * size

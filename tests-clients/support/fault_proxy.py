@@ -1,4 +1,5 @@
-"""A TCP proxy that cuts connections: of everybody, or of one node, told by its client id."""
+"""A TCP proxy that cuts or stalls all connections, or those of one node, which it identifies by
+its source address or its client id."""
 
 import selectors
 import socket
@@ -6,6 +7,7 @@ import struct
 import threading
 
 CHUNK = 1 << 16
+NODE_NETWORK = "127.0.1."
 
 
 class FaultProxy:
@@ -19,6 +21,8 @@ class FaultProxy:
         self.links = {}  # socket -> its other end
         self.senders = {}  # the client's socket -> its client id
         self.everybody, self.refused = False, set()
+        self.limits = {}  # client id -> the size above which its traffic is held
+        self.held = {}  # socket -> the bytes read from it; empty for the end of the stream
         self.selector = selectors.DefaultSelector()
         self.selector.register(self.listener, selectors.EVENT_READ)
         self.wake, self.woken = socket.socketpair()
@@ -38,9 +42,21 @@ class FaultProxy:
                 self.refused.add(client_id(node))
         self.wake.send(b"x")
 
-    def heal(self):
+    def hold(self, node, above=0):
+        """Stalls a node's connections at their first read of more than `above` bytes. As with TCP,
+        the bytes arrive after `heal`."""
         with self.lock:
-            self.everybody, self.refused = False, set()
+            self.limits[client_id(node)] = above
+
+    def heal(self, node=None):
+        """Ends all faults, or those of one node."""
+        with self.lock:
+            if node is None:
+                self.everybody, self.refused, self.limits = False, set(), {}
+            else:
+                self.refused.discard(client_id(node))
+                self.limits.pop(client_id(node), None)
+        self.wake.send(b"x")
 
     def close(self):
         self.closing = True
@@ -58,6 +74,7 @@ class FaultProxy:
                 elif key.fileobj is self.woken:
                     self.woken.recv(CHUNK)
                     self.break_links()
+                    self.release()
                 elif key.fileobj in self.links:
                     self.forward(key.fileobj)
         for end in list(self.links):
@@ -68,8 +85,9 @@ class FaultProxy:
             return self.everybody or sender in self.refused
 
     def accept(self):
-        client, _ = self.listener.accept()
-        if self.is_cut(None):
+        client, (host, _) = self.listener.accept()
+        sender = client_id(host.removeprefix(NODE_NETWORK)) if NODE_NETWORK in host else None
+        if self.is_cut(sender):
             return reset(client)
         try:
             server = socket.create_connection(("127.0.0.1", self.target), timeout=1)
@@ -80,19 +98,37 @@ class FaultProxy:
             one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             self.links[one] = other
             self.selector.register(one, selectors.EVENT_READ)
-        self.senders[client] = None
+        self.senders[client] = sender
 
     def forward(self, end):
         try:
             data = end.recv(CHUNK)
         except OSError:
             data = b""
-        if not data:
-            return self.drop(end, broken=False)
         if end in self.senders and self.senders[end] is None:
             self.senders[end] = sender_of(data)
             if self.is_cut(self.senders[end]):
                 return self.drop(end)
+        if self.is_held(end, data):
+            self.held[end] = data
+            self.selector.unregister(end)
+        else:
+            self.deliver(end, data)
+
+    def is_held(self, end, data):
+        sender = self.senders.get(end) or self.senders.get(self.links[end])
+        with self.lock:
+            return max(1, len(data)) > self.limits.get(sender, CHUNK)
+
+    def release(self):
+        for end, data in list(self.held.items()):
+            if end in self.held and not self.is_held(end, data):
+                self.selector.register(end, selectors.EVENT_READ)
+                self.deliver(end, self.held.pop(end))
+
+    def deliver(self, end, data):
+        if not data:
+            return self.drop(end, broken=False)
         try:
             self.links[end].sendall(data)
         except OSError:
@@ -109,9 +145,15 @@ class FaultProxy:
             return
         self.links.pop(other, None)
         for one in (end, other):
-            self.selector.unregister(one)
+            if self.held.pop(one, None) is None:
+                self.selector.unregister(one)
             self.senders.pop(one, None)
             reset(one) if broken else one.close()
+
+
+def source_address(node):
+    """Returns the loopback address from which a node with gray faults connects."""
+    return f"{NODE_NETWORK}{node}"
 
 
 def client_id(node):

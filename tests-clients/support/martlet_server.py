@@ -74,6 +74,8 @@ class Server:
     orderly_exit = 0
     # The security settings that librdkafka needs.
     client_settings = {}
+    # The environment variables that gray_faults.py needs.
+    fault_variables = {}
 
     def __init__(self, folder, port=None, **overrides):
         self.folder = pathlib.Path(folder)
@@ -100,7 +102,7 @@ class Server:
         with open(self.output, "ab") as output:
             self.process = subprocess.Popen(
                 self.command(), stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                cwd=self.folder)
+                cwd=self.folder, env=os.environ | self.fault_variables)
 
     def start(self, seconds=30.0):
         """Starts the node; returns the seconds until it answered ApiVersions."""
