@@ -71,6 +71,19 @@ import Testing
         #expect(try closed.open().texts() == closed.records)
     }
 
+    @Test(arguments: [2, LogManifest.maxDifferences, LogManifest.maxDifferences + 1])
+    func combinesTwoDamagedCopies(flips: Int) throws {
+        let files = try ClosedLog().files
+        for (side, name) in [LogManifest.name, LogManifest.copyName].enumerated() {
+            var bytes = Array(Self.sample.utf8)
+            for flip in stride(from: side, to: flips, by: 2) { bytes[10 + flip * 7] ^= 1 }
+            try files.replaceFile("\(TestLog.directory)/\(name.text)", with: bytes)
+        }
+        let (manifest, skipped) = try LogManifest.read(in: TestLog.directory, files)
+        let expected = flips > LogManifest.maxDifferences ? nil : Array(Self.sample.utf8)
+        #expect(manifest?.bytes == expected && skipped.count == 2)
+    }
+
     @Test func copyStandsInForAMissingManifest() throws {
         let closed = try ClosedLog(compacted: true)
         try closed.files.remove(Self.path)

@@ -100,23 +100,43 @@ extension LogManifest {
     }
 
     /// Returns the first intact copy in a partition directory, and why earlier ones were skipped.
+    /// Two damaged copies are combined if possible.
     static func read(
         in directory: String, _ fileSystem: any FileSystem
     ) throws(FileError) -> (manifest: Self?, skipped: [String]) {
         var skipped: [String] = []
+        var copies: [[UInt8]] = []
         for name in [name, copyName] {
             let path = SmallFile.path(directory, name.text)
             do throws(LogDirectoryError) {
                 guard let bytes = try SmallFile.read(path, in: fileSystem) else {
                     throw .corrupt(path: path, reason: "the file is missing")
                 }
+                copies.append(bytes)
                 return (try parse(bytes, path: path), skipped)
             } catch {
                 if case .io(let cause) = error { throw cause }
                 skipped.append(error.description)
             }
         }
-        return (nil, skipped)
+        return (copies.count == 2 ? combine(copies[0], copies[1]) : nil, skipped)
+    }
+
+    /// The number of bytes in which two damaged copies may differ and still be combined.
+    static let maxDifferences = 8
+
+    /// Returns the manifest that has each byte from either copy and a matching checksum, if any.
+    private static func combine(_ first: [UInt8], _ second: [UInt8]) -> Self? {
+        let differences = (0..<min(first.count, second.count)).filter { first[$0] != second[$0] }
+        guard differences.count <= maxDifferences else { return nil }
+        var bytes = first.count < second.count ? second : first
+        for choice in 0..<1 << differences.count {
+            for (bit, index) in differences.enumerated() {
+                bytes[index] = choice >> bit & 1 == 0 ? first[index] : second[index]
+            }
+            if let manifest = try? parse(bytes, path: "") { return manifest }
+        }
+        return nil
     }
 
     private mutating func apply(_ fields: [Substring]) -> Bool {
