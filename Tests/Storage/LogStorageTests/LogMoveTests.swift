@@ -82,6 +82,22 @@ import Testing
         #expect(try copy.texts().values.compactMap(\.value).sorted() == ["a0", "a1", "a2", "a3"])
     }
 
+    @Test(arguments: [0, 1], [false, true])
+    func restartsACopyThatLostASegment(lost: Int, hasManifest: Bool) throws {
+        let (files, log) = try filled(records: 30)
+        let first = LogMove(of: log, to: try Self.open(files, log))
+        while first.stage == .copying { try Self.step(first, log, files) }
+        log.endMoving()
+        try files.remove(first.copy.segments[lost].path(.log))
+        if !hasManifest { try LogManifest.remove(in: Self.future, files) }
+        let copy = try PartitionLog.open(
+            directory: Self.future, topicPartition: TestLog.partition, topicID: nil,
+            config: TestLog.config, fileSystem: files, recoveryPoint: log.logEndOffset,
+            logStartOffset: .zero, cleanShutdown: false, now: 1000)
+        try finish(LogMove(of: log, to: copy), log, files)
+        #expect(copy.logStartOffset == .zero && copy.knownDamage == [])
+    }
+
     @Test func flushesDoNotCountWhileTheCopyLacksThem() throws {
         let files = try TestLog.fileSystem()
         try files.createDirectory("/other")
@@ -164,6 +180,7 @@ import Testing
             // Bytes have no padding.
             _ = try unsafe copy.appendReplicated(batch.bytes.span.bytes)
         }
+        try copy.flush()
         files.fail(.init(operation: "read", prefix: Self.future))
         let move = LogMove(of: log, to: copy)
         files.fail(nil)
@@ -188,6 +205,7 @@ import Testing
             _ = try unsafe copy.appendReplicated(batch.bytes.span.bytes)
         }
         try copy.append(try testBatch([TestRecord("k", "b")]), epoch: 2)
+        try copy.flush()
         let move = LogMove(of: log, to: copy)
         guard case .truncate(to: Offset(2)) = try move.next(log) else {
             Issue.record("\(try move.next(log))")

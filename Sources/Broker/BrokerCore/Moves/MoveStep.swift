@@ -72,8 +72,9 @@ struct MoveStep {
 
     private func copy() throws(Stop) -> Int? {
         let action = try locked { replica throws(LogMoveError) in try move.log.next(replica.log) }
-        if case .truncate(let end) = action {
-            try lowerRecoveryPoint(to: end)
+        switch action {
+        case .truncate(let end), .restart(let end): try lowerRecoveryPoint(to: end)
+        default: break
         }
         do throws(LogMoveError) {
             try move.log.perform(action, now: now)

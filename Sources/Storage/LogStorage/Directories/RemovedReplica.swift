@@ -13,7 +13,12 @@ package enum RemovedReplica {
     /// - Returns: The path of the `-stray` directory, if any.
     static func delete(_ path: String, _ fileSystem: any FileSystem) throws(FileError) -> String? {
         let suffix = PartitionDirectoryName.Role.delete.rawValue
-        let names = try path.hasSuffix(suffix) ? fileSystem.list(path) : []
+        var names: [String] = []
+        if path.hasSuffix(suffix) {
+            // Otherwise a power failure could bring back a part of the log under its former name.
+            try fileSystem.syncDirectory(SmallFile.parent(of: path))
+            names = try fileSystem.list(path)
+        }
         guard names.contains(where: { $0.hasPrefix(setAsidePrefix) }) else {
             try fileSystem.removeTree(path)
             return nil

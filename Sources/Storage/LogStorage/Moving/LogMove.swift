@@ -27,7 +27,7 @@ public final class LogMove {
         /// point.
         case truncate(to: Offset)
         /// Empty the copy and restart it at this offset, because the original no longer has its
-        /// records.
+        /// records or the copy may have lost some. The owner must first lower the recovery point.
         case restart(at: Offset)
         /// Append these batches, adopt the original's producer and epoch state, and flush.
         case settle(FileSlice?)
@@ -63,6 +63,8 @@ public final class LogMove {
     public private(set) var logStartOffset: Offset
     /// The offset that the copy must be truncated to before copying continues.
     private var cut: Offset?
+    /// Whether the copy may have lost records before the move resumed.
+    private var mustRestart: Bool
     private var handover: PartitionLog.Handover?
     /// The state for the `restart` action, if the original has a remote head.
     private var remoteHead: LogRestart?
@@ -77,6 +79,10 @@ public final class LogMove {
         source.moving.start()
         self.copy = copy
         logStartOffset = source.logStartOffset
+        mustRestart =
+            copy.localStartOffset > source.localStartOffset || !copy.knownDamage.isEmpty
+            || copy.manifest.stored == nil && !copy.hasNoBatches
+        if mustRestart { return }
         let end = Self.commonEnd(source, copy)
         if end < copy.logEndOffset { cut = end }
         if !Self.hasSameBatch(source, copy, before: end) { cut = copy.logStartOffset }
@@ -129,7 +135,8 @@ public final class LogMove {
         }
         logStartOffset = source.logStartOffset
         let first = try firstOffset(source)
-        if copy.logEndOffset < first || copy.hasNoBatches && copy.logEndOffset != first
+        if mustRestart || copy.logEndOffset < first
+            || copy.hasNoBatches && copy.logEndOffset != first
             || source.hasRemoteHead && copy.logStartOffset > logStartOffset
         {
             remoteHead = try restartState(of: source)
@@ -273,7 +280,10 @@ public final class LogMove {
             try reading { () throws(FileError) in
                 try slice.prefetch()
             }
-        case .copy(let slice): try append(slice)
+        case .copy(let slice):
+            try append(slice)
+            // Only a copy with a manifest can be resumed.
+            if copy.manifest.stored == nil { try flush() }
         case .truncate(let end):
             try writing { () throws(LogError) in try copy.truncate(to: end) }
             cut = nil
@@ -282,6 +292,7 @@ public final class LogMove {
                 guard let remoteHead else { return try copy.truncateFullyAndStart(at: start) }
                 try copy.restart(remoteHead, now: now)
             }
+            mustRestart = false
         case .settle(let slice):
             try finish(slice, rolls: true, now)
             stage = .settled
