@@ -40,6 +40,7 @@ final class ActiveController {
     /// The heartbeats that the event loops have received.
     let inbox: HeartbeatInbox
     var timers: ControllerTimers
+    var elections = ComparedElections()
     let clock: @Sendable () -> ClockReading
     let quorum: QuorumReplica
     private var random: SplitMix64
@@ -77,6 +78,7 @@ final class ActiveController {
         self.random = random
         report = environment.report
         refreshKRaftVersion()
+        elections.schedule(decider, now: now)
     }
 
     /// Copies the level of `kraft.version` from the quorum, which owns it.
@@ -160,7 +162,9 @@ final class ActiveController {
         reportUncleanElections(unclean)
         changes.append(Change(lastOffset: lastOffset, image: image, delta: delta))
         if !mayGrowTopics { mayGrowTopics = affectsInternalTopics(delta) }
-        timers.recordWrite(clock().monotonicMs)
+        let now = clock().monotonicMs
+        timers.recordWrite(now)
+        if !delta.isEmpty { elections.schedule(decider, now: now) }
         return .none
     }
 

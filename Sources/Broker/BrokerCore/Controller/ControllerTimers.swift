@@ -101,7 +101,9 @@ struct ControllerTimers {
 extension ActiveController {
     /// The active controller's next timer deadline, including broker session expiry, in monotonic
     /// ms.
-    var nextDeadline: Int64 { min(timers.next, nextNoOp, fencingDue, suspects.nextProbe) }
+    var nextDeadline: Int64 {
+        min(timers.next, elections.nextPass, nextNoOp, fencingDue, suspects.nextProbe)
+    }
 
     /// When the next no-op record is due, in monotonic ms. These records serve only other nodes, so
     /// a single-node cluster writes none and leaves its disk idle.
@@ -125,6 +127,7 @@ extension ActiveController {
     func timersDue() {
         let now = clock().monotonicMs
         if now >= fencingDue { fenceUnresponsiveBrokers(now: now) }
+        if now >= elections.nextPass { compareLogs() }
         let soon = now + ControllerTimers.electionPauseMs
         if timers.startRebalanceIfDue(now), elect(decider.balanceLeaders()) {
             timers.nextRebalance = soon

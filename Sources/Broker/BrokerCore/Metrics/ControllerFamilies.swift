@@ -49,7 +49,21 @@ extension NodeMetrics {
                 "controller", "ControllerStats", "UncleanLeaderElectionsPerSec",
                 "Unclean leader elections, in which the new leader may lack committed records.",
                 controller?.counts.uncleanElections ?? 0),
+            waitingElections(),
         ]
+    }
+
+    private func waitingElections() -> MetricFamily {
+        let counts = controller?.counts.waitingElections
+        var reasons = LabelTable()
+        for reason in ["replicas", "unproven"] {
+            reasons.add([(label("reason", "reason"), reason)])
+        }
+        return MetricFamily(
+            MetricName("martlet_elections_waiting"), .gauge,
+            "Leaderless partitions that wait for offline replicas, or for an unclean election "
+                + "because no replica is proven complete; 0 except on the active controller.",
+            reasons, [counts?.replicas ?? 0, counts?.unproven ?? 0])
     }
 
     func quorumFamilies() -> [MetricFamily] {

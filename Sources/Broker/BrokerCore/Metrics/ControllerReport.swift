@@ -42,6 +42,9 @@ struct ControllerCounts: Sendable {
     /// The cluster-wide number of elected leaders that were not known to have all committed
     /// records.
     var uncleanElections = 0
+    /// The leaderless partitions that wait for replicas, and for an operator; 0 unless this node is
+    /// the active controller.
+    var waitingElections = (replicas: 0, unproven: 0)
 
     /// Updates the ISR counters from the partitions of `node` that a metadata change modified.
     /// Returns the events for the ISR changes of those that it leads, in partition order.

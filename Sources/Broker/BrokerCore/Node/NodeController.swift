@@ -40,6 +40,7 @@ public final class NodeController {
     private let partitions: LocalPartitions
     private let registration: ControllerLifecycle
     let lifecycle: BrokerLifecycle
+    let logReporter: LogReporter
 
     private var counts = ControllerCounts()
     /// When `sendDueRequest` last ran, in monotonic ms.
@@ -85,6 +86,9 @@ public final class NodeController {
         partitions = LocalPartitions(
             context, logs: logs, startup: startup, reconciler: reconciler, removals: removals,
             failures: failures)
+        logReporter = LogReporter(
+            context, metadata: metadata, quorum: quorum, table: logs.table, startup: startup,
+            channel: channel)
         registration = ControllerLifecycle(context, metadata: metadata, channel: channel)
         let heartbeats = BrokerHeartbeats(
             context, metadata: metadata, quorum: quorum, channel: channel, directoryReports: reports
@@ -136,6 +140,7 @@ public final class NodeController {
     public func report() -> ControllerReport {
         let now = context.clock().monotonicMs
         counts.failedISRUpdates = isrProposals.rejections
+        counts.waitingElections = active?.elections.waitingCounts ?? (0, 0)
         return ControllerReport(
             isActive: active != nil, hasController: quorum.hasLeader(at: now),
             quorum: quorum.measures(), counts: counts, createdMs: now)
@@ -294,7 +299,7 @@ public final class NodeController {
         let next = min(
             quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, views.nextDeadline,
             own(lifecycle.nextAction), own(updates.nextAction), own(isrProposals.nextAction),
-            own(registration.nextAction))
+            own(registration.nextAction), own(logReporter.nextAction))
         return next == .max ? nil : next
     }
 
@@ -376,6 +381,12 @@ public final class NodeController {
     private func sendDueRequest() -> Bool {
         let now = context.clock().monotonicMs
         lastRequestCheck = now
+        // The reporter must see the logs as they were found, before the broker is unfenced.
+        if lifecycle.isServing,
+            logReporter.step(brokerEpoch: brokerEpoch, hasAllLogs: partitions.isReady, now: now)
+        {
+            return true
+        }
         return registration.step(now: now) || lifecycle.step(now: now)
             || role.probeSuspects(now: now) || producerIDs.step(brokerEpoch: brokerEpoch)
             || isrProposals.step(brokerEpoch: brokerEpoch, now: now)
@@ -430,6 +441,7 @@ public final class NodeController {
         let isrChanges = counts.countISRChanges(local, before: before, after: after, node: node)
         for change in isrChanges { environment.report(.replication(change)) }
         partitions.apply(delta, local: local, since: before)
+        logReporter.apply(local)
         lifecycle.sendHeartbeatIfAwaited(after: delta)
     }
 

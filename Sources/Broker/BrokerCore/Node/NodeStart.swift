@@ -45,7 +45,10 @@ public enum NodeStart {
                 bootstrap: try stored.bootstrap ?? BootstrapRecords.records(at: .latestProduction),
                 quorum: quorum, plans: try planLoads(directories, environment),
                 tieredTopics: tiered)
-            for replay in replays { node.logs.table.damage.count(replay) }
+            for replay in replays {
+                node.logs.table.damage.count(replay)
+                node.logReporter.journalReplayed(replay)
+            }
             try node.start()
             return node
         } catch let error as NodeError {

@@ -11,6 +11,11 @@ public enum ControllerEvent: Sendable {
     case internalTopicGrown(String)
     /// `leader` was elected for these partitions although it was neither in sync nor eligible.
     case uncleanElection(partitions: [String], leader: Int32, replicas: [Int32])
+    /// A comparison of logs proved that `leader` has all committed records of these partitions.
+    case logsCompared(partitions: [String], leader: Int32)
+    /// These partitions have no leader until `replicas` return or, if there are none, until an
+    /// operator elects one.
+    case electionWaiting(partitions: [String], replicas: [Int32])
 
     var message: EventMessage {
         switch self {
@@ -56,7 +61,37 @@ public enum ControllerEvent: Sendable {
                 [("topic", topic)])
         case .uncleanElection(let partitions, let leader, let replicas):
             Self.election(of: leader, among: replicas, partitions.joined(separator: ", "))
+        case .logsCompared(let partitions, let leader): Self.compared(Self.list(partitions), leader)
+        case .electionWaiting(let partitions, let replicas):
+            Self.waiting(Self.list(partitions), for: replicas)
         }
+    }
+
+    private static func list(_ partitions: [String]) -> String {
+        let named = partitions.prefix(20)
+        let rest = partitions.count - named.count
+        return named.joined(separator: ", ") + (rest > 0 ? " and \(rest) more" : "")
+    }
+
+    private static func compared(_ partitions: String, _ leader: Int32) -> EventMessage {
+        EventMessage(
+            "logs-compared", .controller, .info,
+            "compared the logs of \(partitions): broker \(leader) has all committed records and "
+                + "now leads", [("partitions", partitions), ("leader", "\(leader)")])
+    }
+
+    private static func waiting(_ partitions: String, for replicas: [Int32]) -> EventMessage {
+        let brokers = replicas.map { "\($0)" }.joined(separator: ",")
+        let remedy =
+            replicas.isEmpty
+            ? "All replicas are online. Restore the lost files"
+            : "Bring the replicas on brokers \(brokers) online"
+        return EventMessage(
+            "election-waiting", .controller, .warn,
+            "cannot elect a leader for \(partitions): no online replica is proven to have all "
+                + "committed records. \(remedy), or accept a possible loss with martlet "
+                + "leader-election --election-type UNCLEAN, which elects the most complete log",
+            [("partitions", partitions), ("replicas", brokers)])
     }
 
     private static func election(

@@ -316,7 +316,26 @@ extension Controller {
             cleared.append(
                 .clearElrRecord(ClearElrRecord(topicName: isTopic ? record.resourceName : "")))
         }
-        return records + cleared
+        return records + cleared + restoredELR(after: cleared)
+    }
+
+    /// Returns the records that restore the ELR of leaderless partitions after `cleared`. They
+    /// commit nothing under either value, and without it only an unclean election could follow.
+    private func restoredELR(after cleared: [MetadataRecord]) -> [MetadataRecord] {
+        var names: Set<String> = []
+        for case .clearElrRecord(let record) in cleared { names.insert(record.topicName) }
+        guard !names.isEmpty, image.brokers.allSupport(SupportedFeatures.logReports) else {
+            return []
+        }
+        return image.topics.awaitingComparison.filter { topic, partition in
+            partition.hasEligibleLeaders && (names.contains("") || names.contains(topic.name))
+        }.prefix(Self.maxRecordsPerRequest).map { topic, partition in
+            .partitionChangeRecord(
+                PartitionChangeRecord(
+                    partitionID: partition.id, topicID: topic.id,
+                    eligibleLeaderReplicas: partition.eligibleLeaderReplicas,
+                    lastKnownElr: partition.lastKnownELR))
+        }
     }
 
     /// Validates the configs of a new topic and returns their records, sorted by key.

@@ -132,7 +132,10 @@ extension Controller {
                     "Unable to revert partition assignment for \(topic.name):\(partition.id) "
                         + "because it would require an unclean leader election.")
             }
-            change.isr = [first]
+            // An empty ISR leaves the choice to a comparison of the logs.
+            if !rules.options.eligibleLeaderReplicas || !rules.reportsLogs(first) {
+                change.isr = [first]
+            }
         }
         sometimes(.reassignmentCancelled)
         change.removing = []

@@ -3,12 +3,14 @@ import KafkaWire
 
 extension Controller {
     /// Handles ElectLeaders for the given partitions or, with `null`, for all (KIP-183, KIP-460).
-    /// Type 0 elects the preferred leader. Type 1 (unclean) elects any replica if no in-sync
-    /// replica is left.
+    /// Type 0 elects the preferred leader. Type 1 (unclean) elects the most complete of `logs` if
+    /// no in-sync replica is left. `now` is in monotonic ms.
     ///
     /// Errors: INVALID_REQUEST for another type; per partition UNKNOWN_TOPIC_OR_PARTITION,
     /// ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE.
-    public func electLeaders(_ request: ElectLeadersRequest) -> Decision<ElectLeadersResponse> {
+    package func electLeaders(
+        _ request: ElectLeadersRequest, logs: ReportedLogs = ReportedLogs(), now: Int64 = 0
+    ) -> Decision<ElectLeadersResponse> {
         var decision = Decision(ElectLeadersResponse(), isAtomic: false)
         let election: PartitionChange.Election
         switch request.electionType {
@@ -27,7 +29,7 @@ extension Controller {
             results.topic = topic
             for partition in partitions {
                 do throws(DecisionFailure) {
-                    decision.records.append(try elect(topic, partition, election, rules))
+                    decision.records += try elect(topic, partition, election, rules, logs, now)
                     results.partitionResult.append(
                         .init(partitionID: partition, errorMessage: nil))
                 } catch {
@@ -48,8 +50,8 @@ extension Controller {
 
     private func elect(
         _ name: String, _ id: Int32, _ election: PartitionChange.Election,
-        _ rules: ElectionRules
-    ) throws(DecisionFailure) -> MetadataRecord {
+        _ rules: ElectionRules, _ logs: ReportedLogs, _ now: Int64
+    ) throws(DecisionFailure) -> [MetadataRecord] {
         guard let topic = image.topics[name] else {
             throw .init(.unknownTopicOrPartition, "No such topic as \(name)")
         }
@@ -61,6 +63,21 @@ extension Controller {
             ? partition.leader == partition.preferredLeader
             : partition.leader != PartitionImage.noLeader
         if isDone { throw .init(.electionNotNeeded) }
+        let reporters = partition.replicas.filter {
+            rules.mayLead($0, partition) && rules.reportsLogs($0)
+        }
+        if election == .unclean, partition.isReplicated, !reporters.isEmpty {
+            let comparison = logs.comparison(of: partition, in: topic, self, rules, now: now)
+            switch comparison.unclean() {
+            case .elect(let leader, let isProven):
+                return comparison.records(electing: leader, isProven: isProven, in: topic)
+            case .wait(let brokers):
+                throw .init(
+                    .eligibleLeadersNotAvailable,
+                    "Brokers \(brokers) have not yet reported their logs of \(name)-\(id). Retry "
+                        + "in a few seconds.")
+            }
+        }
         var change = rules.changes(in: topic)(partition)
         change.election = election
         guard let record = change.record() else {
@@ -68,6 +85,6 @@ extension Controller {
                 election == .preferred
                     ? .preferredLeaderNotAvailable : .eligibleLeadersNotAvailable)
         }
-        return .partitionChangeRecord(record)
+        return [.partitionChangeRecord(record)]
     }
 }

@@ -6,7 +6,7 @@ extension Controller {
     /// Handles BrokerRegistration from a new process, or from one that amends its registration.
     ///
     /// For a new process, the previous incarnation is first removed from every ISR, and from every
-    /// ELR if it did not shut down cleanly (KIP-966). The registration is the last record. The
+    /// ELR if it may have lost records (KIP-966, ADR 57). The registration is the last record. The
     /// broker stays fenced until a heartbeat requests unfencing.
     ///
     /// - Parameters:
@@ -34,6 +34,7 @@ extension Controller {
                 record.fenced = existing.isFenced
                 record.inControlledShutdown = existing.inControlledShutdown
                 record.brokerEpoch = existing.epoch
+                record.setRestart(existing.restart)
             } else {
                 record.brokerEpoch = newEpoch
                 // A broker that does not report its previous epoch is treated as having shut down
@@ -44,7 +45,9 @@ extension Controller {
                 sometimes(
                     .registrationUnheard,
                     when: isClean && existing?.epoch != request.previousBrokerEpoch)
-                decision.records += shutdownRecords(request.brokerID, isClean: isClean)
+                let flags = restartFlags(for: request, isClean: isClean)
+                record.setRestart(flags)
+                decision.records += shutdownRecords(request.brokerID, flags, isClean: isClean)
             }
             decision.records.append(.registerBrokerRecord(record))
             decision.response.brokerEpoch = record.brokerEpoch
@@ -54,10 +57,14 @@ extension Controller {
         return decision
     }
 
-    private func shutdownRecords(_ broker: Int32, isClean: Bool) -> [MetadataRecord] {
-        if image.features.keepsEligibleLeaders, !isClean {
+    private func shutdownRecords(_ broker: Int32, _ flags: RestartFlags, isClean: Bool)
+        -> [MetadataRecord]
+    {
+        let isEligible = staysEligible(broker, flags, isClean: isClean)
+        if image.features.keepsEligibleLeaders, !isClean || !isEligible {
             sometimes(.uncleanRestart)
-            return partitionChanges(after: .lostUnflushedData(broker))
+            return partitionChanges(
+                after: isEligible ? .crashedAfterSync(broker) : .lostUnflushedData(broker))
         }
         sometimes(.cleanRestart)
         return partitionChanges(after: .left(broker))

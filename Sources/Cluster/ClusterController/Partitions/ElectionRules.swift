@@ -59,6 +59,16 @@ struct ElectionRules {
         return registration.isOnline(directory)
     }
 
+    /// Returns the doubts about the logs of `broker`.
+    func restart(of broker: Int32) -> RestartFlags { brokers[broker]?.restart ?? [] }
+
+    /// Returns whether `broker` reports its logs of leaderless partitions. It learns from this
+    /// controller's registration that it should.
+    func reportsLogs(_ broker: Int32) -> Bool {
+        options.version.supportsControllerRegistration
+            && brokers[broker]?.features[SupportedFeatures.logReports] != nil
+    }
+
     /// Returns the directory to record for a new replica on `broker`.
     func defaultDirectory(of broker: Int32) -> KafkaUUID {
         brokers[broker]?.defaultDirectory ?? DirectoryID.unassigned

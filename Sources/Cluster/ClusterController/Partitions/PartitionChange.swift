@@ -7,14 +7,16 @@ import KafkaWire
 /// replicas), KIP-455 (reassignment) and KIP-841.
 struct PartitionChange {
     /// The kind of leader election.
-    enum Election {
+    enum Election: Equatable {
         /// Elects the preferred leader if it is in sync.
         case preferred
         /// Keeps the current leader if possible, or else elects any in-sync replica.
         case online
         /// Like `online`, but falls back to an out-of-sync replica, losing the records that it
-        /// lacks.
+        /// lacks. If the replicas report their logs, `LogComparison` chooses it later.
         case unclean
+        /// Elects the replica that `LogComparison` has chosen.
+        case compared(Int32, isUnclean: Bool)
     }
 
     let partition: PartitionImage
@@ -131,6 +133,8 @@ struct PartitionChange {
             return
         }
         sometimes(.eligibleLeadersKept)
+        // An earlier release may have left an ELR beside an ISR that committed records.
+        if current.isr.count >= minISR { elr = [] }
         let candidates = elr + current.isr.filter { !elr.contains($0) }
         elr = candidates.filter {
             !isr.contains($0) && !uncleanShutdown.contains($0) && replicas.contains($0)
@@ -145,7 +149,8 @@ extension PartitionChange {
         if elr.contains(leader) {
             sometimes(.eligibleLeaderElected)
             isr = [leader]
-            elr.removeAll { $0 == leader }
+            // A leader that suffices as the ISR commits records that the others lack.
+            elr.removeAll { $0 == leader || minISR <= 1 }
         }
         record.leader = leader
         if isUnclean {
@@ -157,6 +162,7 @@ extension PartitionChange {
     }
 
     private func electedLeader() -> (leader: Int32, isUnclean: Bool) {
+        if case .compared(let leader, let isUnclean) = election { return (leader, isUnclean) }
         if election == .preferred, let first = replicas.first, isValidLeader(first) {
             sometimes(.preferredLeaderElected, when: first != partition.leader)
             return (first, false)
@@ -165,7 +171,8 @@ extension PartitionChange {
         let trusted = replicas.first { isValidLeader($0) && !rules.avoided.contains($0) }
         if let next = trusted ?? replicas.first(where: isValidLeader) { return (next, false) }
         if let last = electableLastLeader { return (last, true) }
-        let mayLose = election == .unclean || PlantedBug.uncleanElection.isPlanted
+        let mayLose =
+            (election == .unclean && !expectsReports) || PlantedBug.uncleanElection.isPlanted
         if mayLose, let any = replicas.first(where: isAcceptable) {
             return (any, true)
         }
@@ -175,17 +182,28 @@ extension PartitionChange {
 
     private func isAcceptable(_ replica: Int32) -> Bool { rules.mayLead(replica, partition) }
 
+    private var expectsReports: Bool {
+        replicas.count > 1 && replicas.contains { isAcceptable($0) && rules.reportsLogs($0) }
+    }
+
+    /// Returns whether a replica may have lost records since it last had all committed ones.
+    private func needsComparison(_ replica: Int32) -> Bool {
+        let isInSync = partition.leader != PartitionImage.noLeader && isr.contains(replica)
+        return !isInSync && replicas.count > 1 && rules.restart(of: replica).contains(.crashed)
+    }
+
     /// Returns whether a replica can be elected cleanly: it is in the ISR or, if the ISR is empty,
     /// in the ELR; its broker may lead; and its log directory is online.
     private func isValidLeader(_ replica: Int32) -> Bool {
         (isr.contains(replica) || (isr.isEmpty && elr.contains(replica)))
-            && isAcceptable(replica)
+            && isAcceptable(replica) && !needsComparison(replica)
     }
 
     /// The last known leader, if it is available again and both the ISR and the ELR are empty.
     private var electableLastLeader: Int32? {
         guard rules.options.eligibleLeaderReplicas, elr.isEmpty, isr.isEmpty,
             current.lastKnown.count == 1, !isLastLeaderEmpty,
+            !needsComparison(current.lastKnown[0]),
             replicas.contains(current.lastKnown[0]), isAcceptable(current.lastKnown[0])
         else { return nil }
         return current.lastKnown[0]

@@ -10,6 +10,9 @@ extension Controller {
         case returned(Int32)
         /// The broker restarted and lost its unflushed data (KIP-966).
         case lostUnflushedData(Int32)
+        /// The broker crashed, but had synced all records that it acknowledged. It stays eligible
+        /// where its log can be compared with others (ADR 57).
+        case crashedAfterSync(Int32)
     }
 
     /// Returns the leader, ISR and ELR changes that result from `event`.
@@ -19,7 +22,9 @@ extension Controller {
         switch event {
         case .left(let broker): partitionChanges(afterLeaving: [broker])
         case .returned(let broker): elections(afterReturnOf: broker)
-        case .lostUnflushedData(let broker): partitionChanges(afterDataLossOn: broker)
+        case .lostUnflushedData(let broker):
+            partitionChanges(afterCrashOf: broker, wasSynced: false)
+        case .crashedAfterSync(let broker): partitionChanges(afterCrashOf: broker, wasSynced: true)
         }
     }
 
@@ -55,14 +60,14 @@ extension Controller {
         return changes(on: [broker], rules, where: isLeaderless) { _ in }
     }
 
-    private func partitionChanges(afterDataLossOn broker: Int32) -> [MetadataRecord] {
+    private func partitionChanges(afterCrashOf broker: Int32, wasSynced: Bool) -> [MetadataRecord] {
         let rules = ElectionRules(self, excluding: [broker])
         let isElectable = { (partition: PartitionImage) in
             partition.lists.isr.contains(broker) || partition.lists.eligible.contains(broker)
         }
         return changes(on: [broker], rules, where: isElectable) { change in
             change.removeFromISR([broker])
-            change.uncleanShutdown = [broker]
+            if !wasSynced || !change.partition.isReplicated { change.uncleanShutdown = [broker] }
         }
     }
 

@@ -18,7 +18,9 @@ extension API {
 /// ListPartitionReassignments (46), AlterPartition (56), AssignReplicasToDirs (73).
 extension ElectLeadersRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        active.decide { controller, _ in controller.electLeaders(self) }
+        let (logs, now) = (active.elections.logs, active.clock().monotonicMs)
+        return active.decide { controller, _ in controller.electLeaders(self, logs: logs, now: now)
+        }
     }
     /// A request for all partitions names none, so only the top-level error applies.
     var emptyResponse: ElectLeadersResponse {
@@ -73,7 +75,10 @@ extension ListPartitionReassignmentsResponse: ExplainedErrorResponse {}
 
 extension AlterPartitionRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        active.decide { controller, _ in controller.alterPartition(self, context: context) }
+        active.decide { controller, _ in
+            guard hasLogReports else { return controller.alterPartition(self, context: context) }
+            return active.elections.receive(self, controller, now: active.clock().monotonicMs)
+        }
     }
 }
 extension AlterPartitionResponse: TopLevelErrorResponse {}

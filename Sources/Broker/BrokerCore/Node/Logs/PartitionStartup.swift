@@ -15,6 +15,10 @@ final class PartitionStartup {
     private(set) var plans: [LogDirectoryPlan]
     /// Whether a replica has lost committed records that another broker may have.
     private(set) var hasLostRecords = false
+    /// The replicas of replicated partitions that were opened without a sign of a lost log end.
+    private var intact: Set<ReplicaKey> = []
+    /// The logs that an unfinished copy has replaced.
+    private var replaced: Set<TopicPartition> = []
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, logs: LocalLogs,
@@ -43,7 +47,9 @@ final class PartitionStartup {
         }
         moves.unplaceCopies(&opens)
         setAsideDuplicates(&opens)
+        let originals = opens.count
         moves.adoptAbandonedCopies(&opens)
+        replaced = Set(opens[originals...].map(\.load.name.topicPartition))
         return opens
     }
 
@@ -56,6 +62,7 @@ final class PartitionStartup {
                 opened.log.topicPartition, in: plan.directory, end: opened.log.logEndOffset,
                 highWatermark: plan.load.highWatermark)
         }
+        recordIfIntact(opened.log, plan)
         opened.log.config = logs.config(of: plan.topic.name)
         if opened.log.hasRemoteHead, metadata.controller.tieringMode(of: plan.topic.name) == nil {
             opened.log.dropRemoteHead()
@@ -68,6 +75,22 @@ final class PartitionStartup {
                 opened.log.topicPartition, to: cleaned, in: plan.directory)
         }
         context.directories.countPartitions(1, in: plan.directory)
+    }
+
+    private func recordIfIntact(_ log: PartitionLog, _ plan: PlannedOpen) {
+        let name = log.topicPartition
+        guard plan.topic[name.partition]?.isReplicated == true, log.setAside == nil,
+            log.logEndOffset >= max(plan.load.highWatermark, plan.load.recoveryPoint),
+            !replaced.contains(name)
+        else { return }
+        intact.insert(ReplicaKey(topicID: plan.topic.id, partition: name.partition))
+    }
+
+    /// Removes and returns the replicas of replicated partitions that were opened without a sign of
+    /// a lost log end.
+    func takeIntactReplicas() -> Set<ReplicaKey> {
+        defer { intact = [] }
+        return intact
     }
 
     /// Resumes the unfinished moves between log directories, once all logs are open.

@@ -127,6 +127,8 @@ final class CommittedMetadata {
     var registeredFeatures: [(name: String, min: Int16, max: Int16)] {
         let stores = context.environment.stores
         var names = [SupportedFeatures.shareExtensions, SupportedFeatures.longPolls]
+        names.append(SupportedFeatures.logReports)
+        if context.options.durability == .flushed { names.append(SupportedFeatures.flushed) }
         if stores.own != nil { names.append(SupportedFeatures.tieredStorage) }
         if stores.source != nil { names.append(SupportedFeatures.remoteSource) }
         return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
