@@ -96,6 +96,7 @@ extension SimulationOptions {
         (diskFaultMs, skewMs) = (0, 0)
         (crashMs, partitionMs, haltMs) = (crashMs * 2, partitionMs * 3, haltMs * 3)
         if resetMs > 0 { resetMs = 3000 }
+        brokerSessionMs = DamagePlan.sessionMs
         configs.merge(DamagePlan.nodeConfigs) { $1 }
         if plan.movesReplicas { (changes.directories, changes.moveMs) = (2, 1000) }
     }

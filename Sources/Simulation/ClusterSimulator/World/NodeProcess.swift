@@ -29,6 +29,8 @@ final class NodeProcess {
     private var lastControllerPost: Int64 = 0
     /// The jobs that wait for the controller thread, which runs them as a group.
     private var controllerJobs: [ControllerJob] = []
+    /// The tasks of a controller thread that waits for a hung disk; `nil` while it runs.
+    private var blockedTasks: [(NodeController) -> Void]?
     private let controllerTimer = NodeTimer()
     private lazy var flusher = SimulatedFlusher(
         on: node, durability: view.settings.durability,
@@ -63,10 +65,7 @@ final class NodeProcess {
             settings: {
                 var controller = ControllerSettings(
                     nodeID: node.id, clusterID: $0, staticConfigs: options.staticConfigs)
-                if settings.tiers != nil { controller.brokerSessionTimeoutMs = TierPlan.sessionMs }
-                if settings.damage != nil {
-                    controller.brokerSessionTimeoutMs = DamagePlan.sessionMs
-                }
+                if let ms = settings.brokerSessionMs { controller.brokerSessionTimeoutMs = ms }
                 return controller
             },
             environment: environment, seed: node.world.random.next(), clock: node.makeClock())
@@ -307,9 +306,28 @@ final class NodeProcess {
     }
 
     private func onController(_ work: @escaping (NodeController) -> Void) {
-        post(us: 1...200, after: &lastControllerPost) { [self] in
-            work(controller)
-            carryOut(controller.takeEffects())
+        post(us: 1...200, after: &lastControllerPost) { [self] in runController(work) }
+    }
+
+    /// Runs one task of the controller thread. If it syncs a hung disk, its effects and all later
+    /// tasks wait for that disk.
+    private func runController(_ work: @escaping (NodeController) -> Void) {
+        guard blockedTasks == nil else {
+            blockedTasks?.append(work)
+            return
+        }
+        let syncs = node.disk.syncCount
+        work(controller)
+        let effects = controller.takeEffects()
+        guard node.stall.includesMetadata, node.disk.syncCount > syncs else {
+            return carryOut(effects)
+        }
+        blockedTasks = []
+        node.afterSync(us: 0, generation) { [self] in
+            carryOut(effects)
+            for task in exchange(&blockedTasks, with: nil) ?? [] {
+                node.run(generation) { [self] in runController(task) }
+            }
         }
     }
 
@@ -362,8 +380,7 @@ final class NodeProcess {
     private func setControllerTimer() {
         let next = controller.nextDeadline.map { $0 * 1_000_000 }
         controllerTimer.set(next, on: node, generation) { [self] in
-            controller.timersDue()
-            carryOut(controller.takeEffects())
+            runController { $0.timersDue() }
         }
     }
 
@@ -483,6 +500,7 @@ final class NodeProcess {
     /// Breaks retain cycles after the process has ended.
     func dropCallbacks() {
         connections = [:]
+        blockedTasks = nil
         flusher.dropCallbacks()
         tiering?.stop()
     }

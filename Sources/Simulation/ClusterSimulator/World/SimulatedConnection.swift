@@ -8,7 +8,7 @@ import BrokerCore
 /// connection, the connection is reset.
 final class SimulatedConnection {
     /// The connection's source host, destination host and port.
-    struct Route: CustomStringConvertible {
+    struct Route: Hashable, CustomStringConvertible {
         var from: Int32
         var to: Int32
         var port: UInt16
@@ -192,7 +192,7 @@ final class SimulatedConnection {
         _ item: Item, _ lane: Lane
     ) {
         guard !isReset else { return }
-        guard lane.held.isEmpty, isOpen(lane) else { return lane.held.append(item) }
+        guard lane.held.isEmpty, isOpen(lane), passes(item) else { return lane.held.append(item) }
         deliver(item, lane)
         forgetIfDone()
     }
@@ -207,7 +207,7 @@ final class SimulatedConnection {
     }
 
     private func drain(_ lane: Lane) {
-        while !isReset, !lane.held.isEmpty, isOpen(lane) {
+        while !isReset, let item = lane.held.first, isOpen(lane), passes(item) {
             deliver(lane.held.removeFirst(), lane)
         }
         forgetIfDone()
@@ -215,6 +215,14 @@ final class SimulatedConnection {
 
     private func isOpen(_ lane: Lane) -> Bool {
         world.network.isOpen(lane.way) && !(isStalled && lane.goesToServer)
+    }
+
+    private func passes(_ item: Item) -> Bool {
+        switch (world.network.rules[route], item) {
+        case (.drop?, _): false
+        case (.dropAbove(let limit)?, .bytes(let bytes)): bytes.count <= limit
+        default: true
+        }
     }
 
     private func deliver(
@@ -233,7 +241,9 @@ final class SimulatedConnection {
         let node = world.node(route.to)
         switch item {
         case .open:
-            guard let process = node?.process, process.accepts(route.port) else {
+            guard let process = node?.process, process.accepts(route.port),
+                world.network.rules[route] != .refuse
+            else {
                 return put(.close("connection refused"), response)
             }
             server = (process, process.generation)

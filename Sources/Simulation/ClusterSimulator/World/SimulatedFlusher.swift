@@ -67,7 +67,7 @@ final class SimulatedFlusher {
     func dropCallbacks() { afterFlush = [] }
 
     private func afterSync(stallUs: Int64 = 0, _ action: @escaping () -> Void) {
-        node.after((stallUs + world.draw(1...world.options.syncUs)) * 1000, generation, action)
+        node.afterSync(us: stallUs + world.draw(1...world.options.syncUs), generation, action)
     }
 
     // MARK: Journal

@@ -13,6 +13,17 @@ final class SimulatedNetwork {
         static func < (a: Way, b: Way) -> Bool { (a.from, a.to) < (b.from, b.to) }
     }
 
+    /// A firewall's treatment of the connections from one host to one port.
+    enum Rule: Equatable {
+        /// Their traffic is held in both directions.
+        case drop
+        /// They stall at the first larger fragment, as with a wrong MTU.
+        case dropAbove(bytes: Int)
+        /// They are reset, and new ones are refused.
+        case refuse
+    }
+
+    private(set) var rules: [SimulatedConnection.Route: Rule] = [:]
     private unowned let world: SimulatedWorld
     /// The number of active faults that block each link.
     private var blocks: [Way: Int] = [:]
@@ -65,6 +76,16 @@ final class SimulatedNetwork {
 
     // MARK: Faults
 
+    /// Sets or removes the rule of a route. Connections in the opposite direction are unaffected.
+    func setRule(_ rule: Rule?, from: Int32, to: Int32, port: UInt16) {
+        let route = SimulatedConnection.Route(from: from, to: to, port: port)
+        rules[route] = rule
+        for number in connections.keys.sorted() {
+            guard let connection = connections[number], connection.route == route else { continue }
+            if rule == .refuse { connection.reset() } else { connection.release() }
+        }
+    }
+
     func block(_ ways: [Way]) {
         for way in ways { blocks[way, default: 0] += 1 }
     }
@@ -89,9 +110,10 @@ final class SimulatedNetwork {
     func clog(_ way: Way, by delay: Int64) { clogs[way] = delay }
     func unclog(_ way: Way) { clogs[way] = nil }
 
-    /// Ends all blocks, extra delays and stalls.
+    /// Ends all blocks, rules, extra delays and stalls.
     func heal() {
         blocks = [:]
+        rules = [:]
         clogs = [:]
         for number in connections.keys.sorted() { connections[number]?.endStall() }
     }

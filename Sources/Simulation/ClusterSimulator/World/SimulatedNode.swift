@@ -18,6 +18,7 @@ final class SimulatedNode {
     let id: Int32
     /// The machine's file system; replaced when the power is cut.
     private(set) var disk = MemoryFileSystem()
+    let stall = DiskStall()
     /// Identifies the current process, so that events of an earlier one are dropped.
     private(set) var generation = 0
     private(set) var process: NodeProcess?
@@ -119,6 +120,7 @@ final class SimulatedNode {
         world.trace.record(world.scheduler.now, "\(name): \(how)")
         if let process { world.checker.ends(process, on: self) }
         process?.dropCallbacks()
+        stall.dropCallbacks()
         process = nil
         generation += 1
         halted = nil
@@ -176,6 +178,7 @@ final class SimulatedNode {
     /// Breaks retain cycles at the end of the simulation.
     func dropCallbacks() {
         process?.dropCallbacks()
+        stall.dropCallbacks()
         process = nil
         generation += 1
         halted = nil
@@ -224,6 +227,13 @@ final class SimulatedNode {
         world.scheduler.after(delay) { [self] in run(generation, action) }
     }
 
+    /// Runs `action` after a sync that takes `us` microseconds on a healthy disk.
+    func afterSync(us: Int64, _ generation: Int, _ action: @escaping () -> Void) {
+        after((us + stall.extraUs) * 1000, generation) { [self] in
+            stall.whenResponsive { [self] in run(generation, action) }
+        }
+    }
+
     // MARK: Environment
 
     func makeSurroundings() -> NodeEnvironment {
@@ -235,6 +245,7 @@ final class SimulatedNode {
                 if case .recovery(.journal(.damaged)) = event, !node.world.isDamaged(node.id) {
                     node.world.violation("\(node.name) reports damage: \(event.words.text)")
                 }
+                node.world.onReport?(node.id, event)
                 node.world.trace.record(
                     node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")
             })

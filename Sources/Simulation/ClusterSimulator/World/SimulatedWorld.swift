@@ -1,4 +1,5 @@
 import BrokerCore
+import BrokerMetrics
 import KafkaWire
 
 /// One simulation: the machines, the network, the clients, the faults and the observed history.
@@ -34,6 +35,8 @@ final class SimulatedWorld {
     private var hasLostDisk = false
     /// Whether a voter change was requested and its outcome is still unknown.
     var isChangingVoters = false
+    /// Receives each event that a node logs.
+    var onReport: ((_ node: Int32, NodeEvent) -> Void)?
 
     init(_ options: SimulationOptions) {
         self.options = options
@@ -244,6 +247,7 @@ final class SimulatedWorld {
         for node in nodes { node.dropCallbacks() }
         network.dropCallbacks()
         store?.onNextChange = nil
+        onReport = nil
         scheduler.clear()
     }
 
@@ -254,6 +258,7 @@ final class SimulatedWorld {
         network.heal()
         for node in nodes {
             node.resume()
+            node.stall.end()
             if node.hasBadDisk { crash(node) }
             if !node.isUp { node.start() }
         }

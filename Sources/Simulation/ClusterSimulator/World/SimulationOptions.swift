@@ -106,6 +106,8 @@ public struct SimulationOptions: Sendable {
     var shares: SharePlan?
     /// The store and the topics of a `tiers` simulation.
     var tiers: TierPlan?
+    /// The controller's session timeout for brokers, in ms; `nil` for the default.
+    var brokerSessionMs: Int64?
     /// Node settings by Kafka's keys.
     var configs: [String: String] = [:]
 
@@ -169,6 +171,7 @@ public struct SimulationOptions: Sendable {
         configs["group.consumer.min.session.timeout.ms"] = "\(groupSessionMs)"
         if shape == .streams { addStreamsWorkload() }
         if shape == .shares { addShareWorkload() }
+        if tiers != nil { brokerSessionMs = TierPlan.sessionMs }
         if let tiers { addTierWorkloads(tiers) }
         if let damage { addDamageWorkloads(damage) }
         if damage != nil || [.streams, .shares, .tiers].contains(shape) { return }

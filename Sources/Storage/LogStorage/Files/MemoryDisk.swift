@@ -27,6 +27,9 @@ final class MemoryNode {
 
     init(_ kind: Kind) { self.kind = kind }
 
+    /// The size of a file, or of all files under a directory.
+    var usedBytes: Int64 { names.values.reduce(Int64(bytes.count)) { $0 + $1.usedBytes } }
+
     func apply(_ change: FileChange) {
         Self.apply(change, to: &bytes)
         changes.append(change)

@@ -16,8 +16,18 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
     private var time: Int64 = 0
     private var failure: Failure?
     private var waits = 0
+    private var syncs = 0
+    /// The directories that are volumes of a limited size.
+    private var volumes: [Volume] = []
     /// Caches directory lookups by path, until any directory is removed or renamed.
     private var directories: [String: MemoryNode] = [:]
+
+    private struct Volume {
+        let path: String
+        let total: Int64
+        /// The part of `total` that is available to the files under `path`.
+        let capacity: Int64
+    }
 
     /// A fault to inject.
     public struct Failure: Sendable {
@@ -54,8 +64,9 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
     }
 
     public init() { root = MemoryNode(.directory) }
-    private init(root: MemoryNode, time: Int64) {
+    private init(root: MemoryNode, time: Int64, volumes: [Volume]) {
         self.root = root
+        self.volumes = volumes
         self.time = time
     }
 
@@ -73,7 +84,8 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
     func left(by survival: inout PowerCutSurvival) -> MemoryFileSystem {
         lock.withLock { _ in
             var made: [ObjectIdentifier: MemoryNode] = [:]
-            return MemoryFileSystem(root: root.afterPowerCut(&survival, &made), time: time)
+            return MemoryFileSystem(
+                root: root.afterPowerCut(&survival, &made), time: time, volumes: volumes)
         }
     }
 
@@ -91,11 +103,14 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
     /// The number of reads that had to wait for the disk since the first `dropCaches`.
     public var readsFromDisk: Int { lock.withLock { _ in waits } }
 
+    /// The number of successful syncs of files and directories.
+    package var syncCount: Int { lock.withLock { _ in syncs } }
+
     /// Returns the file system as it would be after the process is killed, with all writes intact.
     public func afterKill() -> MemoryFileSystem {
         lock.withLock { _ in
             var made: [ObjectIdentifier: MemoryNode] = [:]
-            return MemoryFileSystem(root: Self.copy(root, &made), time: time)
+            return MemoryFileSystem(root: Self.copy(root, &made), time: time, volumes: volumes)
         }
     }
 
@@ -146,6 +161,41 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
             next.after -= 1
             failure = next
         }
+    }
+
+    // MARK: Space
+
+    /// Turns a directory into a volume of `total` bytes, of which `usable` are free now. Writes
+    /// beyond that fail with ENOSPC, and deletions free space. The limit survives crashes.
+    package func setSpace(of directory: String, total: Int64, usable: Int64) {
+        lock.withLock { _ in
+            let capacity = (find(directory)?.usedBytes ?? 0) + usable
+            volumes.removeAll { $0.path == directory }
+            volumes.append(Volume(path: directory, total: total, capacity: capacity))
+        }
+    }
+
+    public func space(of path: String) -> (total: Int64, usable: Int64)? {
+        lock.withLock { _ in lockedSpace(of: path) }
+    }
+
+    private func lockedSpace(of path: String) -> (total: Int64, usable: Int64)? {
+        volumes.first { path == $0.path || path.hasPrefix($0.path + "/") }
+            .map { ($0.total, max(0, $0.capacity - (find($0.path)?.usedBytes ?? 0))) }
+    }
+
+    /// Writes the part that fits and throws ENOSPC, unless the volume has space for all bytes.
+    private func requireSpace(
+        for bytes: [UInt8], at position: Int, of node: MemoryNode, _ path: String
+    ) throws(FileError) {
+        let growth = position + bytes.count - node.bytes.count
+        guard growth > 0, let usable = lockedSpace(of: path)?.usable, usable < growth else {
+            return
+        }
+        let part = Array(bytes.dropLast(growth - Int(usable)))
+        if !part.isEmpty { node.apply(.write(part, at: position)) }
+        throw FileError(
+            operation: "write", path: path, code: 28, message: "no space left on device")
     }
 
     // MARK: Lookup
@@ -286,6 +336,7 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
             let node = try directory(path, "syncDirectory")
             try willCall("syncDirectory", path)
             node.syncNames()
+            syncs += 1
         }
     }
 
@@ -334,6 +385,7 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
                     }
                     throw error
                 }
+                try requireSpace(for: bytes, at: position, of: node, path)
             }
             node.apply(change)
             node.modified = time
@@ -344,6 +396,7 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         try locked { () throws(FileError) in
             try willCall("sync", path)
             node.sync()
+            syncs += 1
         }
     }
 
