@@ -21,6 +21,12 @@ extension PartitionReplica {
         !followers.isEmpty && inSync.committed.count < minInSyncReplicas
     }
 
+    /// Whether this replica leads, and an in-sync follower lacks some of its records.
+    package var awaitsFollowers: Bool {
+        leaderEpoch != nil && highWatermark < log.logEndOffset
+            && followers.contains { $0.logEndOffset < log.logEndOffset && isInSync($0.broker) }
+    }
+
     /// Returns whether `broker` is a follower of this leader.
     public func follows(_ broker: BrokerID) -> Bool {
         followers.contains { $0.broker == broker }
@@ -101,10 +107,13 @@ extension PartitionReplica {
     /// Checks the followers' lag on a timer. Proposes an ISR without those that have not caught up
     /// within `maxLagMs` (`replica.lag.time.max.ms`), or resends a lost proposal.
     ///
-    /// - Parameter isEligible: Whether a broker may join the ISR. The high watermark waits only for
-    ///   eligible joiners.
+    /// - Parameters:
+    ///   - mayShrink: `false` while the leader itself may be the cause of the lag.
+    ///   - isEligible: Whether a broker may join the ISR. The high watermark waits only for
+    ///     eligible joiners.
     public func checkFollowers(
-        now: Int64, maxLagMs: Int64, durability: Durability, isEligible: (BrokerID) -> Bool
+        now: Int64, maxLagMs: Int64, durability: Durability, mayShrink: Bool = true,
+        isEligible: (BrokerID) -> Bool
     ) -> FollowerProgress {
         var progress = FollowerProgress()
         guard leaderEpoch != nil, !followers.isEmpty else { return progress }
@@ -127,7 +136,7 @@ extension PartitionReplica {
         }
         if let lost = inSync.takeLost() {
             progress.proposal = lost
-        } else if inSync.pending == nil {
+        } else if inSync.pending == nil, mayShrink {
             let kept = inSync.committed.filter { !late.contains($0) }
             if kept.count < inSync.committed.count {
                 sometimes(.isrShrunk)

@@ -41,6 +41,7 @@ final class ActiveController {
     let inbox: HeartbeatInbox
     var timers: ControllerTimers
     var elections = ComparedElections()
+    var impaired = ImpairedDirectories()
     let clock: @Sendable () -> ClockReading
     let quorum: QuorumReplica
     private var random: SplitMix64

@@ -100,6 +100,9 @@ enum ControllerWork: Sendable {
     /// A request for the active controller. It is rejected if this node is not the active
     /// controller.
     case decide(any ControllerRequest, DecisionContext, isForwarded: Bool)
+    /// Withdraws replicas of this broker, if this node is the active controller.
+    case withdraw(
+        AssignReplicasToDirsRequest, @Sendable (AssignReplicasToDirsResponse) -> WaitResult)
     /// Allocates an unused producer id from this broker's block.
     case producerID(@Sendable (Result<ProducerID, KafkaError>) -> WaitResult)
     /// Auto-creates the topics that a request needs, on whichever node is the active controller.

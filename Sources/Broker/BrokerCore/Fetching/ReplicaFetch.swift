@@ -9,8 +9,17 @@ import LogStorage
 extension FetchHandler {
     /// Reports a follower's position to the leader replica. The caller holds the cell's lock.
     func report(_ fetch: FollowerFetch, to replica: PartitionReplica, now: ClockReading) {
+        let (log, broker) = (replica.log, fetch.broker)
+        let isWithdrawn =
+            !replica.isInSync(broker)
+            && log.topicID.flatMap { loop.view.image.topics[$0] }?[log.topicPartition.partition]?
+                .isWithdrawn(broker.rawValue) == true
+        // A replica that has withdrawn as unreachable returns once such a request reaches it.
+        if isWithdrawn { loop.fetchers.contacts.send(to: broker, on: loop, now: now) }
         let progress = replica.followerFetched(
-            fetch, isEligible: loop.view.isEligible(fetch.broker, epoch: fetch.brokerEpoch),
+            fetch,
+            isEligible: !isWithdrawn
+                && loop.view.isEligible(fetch.broker, epoch: fetch.brokerEpoch),
             now: now.monotonicNs / 1_000_000, maxLagMs: loop.view.settings.replication.maxLagMs,
             durability: loop.view.settings.durability)
         if !progress.wakes.isEmpty { loop.emit(.wake(progress.wakes)) }

@@ -36,6 +36,8 @@ struct FetchHandler {
             && loop.allows(.clusterAction, .cluster, ACLResource.clusterName, context)
         if isFollower, case .replica(let broker, _) = reader {
             loop.view.expiryClock?.observe(request, of: broker, now: context.now)
+            loop.view.withdrawals.contacts.record(
+                broker, in: loop.view, now: context.now.monotonicMs)
         }
         let opened = loop.fetchSessions.open(
             request, naming: named, isFollower: isFollower, context, using: &loop.random,

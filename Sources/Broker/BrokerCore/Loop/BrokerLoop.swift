@@ -39,6 +39,7 @@ public final class BrokerLoop {
     var markerOutbox = MarkerOutbox()
     var sharePersister = SharePersister()
     let fetchers = ReplicaFetchers()
+    private let withdrawalDriver = WithdrawalDriver()
     let meter = LoopMeter()
     var traffic = TrafficCounter()
     private var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
@@ -335,6 +336,7 @@ public final class BrokerLoop {
         if let operation = delayed.removeOperation(ticket) {
             return operation.resume(on: self, now: now)
         }
+        if ticket == WithdrawalDriver.ticket { return withdrawalDriver.start(on: self, now: now) }
         guard let request = delayed[ticket] else { return }
         switch request.kind {
         case .produce(let produce):

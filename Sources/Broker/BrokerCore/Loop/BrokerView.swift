@@ -26,6 +26,11 @@ public final class BrokerView: Sendable {
     public let directories: any DirectoryAccess
     /// The minimum levels at which this node's events are logged.
     let logLevels: LogLevels
+    let withdrawals: Withdrawals
+    /// The ids of the log directories, by path.
+    let directoryIDs: [String: KafkaUUID]
+    /// The voters of the metadata quorum besides this node, in order of id.
+    let otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)]
     private let byID: [KafkaUUID: TopicCells]
     /// The encoded parts of Metadata responses; `nil` if they are not cached.
     let metadataCache: MetadataCache?
@@ -62,7 +67,9 @@ public final class BrokerView: Sendable {
         controller: Controller, activeController: ControllerLocation = .here,
         heartbeats: HeartbeatInbox? = nil, imageOffset: Offset,
         settings: BrokerSettings,
-        directories: any DirectoryAccess, logLevels: LogLevels, topics: [KafkaUUID: TopicCells],
+        directories: any DirectoryAccess, logLevels: LogLevels, withdrawals: Withdrawals,
+        directoryIDs: [String: KafkaUUID] = [:],
+        otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] = [], topics: [KafkaUUID: TopicCells],
         idsByName: UTF8Dictionary<KafkaUUID>, lingeringBrokers: Set<Int32> = [],
         hasOfflineDirectories: Bool = false,
         fetchers: FetcherPlans = FetcherPlans(),
@@ -85,6 +92,9 @@ public final class BrokerView: Sendable {
         self.settings = settings
         self.directories = directories
         self.logLevels = logLevels
+        self.withdrawals = withdrawals
+        self.directoryIDs = directoryIDs
+        self.otherVoters = otherVoters
         self.byID = topics
         self.idsByName = idsByName
         self.metadataCache = metadataCache

@@ -52,7 +52,7 @@ public struct NodeMetrics: Sendable {
     public func families() -> [MetricFamily] {
         let rows = PartitionRows(view)
         return trafficFamilies(rows) + requestFamilies() + loopFamilies() + replicaFamilies(rows)
-            + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies()
+            + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies() + stallFamilies()
             + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()
             + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
             + tieringFamilies()

@@ -221,6 +221,10 @@ public final class NodeController {
         switch job.work {
         case .decide(let request, let decision, let isForwarded):
             role.serve(request, decision, for: isForwarded ? .forwarded(ticket) : .request(ticket))
+        case .withdraw(let request, let convert):
+            updates.withdraw(request) { [unowned self] in
+                context.complete(ticket, with: convert($0))
+            }
         case .producerID(let convert):
             producerIDs.allocate { [unowned self] in context.complete(ticket, with: convert($0)) }
         case .createTopics(let request, let convert):

@@ -109,6 +109,8 @@ public struct NodeEnvironment: Sendable {
     public var audit: (@Sendable (AuditEvent) -> Void)?
     /// The node's remote stores.
     package var stores = RemoteStores()
+    /// The reasons to withdraw replicas, and the running syncs.
+    let withdrawals: Withdrawals
 
     public init(
         fileSystem: any FileSystem, makeLock: @escaping @Sendable () -> any PartitionLock,
@@ -117,6 +119,7 @@ public struct NodeEnvironment: Sendable {
         self.fileSystem = fileSystem
         self.makeLock = makeLock
         self.report = report
+        withdrawals = Withdrawals(makeLock: makeLock)
         self.logLevels = logLevels ?? LogLevels(lock: makeLock())
     }
 }

@@ -82,6 +82,9 @@ package final class GroupCommit {
         return effects
     }
 
+    /// Whether `commit` has anything to sync.
+    package var hasStaged: Bool { !staged.isEmpty }
+
     /// Writes and syncs the staged batches. Blocks.
     ///
     /// - Throws: if the journal has failed. The caller takes the directory offline.

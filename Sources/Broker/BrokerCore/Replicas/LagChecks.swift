@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaReplication
 import KafkaWire
 
@@ -37,6 +38,7 @@ private final class LagCheck: Resumable {
     private var ticket: WaitTicket
     /// When the next check is due (monotonic ms).
     private var dueMs = Int64.max
+    private var silence = FollowerSilence()
 
     init(_ cell: PartitionCell, on loop: BrokerLoop) {
         self.cell = cell
@@ -69,11 +71,18 @@ private final class LagCheck: Resumable {
         let maxLagMs = view.settings.replication.maxLagMs
         let replica = cell.enter()
         defer { cell.leave() }
+        let key = ReplicaKey(cell)
+        let mayHandOver = silence.check(replica, key, on: loop, now: now)
         let progress = replica.checkFollowers(
             now: now, maxLagMs: maxLagMs, durability: view.settings.durability,
-            isEligible: { view.isEligible($0) })
+            mayShrink: !mayHandOver,
+            isEligible: {
+                view.isEligible($0) && view.partition(key)?.isWithdrawn($0.rawValue) != true
+            })
         if !progress.wakes.isEmpty { loop.emit(.wake(progress.wakes)) }
         if let proposal = progress.proposal { loop.emit(.isr([proposal])) }
-        return replica.awaitLagCheck(ticket: ticket, now: now, maxLagMs: maxLagMs)
+        let next = replica.awaitLagCheck(ticket: ticket, now: now, maxLagMs: maxLagMs)
+        guard silence.isMeasuring else { return next }
+        return min(next ?? .max, now + FollowerSilence.stepMs - LagChecks.intervalMs)
     }
 }

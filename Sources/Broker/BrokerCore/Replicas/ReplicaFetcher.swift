@@ -17,7 +17,8 @@ import LogStorage
 /// so handles the second request after the first, and is never offered a `QuietPoll`.
 ///
 /// The leader treats the fetch offset as replicated, so in `flushed` mode the fetcher sends a
-/// request only after all appended records are synced. Used only on its event loop.
+/// request only after all appended records are synced, or omits the partitions of a slow disk. Used
+/// only on its event loop.
 final class ReplicaFetcher: Resumable {
     let id: FetcherID
     private var partitions: [ReplicaKey: FetchedPartition] = [:]
@@ -40,12 +41,13 @@ final class ReplicaFetcher: Resumable {
     private var backingOff: [ReplicaKey: Int64] = [:]
     private var nextBackoffEnd = Int64.max
     private var backoff = FetcherBackoff()
+    private let watchdog = FetcherWatchdog()
     private var clockReports = ClockReports()
     private var connectionReports = FailureThrottle()
     private var partitionReports = FailureThrottle()
 
     /// The Fetch versions that the fetcher uses: those with topic ids and the broker epoch.
-    private static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound
+    static let versions: ClosedRange<Int16> = 15...FetchRequest.validVersions.upperBound
 
     /// The longest backoff after a failed rebuild, in ms. Each attempt costs store requests.
     private static let maxRebuildPauseMs: Int64 = 5000
@@ -178,7 +180,9 @@ final class ReplicaFetcher: Resumable {
             guard let partition = partitions[key], case .backingOff = partition.phase else {
                 continue
             }
-            if let pauseMs = throttledPauseMs(partition, now, on: loop) {
+            if let pauseMs = watchdog.pauseMs(partition.cell, on: loop)
+                ?? partition.throttledPauseMs(now, on: loop)
+            {
                 backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
             } else {
                 locate(key, on: loop)
@@ -196,7 +200,10 @@ final class ReplicaFetcher: Resumable {
     /// nothing to fetch. A second request may be in flight only to add partitions to an open
     /// session.
     private func step(on loop: BrokerLoop) {
-        guard unsynced.isEmpty, !backoff.isActive, !partitions.isEmpty,
+        guard unsynced.keys.allSatisfy({ watchdog.isSlow(partitions[$0]?.cell) }) else {
+            return watchdog.arm(for: self, on: loop)
+        }
+        guard !backoff.isActive, !partitions.isEmpty,
             outstanding == 0 || outstanding == 1 && !session.isFull && hasNews
         else { return }
         guard let endpoint = loop.view.endpoint(of: id.leader) else {
@@ -218,7 +225,7 @@ final class ReplicaFetcher: Resumable {
         guard !items.isEmpty || partitions.values.contains(where: \.isRequested) else {
             // Nothing to fetch now; the removals are sent with the next request.
             for key in gone { changed.append(key) }
-            return
+            return watchdog.arm(for: self, on: loop)
         }
         let settings = loop.view.settings
         var request = session.request(
@@ -290,6 +297,7 @@ final class ReplicaFetcher: Resumable {
             return step(on: loop)
         }
         backoff.succeeded()
+        watchdog.responded(on: loop)
         clockReports.responded(at: now)
         if connectionReports.ends() {
             loop.emit(.report(.replication(.fetchResumed(leader: id.leader.rawValue))))
@@ -344,6 +352,9 @@ final class ReplicaFetcher: Resumable {
     ) {
         guard let partition = partitions[key], case .ready(let position) = partition.phase
         else { return }
+        if let pauseMs = watchdog.pauseMs(partition.cell, on: loop) {
+            return backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
+        }
         switch KafkaError(rawValue: data.errorCode) ?? .unknownServerError {
         case .none: break
         case .offsetOutOfRange: return findLeaderOffsets(key, now: now, on: loop)
@@ -369,43 +380,10 @@ final class ReplicaFetcher: Resumable {
         let lag = data.highWatermark - reached.offset.rawValue
         if lag > 0 || !lags.isEmpty { lags[key] = lag > 0 ? lag : nil }
         guard reached != position else { return }
-        if let pauseMs = throttle(partition, data, at: reached, now: now, on: loop) {
+        if let pauseMs = partition.throttle(data, at: reached, now: now, on: loop) {
             backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
         } else {
             locate(key, on: loop)
-        }
-    }
-
-    /// Charges the received bytes to the follower replication throttle (KIP-73) and returns how
-    /// long the partition must wait. A partition that has caught up does not wait.
-    private func throttle(
-        _ partition: FetchedPartition, _ data: FetchResponse.PartitionData,
-        at position: PartitionReplica.FetchPosition, now: ClockReading, on loop: BrokerLoop
-    ) -> Int64? {
-        let rate = loop.view.settings.replication.followerThrottledRate
-        guard rate != nil, case .inFrame(let range) = data.records, isThrottled(partition, on: loop)
-        else { return nil }
-        loop.view.quotas?.follower.use(range.count, rate: rate, now: now)
-        guard position.offset.rawValue < data.highWatermark else { return nil }
-        return throttledPauseMs(partition, now, on: loop)
-    }
-
-    /// Returns how long a lagging partition must wait for the replication throttle, or `nil` if it
-    /// may continue. It is rechecked every second, because the throttle may be removed.
-    private func throttledPauseMs(
-        _ partition: FetchedPartition, _ now: ClockReading, on loop: BrokerLoop
-    ) -> Int64? {
-        guard let rate = loop.view.settings.replication.followerThrottledRate,
-            isThrottled(partition, on: loop)
-        else { return nil }
-        return loop.view.quotas?.follower.pauseMs(rate: rate, now: now).map { min($0, 1000) }
-    }
-
-    private func isThrottled(_ partition: FetchedPartition, on loop: BrokerLoop) -> Bool {
-        let name = partition.cell.topicPartition
-        return partition.cell.locked {
-            $0.log.config.followerThrottled.contains(
-                partition: name.partition, broker: loop.view.settings.nodeID.rawValue)
         }
     }
 

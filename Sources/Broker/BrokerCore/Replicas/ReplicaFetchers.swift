@@ -7,6 +7,7 @@ import LogStorage
 final class ReplicaFetchers {
     private var fetchers: [FetcherID: ReplicaFetcher] = [:]
     private var lagChecks = LagChecks()
+    let contacts = ContactRequests()
     /// The version of the plans that was last applied.
     private var version: UInt64 = 0
     /// The fetchers that wait for a view with their leader's address.

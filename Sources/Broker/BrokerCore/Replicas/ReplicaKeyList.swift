@@ -5,6 +5,8 @@ struct ReplicaKeyList {
 
     var isEmpty: Bool { keys.isEmpty }
 
+    func contains(_ key: ReplicaKey) -> Bool { members.contains(key) }
+
     /// Appends a key unless it is already present.
     mutating func append(_ key: ReplicaKey) {
         if members.insert(key).inserted { keys.append(key) }

@@ -7,6 +7,7 @@ public enum NodeEvent: Sendable {
     case config(ConfigEvent)
     case directory(DirectoryEvent)
     case store(StoreEvent)
+    case stall(StallEvent)
     case upload(UploadEvent)
     case recovery(RecoveryEvent)
     case log(LogEvent)
@@ -27,6 +28,7 @@ public enum NodeEvent: Sendable {
         case .config(let event): event.message
         case .directory(let event): event.message
         case .store(let event): event.message
+        case .stall(let event): event.message
         case .upload(let event): event.message
         case .recovery(let event): event.message
         case .log(let event): event.message

@@ -63,7 +63,9 @@ extension Controller {
             ? requested.newIsr.map { (id: $0, epoch: Int64(-1)) }
             : requested.newIsrWithEpochs.map { (id: $0.brokerID, epoch: $0.brokerEpoch) }
         try validate(requested, isr: isr.map(\.id), of: partition, leader: leader)
-        guard isr.allSatisfy({ isEligible($0.id, epoch: $0.epoch) }) else {
+        guard isr.allSatisfy({ isEligible($0.id, epoch: $0.epoch) }),
+            isr.allSatisfy({ partition.lists.isr.contains($0.id) || !partition.isWithdrawn($0.id) })
+        else {
             sometimes(.isrWithAbsentBroker)
             throw .init(.ineligibleReplica)
         }
@@ -71,14 +73,7 @@ extension Controller {
         change.isr = isr.map(\.id)
         change.isRecovering = requested.leaderRecoveryState == 1
         guard let record = change.record() else { return (partition, nil) }
-        var changed = partition
-        do throws(ReplayError) {
-            try changed.apply(record)
-        } catch {
-            preconditionFailure(
-                "cannot apply a partition change that the controller generated: \(error)")
-        }
-        return (changed, record)
+        return (partition.applying(record), record)
     }
 
     private func isEligible(_ broker: Int32, epoch: Int64) -> Bool {
@@ -111,5 +106,19 @@ extension Controller {
             0...1 ~= requested.leaderRecoveryState, !isRecovering || isr.count == 1,
             !isRecovering || partition.isRecovering
         else { throw .init(.invalidRequest) }
+    }
+}
+
+extension PartitionImage {
+    /// Returns the partition after a change that the controller has generated for it.
+    func applying(_ record: PartitionChangeRecord) -> PartitionImage {
+        var changed = self
+        do throws(ReplayError) {
+            try changed.apply(record)
+        } catch {
+            preconditionFailure(
+                "cannot apply a partition change that the controller generated: \(error)")
+        }
+        return changed
     }
 }

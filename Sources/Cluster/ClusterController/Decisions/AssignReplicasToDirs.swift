@@ -3,16 +3,18 @@ import KafkaWire
 
 extension Controller {
     /// Handles AssignReplicasToDirs, in which a broker reports the log directory of each replica
-    /// (KIP-858). A replica in an offline directory leaves the ISR.
+    /// (KIP-858). A replica in an offline directory leaves the ISR. The id of a
+    /// `WithdrawalReason` requests a withdrawal.
     ///
     /// Errors: UNSUPPORTED_VERSION or STALE_BROKER_EPOCH for the request; per partition
-    /// UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER.
+    /// UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS.
     ///
     /// - Parameter failed: The directories that have failed since the broker process started. A
     ///   replica recorded in one of them was not re-created empty elsewhere: it was moved, and the
     ///   move is being reported late.
     public func assignReplicasToDirs(
-        _ request: AssignReplicasToDirsRequest, failed: [KafkaUUID] = []
+        _ request: AssignReplicasToDirsRequest, failed: [KafkaUUID] = [],
+        isHealthy: HealthCheck = { _, _ in true }
     ) -> Decision<AssignReplicasToDirsResponse> {
         var decision = Decision(AssignReplicasToDirsResponse(), isAtomic: false)
         guard image.metadataVersion.supportsDirectories else {
@@ -35,9 +37,12 @@ extension Controller {
                     var result = AssignReplicasToDirsResponse.PartitionData()
                     result.partitionIndex = index
                     do throws(DecisionFailure) {
-                        let record = try assign(
-                            topic.topicID, index, to: directory.id, of: broker, failed, rules)
-                        if let record { decision.records.append(.partitionChangeRecord(record)) }
+                        let records = try assign(
+                            topic.topicID, index, to: directory.id, of: broker, failed, rules,
+                            isHealthy)
+                        for case let record? in records {
+                            decision.records.append(.partitionChangeRecord(record))
+                        }
                     } catch {
                         result.errorCode = error.error.rawValue
                     }
@@ -52,12 +57,16 @@ extension Controller {
 
     private func assign(
         _ topicID: KafkaUUID, _ index: Int32, to directory: KafkaUUID,
-        of broker: BrokerRegistration, _ failed: [KafkaUUID], _ rules: ElectionRules
-    ) throws(DecisionFailure) -> PartitionChangeRecord? {
+        of broker: BrokerRegistration, _ failed: [KafkaUUID], _ rules: ElectionRules,
+        _ isHealthy: HealthCheck
+    ) throws(DecisionFailure) -> [PartitionChangeRecord?] {
         guard let topic = image.topics[topicID] else { throw .init(.unknownTopicID) }
         guard let partition = topic[index] else { throw .init(.unknownTopicOrPartition) }
         guard partition.hasReplica(on: broker.id) else {
             throw .init(.notLeaderOrFollower)
+        }
+        if let reason = WithdrawalReason(directoryID: directory) {
+            return [try withdraw(broker.id, from: partition, of: topic, reason, rules, isHealthy)]
         }
         if broker.isOnline(directory) {
             var change = rules.changes(in: topic)(partition)
@@ -69,11 +78,15 @@ extension Controller {
             {
                 change.emptyReplica = broker.id
             }
-            return change.record()
+            guard let record = change.record() else { return [] }
+            guard partition.isWithdrawn(broker.id), partition.lists.eligible.contains(broker.id)
+            else { return [record] }
+            // An election considers only the directories that are recorded already.
+            return [record, rules.changes(in: topic)(partition.applying(record)).record()]
         }
         var change = ElectionRules(self, excluding: [broker.id]).changes(in: topic)(partition)
         change.directories[broker.id] = directory
         change.isr.removeAll { $0 == broker.id }
-        return change.record()
+        return [change.record()]
     }
 }

@@ -22,7 +22,8 @@ import Testing
         let changed = BrokerView(
             controller: view.controller, activeController: location, imageOffset: view.imageOffset,
             settings: view.settings, directories: view.directories,
-            logLevels: view.logLevels, topics: node.controller.logs.table.topics,
+            logLevels: view.logLevels, withdrawals: view.withdrawals,
+            topics: node.controller.logs.table.topics,
             idsByName: node.controller.logs.table.idsByName,
             coordinators: view.coordinators)
         for loop in node.loops { loop.published(changed) }

@@ -37,7 +37,8 @@ extension TestNode {
             controller: Controller(image: image, settings: view.controller.settings),
             activeController: view.activeController, imageOffset: view.imageOffset,
             settings: view.settings, directories: view.directories,
-            logLevels: view.logLevels, topics: controller.logs.table.topics,
+            logLevels: view.logLevels, withdrawals: view.withdrawals,
+            topics: controller.logs.table.topics,
             idsByName: controller.logs.table.idsByName,
             coordinators: view.coordinators)
         for loop in loops { loop.published(changed) }

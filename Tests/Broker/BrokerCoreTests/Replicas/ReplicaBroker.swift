@@ -67,7 +67,8 @@ final class ReplicaBroker {
                 settings: ControllerSettings(
                     nodeID: id.rawValue, clusterID: ReplicaCluster.clusterID)),
             imageOffset: .zero, settings: settings, directories: directories,
-            logLevels: LogLevels(lock: TestLock()), topics: table.topics,
+            logLevels: LogLevels(lock: TestLock()), withdrawals: Withdrawals { TestLock() },
+            topics: table.topics,
             idsByName: table.idsByName, fetchers: table.fetchers,
             quotas: table.quotas)
     }

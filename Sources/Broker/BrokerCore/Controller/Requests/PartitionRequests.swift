@@ -83,12 +83,4 @@ extension AlterPartitionRequest: ControllerRequest {
 }
 extension AlterPartitionResponse: TopLevelErrorResponse {}
 
-extension AssignReplicasToDirsRequest: ControllerRequest {
-    func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        let failed = active.sessions.failedDirectories(of: brokerID)
-        return active.decide { controller, _ in
-            controller.assignReplicasToDirs(self, failed: failed)
-        }
-    }
-}
 extension AssignReplicasToDirsResponse: TopLevelErrorResponse {}

@@ -131,6 +131,7 @@ final class PartitionTable {
     /// Takes a replica out of service permanently. Returns the requests to wake.
     private func retire(_ cell: PartitionCell) -> [WaitTicket] {
         fetchers.unfollow(ReplicaKey(cell))
+        environment.withdrawals.remove(ReplicaKey(cell))
         return cell.locked { $0.becomeFollower(of: .none, epoch: .none) }
     }
 

@@ -131,6 +131,7 @@ final class CommittedMetadata {
         if context.options.durability == .flushed { names.append(SupportedFeatures.flushed) }
         if stores.own != nil { names.append(SupportedFeatures.tieredStorage) }
         if stores.source != nil { names.append(SupportedFeatures.remoteSource) }
+        names.append(SupportedFeatures.withdrawals)
         return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
     }
 

@@ -88,6 +88,9 @@ final class ViewBuilder {
             controller: metadata.controller, activeController: activeController,
             heartbeats: heartbeats, imageOffset: metadata.lastOffset, settings: settings.broker,
             directories: context.directories, logLevels: environment.logLevels,
+            withdrawals: environment.withdrawals,
+            directoryIDs: context.directories.all.reduce(into: [:]) { $0[$1.path] = $1.id },
+            otherVoters: otherVoters,
             topics: table.topics, idsByName: table.idsByName, lingeringBrokers: lingering.ids,
             hasOfflineDirectories: context.directories.all.contains { !$0.isOnline },
             fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
@@ -97,6 +100,14 @@ final class ViewBuilder {
             history: history, topicChanges: coordinators.topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
             coordination: settings.coordination)
+    }
+
+    private var otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] {
+        quorum.voters.ids.filter { $0 != context.options.nodeID }.compactMap { id in
+            quorum.endpoint(of: id).map {
+                (id, PeerEndpoint(host: $0.host, port: $0.port, isController: true))
+            }
+        }
     }
 
     /// Returns the authorizer for the committed ACLs, rebuilding it if they have changed.

@@ -14,6 +14,7 @@ final class ControllerUpdates {
     private let metadata: CommittedMetadata
     private let table: PartitionTable
     private let channel: ControllerChannel
+    private let withdrawn: WithdrawnReplicas
     /// The replicas to report in AssignReplicasToDirs, because their log directory differs from the
     /// metadata, each with its actual directory id.
     private var assignments: [(topicID: KafkaUUID, partition: Int32, directory: KafkaUUID)] = []
@@ -36,15 +37,16 @@ final class ControllerUpdates {
         self.metadata = metadata
         self.table = table
         self.channel = channel
+        withdrawn = WithdrawnReplicas(context, metadata: metadata, table: table)
     }
 
-    /// When to retry a failed directory assignment or leader recovery request, in monotonic ms;
-    /// `.max` if no retry is pending.
+    /// When to retry a failed request or to check the withdrawn replicas, in monotonic ms; `.max`
+    /// if neither is pending.
     var nextAction: Int64 {
         let isWaiting =
             (!assignments.isEmpty && !isAssigningDirectories)
             || (!recoveries.isEmpty && !isRecovering)
-        return isWaiting && nextAttempt > .min ? nextAttempt : .max
+        return isWaiting && nextAttempt > .min ? nextAttempt : withdrawn.nextCheck
     }
 
     /// Ends the backoff, so that a new controller is contacted immediately.
@@ -58,7 +60,8 @@ final class ControllerUpdates {
             )
         else { return }
         if let id = directory.id, metadata.image.metadataVersion.supportsDirectories,
-            image.directory(of: context.nodeID) != id
+            image.directory(of: context.nodeID) != id,
+            !(image.isWithdrawn(context.nodeID) && withdrawn.holds(cell))
         {
             assignments.append((topic.id, partition, id))
         }
@@ -72,8 +75,25 @@ final class ControllerUpdates {
         assignments.append((topic.id, partition, DirectoryID.lost))
     }
 
+    /// Passes an event loop's withdrawals to the controller in this process. Another controller
+    /// might not support them.
+    func withdraw(
+        _ request: AssignReplicasToDirsRequest,
+        then: @escaping (AssignReplicasToDirsResponse) -> Void
+    ) {
+        guard channel.location == .here else { return then(request.errorResponse(.notController)) }
+        channel.send(request, checking: \.errorCode) {
+            then($0 ?? request.errorResponse(.unknownServerError))
+        }
+    }
+
     /// Starts the next request. Returns `false` if none is due.
     func step(brokerEpoch: Int64, now: Int64) -> Bool {
+        for cell in withdrawn.takeReturning(now: now) {
+            let directory = context.directories.online.first { $0.path == cell.logDirectory }
+            guard let id = directory?.id else { continue }
+            assignments.append((cell.topicID, cell.topicPartition.partition, id))
+        }
         guard channel.knowsController, now >= nextAttempt else { return false }
         return sendDirectoryAssignments(brokerEpoch) || sendLeaderRecoveries(brokerEpoch)
     }

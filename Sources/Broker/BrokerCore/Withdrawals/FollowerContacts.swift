@@ -1,0 +1,107 @@
+import ClusterController
+import KafkaProtocol
+import KafkaReplication
+import KafkaWire
+
+/// When this broker last received a Fetch request from each other broker, in monotonic ms. Any
+/// thread may use it.
+final class FollowerContacts: @unchecked Sendable {
+    // Sendable: `times` is accessed only with `lock` held.
+    private let lock: any PartitionLock
+    private var times: [Int32: Int64] = [:]
+
+    init(lock: any PartitionLock) { self.lock = lock }
+
+    /// Records a request from a registered broker.
+    func record(_ broker: BrokerID, in view: BrokerView, now: Int64) {
+        lock.locked {
+            if times.updateValue(now, forKey: broker.rawValue) == nil,
+                view.image.brokers[broker.rawValue] == nil
+            {
+                times[broker.rawValue] = nil
+            }
+        }
+    }
+
+    /// Returns the time of the last request from any of `brokers`; `.min` if there was none.
+    func latest(of brokers: [Int32]) -> Int64 {
+        lock.locked { brokers.reduce(.min) { max($0, times[$1] ?? .min) } }
+    }
+}
+
+/// Sends empty Fetch requests, which show another broker that this one can reach it.
+final class ContactRequests {
+    private static let intervalMs: Int64 = 1000
+    private static let timeoutMs: Int64 = 4000
+
+    /// When each broker may get the next request (monotonic ms).
+    private var next: [BrokerID: Int64] = [:]
+
+    /// Sends a request unless one is in flight or has just completed.
+    func send(to broker: BrokerID, on loop: BrokerLoop, now: ClockReading) {
+        let view = loop.view
+        guard now.monotonicMs >= next[broker] ?? .min, let endpoint = view.endpoint(of: broker),
+            view.image.supportsWithdrawals(broker: broker.rawValue)
+        else { return }
+        next[broker] = .max
+        let request = FetcherSession().closingRequest(
+            node: view.settings.nodeID, view.settings.replication)
+        // Only the receiver draws a conclusion, so the outcome is irrelevant.
+        loop.sendRequest(
+            broker, at: endpoint, lane: .heartbeat, request, versions: ReplicaFetcher.versions,
+            timeoutMs: Self.timeoutMs
+        ) { [self] _, now in next[broker] = now.monotonicMs + Self.intervalMs }
+    }
+}
+
+/// Measures how long a leader has waited for its followers without a request from any of them, and
+/// withdraws it after `limitMs`. Times are monotonic ms.
+struct FollowerSilence {
+    static let limitMs: Int64 = 8000
+    /// The time between two checks. A late check counts no more, because the delay is the leader's.
+    static let stepMs: Int64 = 2000
+
+    private var lastCheck: Int64?
+    private var silentMs: Int64 = 0
+
+    /// Whether `check` must run again within `stepMs`.
+    var isMeasuring: Bool { lastCheck != nil }
+
+    /// Returns whether the ISR must not shrink yet, because a follower may have to take over. The
+    /// caller holds the partition's lock.
+    mutating func check(
+        _ replica: PartitionReplica, _ key: ReplicaKey, on loop: BrokerLoop, now: Int64
+    ) -> Bool {
+        let (view, settings) = (loop.view, loop.view.settings.replication)
+        let limitMs = max(Self.limitMs, 2 * Int64(settings.waitMaxMs))
+        let applies = replica.awaitsFollowers && settings.maxLagMs >= limitMs + Self.stepMs
+        let followers = applies ? view.expectedFollowers(of: key) : []
+        // If a single follower is silent, the fault may be its own, and a shrink may suffice.
+        guard followers.count >= (replica.minInSyncReplicas > 1 ? 1 : 2) else {
+            self = FollowerSilence()
+            return false
+        }
+        guard let previous = exchange(&lastCheck, with: now) else { return true }
+        guard view.withdrawals.contacts.latest(of: followers) < previous else {
+            silentMs = 0
+            return false
+        }
+        // Checks are aligned to whole seconds, so rounding removes their jitter.
+        silentMs += min((now / 1000 - previous / 1000) * 1000, Self.stepMs)
+        if silentMs >= limitMs {
+            loop.emit(.wake(view.withdrawals.set(.unreachable, isOn: true, for: key)))
+        }
+        return silentMs < limitMs + 2 * Self.stepMs
+    }
+}
+
+extension BrokerView {
+    /// Returns the other active brokers with a replica of the partition. Returns none if one of
+    /// them sends no `ContactRequests`, because its silence then proves nothing.
+    func expectedFollowers(of key: ReplicaKey) -> [Int32] {
+        let others = (partition(key)?.replicas ?? []).filter {
+            $0 != settings.nodeID.rawValue && isEligible(BrokerID($0))
+        }
+        return others.allSatisfy(image.supportsWithdrawals(broker:)) ? others : []
+    }
+}

@@ -1,0 +1,78 @@
+import ClusterController
+import KafkaReplication
+import KafkaWire
+
+/// Checks the node's syncs and requests its withdrawals (ADR 58). It has a timer only while syncs
+/// are running or a fault lasts.
+///
+/// It runs on the first event loop, because the controller thread and the maintenance thread may be
+/// blocked on a hung disk. If that loop is blocked too, heartbeats stop and the broker is fenced.
+final class WithdrawalDriver: Resumable {
+    /// Starts the driver when it is woken. No other waiter has this number.
+    static let ticket = WaitTicket(loop: 0, request: 0)
+    /// The time between two checks, in ms.
+    static let intervalMs: Int64 = 500
+    /// The least time for which an unreachable replica stays withdrawn, in ms.
+    static let unreachableHoldMs: Int64 = 15_000
+
+    private let requests = WithdrawalRequests()
+    private var detectors: [String: StallDetector] = [:]
+    /// When the next check is due (monotonic ms); `nil` if none is scheduled.
+    private var dueMs: Int64?
+    private var hasSkippedCheck = false
+    /// When each unreachable replica was first seen (monotonic ms).
+    private var unreachableSince: [ReplicaKey: Int64] = [:]
+
+    /// Schedules a check unless one is scheduled.
+    func start(on loop: BrokerLoop, now: ClockReading) {
+        guard dueMs == nil else { return }
+        dueMs = now.monotonicMs + Self.intervalMs
+        loop.delayed.resume(self, at: now.deadline(afterMs: Self.intervalMs))
+    }
+
+    func resume(on loop: BrokerLoop, now: ClockReading) {
+        // After a pause of the process, the other threads need time to finish their syncs.
+        let isLate = now.monotonicMs - (dueMs ?? now.monotonicMs) >= SyncMonitor.slowMs
+        (dueMs, hasSkippedCheck) = (nil, isLate && !hasSkippedCheck)
+        guard !hasSkippedCheck else { return start(on: loop, now: now) }
+        let isBusy = checkSyncs(on: loop, now: now)
+        checkUnreachable(on: loop, now: now.monotonicMs)
+        let reasons = loop.view.withdrawals.reasons
+        let impaired = detectors.filter { $0.value.isImpaired(now: now.monotonicMs) }.keys
+        requests.send(
+            reasons, impaired: Set(impaired).union(reasons.directories.keys), on: loop, now: now)
+        if isBusy || !reasons.isEmpty { start(on: loop, now: now) }
+    }
+
+    /// Returns whether another check is needed.
+    private func checkSyncs(on loop: BrokerLoop, now: ClockReading) -> Bool {
+        let syncs = loop.view.syncs
+        let (ended, ages) = (syncs.takeDurations(), syncs.agesMs(now: now.monotonicNs))
+        for path in Set(detectors.keys).union(ages.keys).union((ended ?? [:]).keys).sorted() {
+            let detector = detectors[path] ?? StallDetector(path, stallMs: loop.view.stallMs)
+            detectors[path] = detector
+            detector.observe(ageMs: ages[path] ?? 0, endedMs: ended?[path] ?? 0, on: loop, now: now)
+        }
+        let slow = Set(detectors.filter { $0.value.isSlow(now: now.monotonicMs) }.keys)
+        syncs.slowDirectories = slow
+        return ended != nil || !slow.isEmpty
+    }
+
+    /// Ends the reason of each unreachable replica that another replica has reached since.
+    private func checkUnreachable(on loop: BrokerLoop, now: Int64) {
+        let (view, known) = (loop.view, exchange(&unreachableSince, with: [:]))
+        for (key, reasons) in view.withdrawals.reasons.replicas where reasons.contains(.unreachable)
+        {
+            let (since, peers) = (known[key] ?? now, view.expectedFollowers(of: key))
+            let isHeld =
+                now - since < Self.unreachableHoldMs
+                && view.partition(key)?.isWithdrawn(view.settings.nodeID.rawValue) == true
+            let lastContact = view.withdrawals.contacts.latest(of: peers)
+            if isHeld || !peers.isEmpty && lastContact < since - FollowerSilence.limitMs / 2 {
+                unreachableSince[key] = since
+            } else {
+                loop.emit(.wake(view.withdrawals.set(.unreachable, isOn: false, for: key)))
+            }
+        }
+    }
+}

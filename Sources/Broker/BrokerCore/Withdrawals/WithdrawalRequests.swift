@@ -1,0 +1,108 @@
+import BrokerMetrics
+import ClusterController
+import KafkaCoordinators
+import KafkaProtocol
+import KafkaWire
+
+/// Sends a broker's withdrawals and impaired directories to the active controller, from an event
+/// loop. The requests are idempotent, and are repeated until the metadata shows their result.
+///
+/// While the controller thread is blocked, the view may name a former controller. So a request that
+/// follows an unsuccessful one goes to all voters.
+final class WithdrawalRequests {
+    private static let timeoutMs: Int64 = 4000
+    /// The longest pause before rejected withdrawals are requested again, in ms.
+    private static let maxPauseMs: Int64 = 5000
+
+    private var inFlight: Set<BrokerID> = []
+    /// Whether no controller has accepted the last request.
+    private var isUnanswered = false
+    /// When a request may next list replicas (monotonic ms).
+    private var nextListing = Int64.min
+
+    /// Sends a request if there is anything to report.
+    func send(
+        _ reasons: Withdrawals.Reasons, impaired: Set<String>, on loop: BrokerLoop,
+        now: ClockReading
+    ) {
+        let (view, node) = (loop.view, loop.view.settings.nodeID)
+        guard !reasons.isEmpty || !impaired.isEmpty, view.image.brokers.count > 1,
+            view.image.metadataVersion.supportsDirectories
+        else { return }
+        var request = AssignReplicasToDirsRequest(
+            brokerID: node.rawValue, brokerEpoch: view.settings.replication.brokerEpoch)
+        request.directories = impaired.sorted().compactMap { view.directoryIDs[$0] }.map {
+            .init(id: $0)
+        }
+        if now.monotonicMs >= nextListing { request.directories += Self.entries(reasons, view) }
+        guard !request.directories.isEmpty else { return }
+        let isForAll = exchange(&isUnanswered, with: true)
+        if view.activeController == .here, inFlight.insert(node).inserted {
+            sendLocally(request, on: loop, now: now)
+        }
+        var voters = isForAll ? view.otherVoters : []
+        if case .at(let active, let endpoint) = view.activeController {
+            voters.append((active, endpoint))
+        }
+        for (voter, endpoint) in voters {
+            guard view.image.supportsWithdrawals(controller: voter.rawValue),
+                inFlight.insert(voter).inserted
+            else { continue }
+            loop.sendRequest(
+                voter, at: endpoint, lane: .heartbeat, request, timeoutMs: Self.timeoutMs
+            ) {
+                [self, unowned loop] outcome, now in
+                inFlight.remove(voter)
+                // Heartbeats report an unreachable controller, and the next check retries.
+                guard
+                    case .success(let response) = outcome.decoded(AssignReplicasToDirsResponse.self)
+                else { return }
+                handle(response, on: loop, now: now)
+            }
+        }
+    }
+
+    private func sendLocally(
+        _ request: AssignReplicasToDirsRequest, on loop: BrokerLoop, now: ClockReading
+    ) {
+        let callback: Callback<AssignReplicasToDirsResponse> = loop.delayed.callback {
+            [self, unowned loop] response, now in
+            inFlight.remove(loop.view.settings.nodeID)
+            handle(response, on: loop, now: now)
+        }
+        let work = ControllerWork.withdraw(request) { callback.result($0) }
+        loop.emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
+    }
+
+    /// Lists the replicas that are not withdrawn yet, unless they are alone in the ISR.
+    private static func entries(_ reasons: Withdrawals.Reasons, _ view: BrokerView)
+        -> [AssignReplicasToDirsRequest.DirectoryData]
+    {
+        let node = view.settings.nodeID.rawValue
+        let replicas = view.replicas(with: reasons).filter { cell, _ in
+            guard let partition = view.partition(ReplicaKey(cell)) else { return false }
+            return !partition.isWithdrawn(node) && partition.isr.contains { $0 != node }
+        }
+        return WithdrawalReason.allCases.compactMap { reason in
+            var topics: [AssignReplicasToDirsRequest.TopicData] = []
+            for (cell, own) in replicas where own == reason {
+                if topics.last?.topicID != cell.topicID {
+                    topics.append(.init(topicID: cell.topicID))
+                }
+                topics[topics.count - 1].partitions.append(
+                    .init(partitionIndex: cell.topicPartition.partition))
+            }
+            return topics.isEmpty ? nil : .init(id: reason.directoryID, topics: topics)
+        }
+    }
+
+    private func handle(
+        _ response: AssignReplicasToDirsResponse, on loop: BrokerLoop, now: ClockReading
+    ) {
+        guard response.errorCode == KafkaError.none.rawValue else { return }
+        isUnanswered = false
+        // A long list costs the controller more, so it is repeated less often.
+        let listed = response.directories.flatMap(\.topics).reduce(0) { $0 + $1.partitions.count }
+        nextListing = max(nextListing, now.monotonicMs + min(Int64(listed / 4), Self.maxPauseMs))
+    }
+}

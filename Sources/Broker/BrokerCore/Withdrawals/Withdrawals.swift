@@ -1,0 +1,94 @@
+import ClusterController
+import KafkaReplication
+import KafkaWire
+
+/// The reasons for which this broker's replicas should neither lead nor be in sync (ADR 58).
+///
+/// `WithdrawalDriver` requests the withdrawals, and `ControllerUpdates` ends them. Any thread may
+/// use this type, also while it holds a partition's lock.
+final class Withdrawals: @unchecked Sendable {
+    // Sendable: the variables are accessed only with `lock` held.
+
+    /// The reasons at one instant. No set is empty.
+    struct Reasons {
+        fileprivate(set) var replicas: [ReplicaKey: Set<WithdrawalReason>] = [:]
+        fileprivate(set) var directories: [String: Set<WithdrawalReason>] = [:]
+
+        var isEmpty: Bool { replicas.isEmpty && directories.isEmpty }
+
+        /// The reason that applies to a replica, if any.
+        subscript(cell: PartitionCell) -> WithdrawalReason? {
+            let (own, shared) = (replicas[ReplicaKey(cell)], directories[cell.logDirectory])
+            return WithdrawalReason.allCases.first {
+                own?.contains($0) == true || shared?.contains($0) == true
+            }
+        }
+    }
+
+    let syncs: SyncMonitor
+    let contacts: FollowerContacts
+    private let lock: any PartitionLock
+    private var current = Reasons()
+
+    init(makeLock: () -> any PartitionLock) {
+        syncs = SyncMonitor(lock: makeLock())
+        contacts = FollowerContacts(lock: makeLock())
+        lock = makeLock()
+    }
+
+    var reasons: Reasons { lock.locked { current } }
+
+    /// Turns a reason on or off for one replica. Returns the tickets that the caller must wake.
+    func set(_ reason: WithdrawalReason, isOn: Bool, for replica: ReplicaKey) -> [WaitTicket] {
+        lock.locked { Self.set(reason, isOn, &current.replicas[replica]) }
+    }
+
+    /// Turns a reason on or off for the present and future replicas of a log directory. Returns the
+    /// tickets that the caller must wake.
+    func set(_ reason: WithdrawalReason, isOn: Bool, in directory: String) -> [WaitTicket] {
+        lock.locked { Self.set(reason, isOn, &current.directories[directory]) }
+    }
+
+    /// Drops the reasons of a replica that has left this node.
+    func remove(_ replica: ReplicaKey) { lock.locked { current.replicas[replica] = nil } }
+
+    private static func set(
+        _ reason: WithdrawalReason, _ isOn: Bool, _ reasons: inout Set<WithdrawalReason>?
+    ) -> [WaitTicket] {
+        guard isOn != (reasons?.contains(reason) == true) else { return [] }
+        let changed = (reasons ?? []).symmetricDifference([reason])
+        reasons = changed.isEmpty ? nil : changed
+        return isOn ? [WithdrawalDriver.ticket] : []
+    }
+}
+
+extension NodeEnvironment {
+    /// The node's running syncs.
+    package var syncs: SyncMonitor { withdrawals.syncs }
+}
+
+extension BrokerView {
+    /// The node's running syncs.
+    package var syncs: SyncMonitor { withdrawals.syncs }
+
+    /// Returns whether the metadata shows this node's replica as withdrawn.
+    func isWithdrawn(_ cell: PartitionCell) -> Bool {
+        partition(ReplicaKey(cell))?.isWithdrawn(settings.nodeID.rawValue) == true
+    }
+
+    /// Returns a partition's metadata.
+    func partition(_ key: ReplicaKey) -> PartitionImage? {
+        image.topics[key.topicID]?[key.partition]
+    }
+
+    /// Returns the replicas to which one of `reasons` applies, ordered by topic and partition.
+    func replicas(with reasons: Withdrawals.Reasons) -> [(PartitionCell, WithdrawalReason)] {
+        let cells =
+            reasons.directories.isEmpty
+            ? reasons.replicas.keys
+                .compactMap { topic(id: $0.topicID, name: "", version: .max)?[$0.partition] }
+                .sorted { $0.topicPartition < $1.topicPartition }
+            : allCells
+        return cells.compactMap { cell in reasons[cell].map { (cell, $0) } }
+    }
+}
