@@ -85,6 +85,12 @@ public enum QuorumReport: Sendable, Equatable {
     case truncatesLog(at: Offset)
     case fetchesSnapshot(String)
     case cannotReadSnapshot(String)
+    /// A file of this member's log is damaged.
+    case damaged(path: String, reason: String)
+    /// The damaged files are in the directory `kept`, and the log is intact up to `end`.
+    case repaired(end: Offset, kept: String)
+    /// The quorum was recovered from another log. A copy of this member's is in `kept`.
+    case superseded(kept: String)
     /// This voter starts no election, for the given reason.
     case abstains(String)
     /// Another member sent invalid data or rejected a request as invalid. Carries the description.

@@ -37,13 +37,13 @@ extension QuorumError: CustomStringConvertible {
         case .differentHistory(let path, let leader, let reason):
             "the quorum's leader, node \(leader), has a different metadata history than \(path): "
                 + "\(reason). Controllers were probably formatted again or restored from older "
-                + "disks. No record was changed. Stop all nodes, find the correct log with martlet "
-                + "metadata-shell, and copy it to the others as described under \"Recovering the "
-                + "metadata quorum\" in docs/operations/running-a-cluster.md"
+                + "disks. No record was changed. Compare the logs with martlet metadata-quorum "
+                + "recover --dry-run; see docs/operations/quorum-recovery.md"
         case .lostRecords(let path, let end, let committed):
             "the metadata log in \(path) is readable only up to offset \(end), but was committed "
                 + "up to offset \(committed), and this is the only voter. Restore the directory "
-                + "from a backup or from a broker. To start without those records, delete "
+                + "from a backup, or run martlet metadata-quorum recover with a broker's log. To "
+                + "start without those records, delete "
                 + "\(path)/\(CommittedOffsetFile.name)"
         }
     }

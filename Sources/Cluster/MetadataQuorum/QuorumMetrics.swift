@@ -17,6 +17,10 @@ public struct QuorumMetrics: Sendable {
     /// known to have all committed records, in milliseconds since 1970.
     public var upToDateMs: Int64
     public var commits: CommitLatency
+    /// The number of times that this member has found damage in its files.
+    public var damageCount = 0
+    /// Whether this member awaits a repair, or lacks records that it or its predecessor once had.
+    public var isIncomplete = false
 }
 
 /// The commit latency of the batches that this member appended as leader.
@@ -33,7 +37,9 @@ extension QuorumReplica {
             state: stateName, leader: state.leaderID, vote: state.votedID,
             epoch: state.leaderEpoch, highWatermark: highWatermark.rawValue,
             logEndOffset: endOffset.rawValue, voterCount: voters.count,
-            upToDateMs: max(commits.lastTimestamp, contact.caughtUpMs), commits: commits.latency)
+            upToDateMs: max(commits.lastTimestamp, contact.caughtUpMs), commits: commits.latency,
+            damageCount: damage.count,
+            isIncomplete: damage.isPending || storedObjection(to: log.end) != nil)
     }
 
     /// Returns whether this member is the active leader, or has had a response from a leader within

@@ -30,6 +30,7 @@ public final class QuorumReplica {
     var requests = OutgoingRequests()
     var history = HistoryState()
     var abstention = AbstentionState()
+    var damage = DamageState()
     var contact: LeaderContact
 
     /// Only `enter` changes it.
@@ -53,11 +54,12 @@ public final class QuorumReplica {
     /// Opens the log under `logDirectory` (`metadata.log.dir`), creating it if necessary, and reads
     /// all of it. The newest snapshot, if any, is the first effect.
     ///
+    /// - Parameter isIntact: The result of `StoredRecords.forEach`, which saves a second check.
     /// - Throws: A `QuorumError` naming the file that cannot be read or parsed.
     public init(
         logDirectory: String, nodeID: BrokerID, directoryID: KafkaUUID, clusterID: String,
         settings: QuorumSettings, fileSystem: any FileSystem,
-        random: any RandomNumberGenerator, now: ClockReading
+        random: any RandomNumberGenerator, now: ClockReading, isIntact: Bool = false
     ) throws(QuorumError) {
         self.nodeID = nodeID
         self.directoryID = directoryID
@@ -68,11 +70,13 @@ public final class QuorumReplica {
         contact = LeaderContact(openedAt: now.monotonicMs)
         commits = CommitState(staticVoters: settings.staticVoters)
         log = try MetadataLog(
-            logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wallMs)
+            logDirectory: logDirectory, settings: settings, fileSystem: fileSystem, now: now.wallMs,
+            isIntact: isIntact)
         election = try ElectionState(in: log.directory, fileSystem)
         role = .unattached(UnattachedRole(electionDeadline: .max))
         reportedLeadership = (nil, LeaderEpoch(election.stored.leaderEpoch))
         try load(logDirectory)
+        reportStartupDamage()
     }
 
     // MARK: State

@@ -60,6 +60,12 @@ public struct QuorumSettings: Sendable {
         return max(fetchMaxWaitMs, Int32(clamping: wait))
     }
 
+    /// Whether the configuration names a controller other than this node.
+    var namesOtherVoters: Bool {
+        !mayVote || staticVoters.count > 1
+            || bootstrap.contains { server in !listeners.contains { $0.endpoint == server } }
+    }
+
     /// The request timeout of a long poll.
     var longPollTimeoutMs: Int64 {
         requestTimeoutMs + (isRequestTimeoutExplicit ? 0 : Int64(longPollMs - fetchMaxWaitMs))

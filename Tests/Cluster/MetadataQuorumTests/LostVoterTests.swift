@@ -5,85 +5,11 @@ import Testing
 
 @testable import MetadataQuorum
 
-/// Three voters and a broker that have committed the record "old".
-private struct Scenario {
-    typealias Node = SimulatedQuorum.Node
-    static let path = "/meta/__cluster_metadata-0"
-    static let segment = path + "/00000000000000000000.log"
-
-    let quorum: SimulatedQuorum
-    let broker: Node
-    /// The voters, starting with the first leader.
-    let voters: [Node]
-    /// The voters' disks after formatting, and before "old" was appended.
-    let formatted: [BrokerID: MemoryFileSystem]
-    let older: [BrokerID: MemoryFileSystem]
-
-    init(seed: UInt64) throws {
-        let quorum = SimulatedQuorum(seed: seed)
-        self.quorum = quorum
-        let all = try (Int32(1)...3).map { try quorum.add($0) }
-        broker = try quorum.add(100, mayVote: false)
-        if seed % 2 == 0 {
-            for node in quorum.sorted { node.isStatic = true }
-        } else {
-            try quorum.format(all, others: [broker])
-        }
-        formatted = quorum.nodes.mapValues { $0.disk.afterKill() }
-        try quorum.startAll()
-        try quorum.run(ms: 6000)
-        let leader = try #require(quorum.leader)
-        voters = [leader] + all.filter { $0 !== leader }
-        older = quorum.nodes.mapValues { $0.disk.afterKill() }
-        try commit("old")
-    }
-
-    func commit(_ name: String) throws {
-        try quorum.run(ms: 20_000) { quorum.leader != nil }
-        try quorum.append(name, on: try #require(quorum.leader))
-        try quorum.run(ms: 3000)
-    }
-
-    func stop(_ nodes: [Node]) { for node in nodes { quorum.crash(node, losingPower: false) } }
-
-    /// Restarts the first `count` voters on other disks.
-    func replace(_ count: Int, with disks: [BrokerID: MemoryFileSystem]) throws {
-        stop(Array(voters.prefix(count)))
-        for node in voters.prefix(count) {
-            node.disk = try #require(disks[node.id])
-            try quorum.start(node)
-        }
-    }
-
-    func log(of node: Node) throws -> [UInt8] {
-        try #require(try node.disk.readFile(Self.segment, limit: .max))
-    }
-
-    func expectAllHave(_ names: [String], sourceLocation: SourceLocation = #_sourceLocation) {
-        #expect(quorum.failures.isEmpty, sourceLocation: sourceLocation)
-        for node in quorum.running {
-            #expect(node.applied.map(\.text) == names, sourceLocation: sourceLocation)
-        }
-    }
-
-    /// Expects the broker to stop with its log unchanged, also after a restart.
-    func expectBrokerStops(sourceLocation: SourceLocation = #_sourceLocation) throws {
-        let before = try log(of: broker)
-        for _ in 0..<2 {
-            if broker.member == nil { try quorum.start(broker) }
-            try quorum.run(ms: 30_000) { broker.member?.failure != nil }
-            #expect(broker.member?.hasHistoryConflict == true, sourceLocation: sourceLocation)
-            #expect(try log(of: broker) == before, sourceLocation: sourceLocation)
-            stop([broker])
-        }
-    }
-}
-
 /// Tests voters that return with an empty, older or damaged disk. Even seeds have static voters.
 @Suite struct LostVoterTests {
     @Test(arguments: UInt64(0)..<4, [true, false])
     func twoVotersWaitForTheIntactOne(seed: UInt64, areWiped: Bool) throws {
-        let test = try Scenario(seed: seed)
+        let test = try VoterScenario(seed: seed)
         test.stop([test.voters[2], test.broker])
         try test.quorum.start(test.broker)
         try test.replace(2, with: areWiped ? test.formatted : test.older)
@@ -97,7 +23,7 @@ private struct Scenario {
 
     @Test(arguments: UInt64(0)..<8, [1, 2])
     func lostVotersRejoinRunningOnes(seed: UInt64, count: Int) throws {
-        let test = try Scenario(seed: seed)
+        let test = try VoterScenario(seed: seed)
         test.stop([test.broker])
         try test.replace(count, with: seed < 6 ? test.formatted : test.older)
         try test.commit("new")
@@ -105,7 +31,7 @@ private struct Scenario {
     }
 
     @Test func evidenceOfAStoppedNodeExpires() throws {
-        let test = try Scenario(seed: 0)
+        let test = try VoterScenario(seed: 0)
         test.quorum.tune = { $0.retryBackoffMs = 500 }
         test.stop([test.voters[2]])
         try test.replace(2, with: test.formatted)
@@ -120,7 +46,7 @@ private struct Scenario {
     /// The second history is shorter than, as long as, or longer than the first.
     @Test(arguments: UInt64(0)..<8, [0, 1, 2])
     func brokerStopsAtASecondHistory(seed: UInt64, records: Int) throws {
-        let test = try Scenario(seed: seed)
+        let test = try VoterScenario(seed: seed)
         test.quorum.island = [test.broker.id]
         test.stop([test.voters[2]])
         try test.replace(2, with: seed < 6 ? test.formatted : test.older)
@@ -134,21 +60,22 @@ private struct Scenario {
 
     @Test(arguments: Variant.allCases) func brokerStopsWithOtherEvidence(_ variant: Variant) throws
     {
-        let test = try Scenario(seed: 0)
+        let test = try VoterScenario(seed: 0)
         switch variant {
         case .laterEpoch:
             for _ in 0..<3 {
                 try test.quorum.resign(try #require(test.quorum.leader))
                 try test.commit("old")
             }
-        case .releasedDirectory: try test.broker.disk.remove(Scenario.path + "/committed-offset")
+        case .releasedDirectory:
+            try test.broker.disk.remove(VoterScenario.path + "/committed-offset")
         case .onlySnapshot: try test.quorum.snapshot(test.broker)
         }
         test.stop([test.voters[2], test.broker])
         try test.replace(2, with: test.formatted)
         try test.commit("new")
         guard variant == .onlySnapshot else { return try test.expectBrokerStops() }
-        try test.broker.disk.remove(Scenario.segment)
+        try test.broker.disk.remove(VoterScenario.segment)
         try test.quorum.start(test.broker)
         try test.quorum.run(ms: 3000)
         #expect(test.broker.member?.hasHistoryConflict == true)
@@ -156,7 +83,7 @@ private struct Scenario {
 
     /// Either side may win the next election. The other stops.
     @Test(arguments: UInt64(0)..<6) func intactVoterKeepsItsLog(seed: UInt64) throws {
-        let test = try Scenario(seed: seed)
+        let test = try VoterScenario(seed: seed)
         let intact = test.voters[2]
         test.stop([intact, test.broker])
         let before = try test.log(of: intact)
@@ -169,8 +96,8 @@ private struct Scenario {
     }
 
     @Test func replacementVotesOnlyAfterCatchingUp() throws {
-        let test = try Scenario(seed: 1)
-        let marker = "\(Scenario.path)/\(QuorumFormat.replacementFileName)"
+        let test = try VoterScenario(seed: 1)
+        let marker = "\(VoterScenario.path)/\(QuorumFormat.replacementFileName)"
         try test.formatted[test.voters[0].id]?.replaceFile(marker, with: [])
         test.stop([test.voters[2], test.broker])
         try test.replace(1, with: test.formatted)
@@ -186,11 +113,11 @@ private struct Scenario {
 
     /// A damaged voter and a lagging one are a majority without the committed record.
     @Test func damagedVoterDoesNotElectAShorterLog() throws {
-        let test = try Scenario(seed: 0)
+        let test = try VoterScenario(seed: 0)
         test.stop(test.quorum.sorted)
         var bytes = try test.log(of: test.voters[1])
         bytes[bytes.count - 2] ^= 1
-        try test.voters[1].disk.replaceFile(Scenario.segment, with: bytes)
+        try test.voters[1].disk.replaceFile(VoterScenario.segment, with: bytes)
         try test.quorum.start(test.voters[1])
         try test.replace(1, with: test.older)
         try test.quorum.run(ms: 8000) { test.quorum.leader != nil }
@@ -201,7 +128,7 @@ private struct Scenario {
     }
 
     @Test func voterFormattedAsStandaloneStopsOnlyItself() throws {
-        let test = try Scenario(seed: 1)
+        let test = try VoterScenario(seed: 1)
         let lost = test.voters[0]
         test.stop([lost])
         try test.commit("new")

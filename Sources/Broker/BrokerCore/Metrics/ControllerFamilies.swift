@@ -118,8 +118,22 @@ extension NodeMetrics {
                 MetricName("martlet_controller_reachable"), .gauge,
                 "1 if this node is the active controller or is in contact with it.",
                 controller?.hasController == true ? 1 : 0),
-        ] + channelFamilies()
+        ] + channelFamilies() + metadataDamageFamilies()
     }
+
+    private func metadataDamageFamilies() -> [MetricFamily] {
+        [
+            MetricFamily(
+                MetricName("martlet_metadata_damage_total"), .counter,
+                "Times that this node has found damage in its metadata log or snapshots.",
+                controller?.quorum.damageCount ?? 0),
+            MetricFamily(
+                MetricName("martlet_metadata_incomplete"), .gauge,
+                "1 while this node's metadata log awaits a repair or lacks records that it had.",
+                controller?.quorum.isIncomplete == true ? 1 : 0),
+        ]
+    }
+
     private func channelFamilies() -> [MetricFamily] {
         func counter(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
             MetricFamily(

@@ -26,6 +26,7 @@ public final class NodeController {
     private let peers: NodePeers
     private let driver: QuorumDriver
     let snapshots: MetadataSnapshots
+    private let diskProbe: MetadataDiskProbe
     private let role: ControllerRole
     private let history: HistoryTracker
     private let channel: ControllerChannel
@@ -57,6 +58,7 @@ public final class NodeController {
         peers = NodePeers(context)
         driver = QuorumDriver(context, quorum: quorum, peers: peers)
         snapshots = MetadataSnapshots(context, metadata: metadata, quorum: quorum)
+        diskProbe = MetadataDiskProbe(context, quorum: quorum)
         role = ControllerRole(
             context, metadata: metadata, quorum: quorum, peers: peers, bootstrap: bootstrap)
         history = HistoryTracker(context, metadata: metadata, quorum: quorum, role: role)
@@ -315,6 +317,8 @@ public final class NodeController {
         case .steps(let steps, let results): partitions.finished(steps, results)
         case .removals(let error, let strays): removals.filesRemoved(error, kept: strays)
         case .snapshot(let draft, let error): snapshots.finished(draft, error)
+        case .probe(let error?): failures.metadataFailed("\(error)")
+        case .probe(nil): diskProbe.finished()
         }
         partitions.runOperations()
         runUntilIdle()
@@ -334,6 +338,12 @@ public final class NodeController {
             return environment.report(.directory(.outOfDescriptors(reason: error.description)))
         }
         fail(directory: directory, reason: error.description)
+    }
+
+    /// Replaces a damaged segment or snapshot of the metadata log.
+    public func metadataDamaged(path: String, reason: String) {
+        quorum.noteDamage(in: path, reason)
+        runUntilIdle()
     }
 
     /// Schedules a metadata update for a replica that has moved to another directory.
@@ -376,7 +386,9 @@ public final class NodeController {
             if let fault = active?.fault { failures.metadataFailed("\(fault)") }
             if followQuorum() || role.deliverCommittedResponse() { continue }
             if role.runLocalResponse() || active?.growInternalTopics() == true { continue }
-            guard sendDueRequest() else { break }
+            if snapshots.repairIfDue() { continue }
+            do { try diskProbe.step() } catch { failures.metadataFailed("\(error)") }
+            guard context.failure == nil, sendDueRequest() else { break }
         }
         active?.inbox.setLease(until: quorum.leadershipLeaseEnd)
     }

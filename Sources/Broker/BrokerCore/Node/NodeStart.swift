@@ -33,7 +33,8 @@ public enum NodeStart {
                 throw NodeError("no log directory has a cluster id")
             }
             let quorum = try openQuorum(
-                options, ensemble, clusterID, environment, seed: random.next(), clock())
+                options, ensemble, clusterID, environment, seed: random.next(), clock(),
+                isIntact: stored.isIntact)
             if let found = quorum.setAside { environment.report(NodeEvent(found)) }
             var settings = settings(clusterID)
             settings.supportedFeatures = stored.admittingStoredLevels(settings.supportedFeatures)
@@ -165,7 +166,7 @@ public enum NodeStart {
 
     private static func openQuorum(
         _ options: NodeOptions, _ ensemble: MetaPropertiesEnsemble, _ clusterID: String,
-        _ environment: NodeEnvironment, seed: UInt64, _ now: ClockReading
+        _ environment: NodeEnvironment, seed: UInt64, _ now: ClockReading, isIntact: Bool
     ) throws -> QuorumReplica {
         guard let directoryID = ensemble.directoryID(of: options.metadataDirectory) else {
             throw NodeError(
@@ -175,7 +176,7 @@ public enum NodeStart {
             logDirectory: options.metadataDirectory, nodeID: options.nodeID,
             directoryID: directoryID, clusterID: clusterID, settings: options.quorumSettings,
             fileSystem: environment.fileSystem, random: SplitMix64(seed: seed),
-            now: now)
+            now: now, isIntact: isIntact)
     }
 }
 

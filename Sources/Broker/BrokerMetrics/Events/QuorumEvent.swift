@@ -13,6 +13,8 @@ public enum QuorumEvent: Sendable {
     case abstains(reason: String)
     /// A message from another member was rejected.
     case messageRejected(reason: String)
+    /// An event of the files or the disk of the metadata log.
+    case files(MetadataFileEvent)
 
     var message: EventMessage {
         switch self {
@@ -56,19 +58,54 @@ public enum QuorumEvent: Sendable {
             Self.message(
                 "voter-abstains", .warn,
                 "this voter does not start an election, because \(reason). Start the controllers "
-                    + "that have the complete log. If a majority is lost, see \"Recovering the "
-                    + "metadata quorum\" in docs/operations/running-a-cluster.md",
+                    + "that have the complete log. If a majority is lost, see "
+                    + "docs/operations/quorum-recovery.md",
                 [("reason", reason)])
         case .messageRejected(let reason):
             Self.message(
                 "quorum-message-refused", .warn, "\(reason); retrying", [("reason", reason)])
+        case .files(let event): event.message
         }
     }
 
-    private static func message(
+    fileprivate static func message(
         _ name: String, _ level: EventLevel, _ text: String,
         _ fields: [(name: String, value: String)]
     ) -> EventMessage {
         EventMessage(name, .quorum, level, "metadata quorum: \(text)", fields)
+    }
+}
+
+/// Events of the files and the disk of a node's metadata log.
+public enum MetadataFileEvent: Sendable {
+    case damaged(String, reason: String)
+    case repaired(end: Offset, kept: String)
+    /// The quorum was recovered from another node's log.
+    case superseded(kept: String)
+    case diskSlow(String, ms: Int64)
+
+    fileprivate var message: EventMessage {
+        switch self {
+        case .damaged(let path, let reason):
+            QuorumEvent.message(
+                "metadata-damaged", .error,
+                "\(path) is damaged: \(reason). The node replaces the damaged metadata; check the "
+                    + "disk", [("path", path), ("reason", reason)])
+        case .repaired(let end, let kept):
+            QuorumEvent.message(
+                "metadata-repaired", .warn,
+                "the metadata log is intact up to offset \(end), and the replaced files are in "
+                    + kept, [("offset", "\(end)"), ("path", kept)])
+        case .superseded(let kept):
+            QuorumEvent.message(
+                "metadata-superseded", .warn,
+                "joining a recovered quorum; this node's previous metadata log is in \(kept)",
+                [("path", kept)])
+        case .diskSlow(let path, let ms):
+            QuorumEvent.message(
+                "metadata-disk-slow", .warn,
+                "a sync in \(path) has not completed for \(ms) ms. If the disk hangs, another "
+                    + "controller becomes the leader", [("path", path), ("ms", "\(ms)")])
+        }
     }
 }

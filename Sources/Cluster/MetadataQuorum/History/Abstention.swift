@@ -50,26 +50,34 @@ extension QuorumReplica {
     }
 
     /// Returns why this member must not help to elect a log that ends at `end`, or `nil` if it may.
-    func objection(toLogEndingAt end: Offset) -> String? {
+    func objection(to end: LogEnd) -> String? {
+        if let reason = storedObjection(to: end) { return reason }
+        guard let longer = abstention.longerLog(now: now.monotonicMs), end.offset < longer.end
+        else { return nil }
+        return "its metadata log ends at offset \(end.offset), and node \(longer.node.rawValue) "
+            + "has a longer one"
+    }
+
+    /// Returns the objection that follows from this member's own files.
+    func storedObjection(to end: LogEnd) -> String? {
         if log.isReplacement {
             return "it has not caught up with a leader since "
                 + "\(directory)/\(QuorumFormat.replacementFileName) was created"
         }
-        if end < log.committed.offset {
-            return "its metadata log ends at offset \(end), but was committed up to offset "
+        if end.offset < log.committed.offset {
+            return "its metadata log ends at offset \(end.offset), but was committed up to offset "
                 + "\(log.committed.offset)"
         }
-        guard let longerLog = abstention.longerLog(now: now.monotonicMs), end < longerLog.end else {
-            return nil
-        }
-        return "its metadata log ends at offset \(end), and node \(longerLog.node.rawValue) has "
-            + "a longer one"
+        // Lost records may have been committed without this member's knowledge.
+        guard end < log.committed.flushed, voters.count > 1 else { return nil }
+        return "its metadata log ends at offset \(end.offset), but was synced up to offset "
+            + "\(log.committed.flushed.offset)"
     }
 
     /// Searches for a leader for another election timeout if this member must not be elected.
     /// Returns whether it does.
     func abstains() -> Bool {
-        guard let reason = objection(toLogEndingAt: endOffset),
+        guard let reason = objection(to: log.end),
             !PlantedBug.staleCandidate.isPlanted
         else { return false }
         if abstention.skipElection() { emit(.report(.abstains(reason))) }

@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
+import LogStorage
 
 /// A fetch of records that this member already has, to compare them with the leader's.
 struct HistoryCheck: Equatable {
@@ -29,13 +30,20 @@ extension QuorumReplica {
 
     /// One past the last local record that this or an earlier process knew to be committed.
     var committedEnd: Offset {
-        max(highWatermark, history.provenEnd, min(log.committed.offset, endOffset))
+        max(highWatermark, min(max(history.provenEnd, log.committed.offset), endOffset))
     }
 
     /// Returns the check that must precede the next ordinary fetch, if any.
     func dueHistoryCheck() throws(QuorumError) -> HistoryCheck? {
         guard !history.isChecked, committedEnd > .zero else { return nil }
-        if history.check == nil { history.start(try newHistoryCheck()) }
+        do throws(QuorumError) {
+            if history.check == nil { history.start(try newHistoryCheck()) }
+        } catch {
+            try noteDamage(error)
+            // Compare the epoch and timestamp in memory instead.
+            guard highWatermark > .zero else { return nil }
+            return HistoryCheck(offset: highWatermark - 1, epoch: log.epoch(before: highWatermark))
+        }
         return history.check
     }
 
@@ -111,15 +119,24 @@ extension QuorumReplica {
     }
 
     /// Throws if the leader's snapshot cannot have developed from the committed records.
-    func checkHistory(of snapshot: SnapshotContents) throws(QuorumError) {
+    ///
+    /// A recovery may have dropped the last of those records, so the log is then set aside.
+    func checkHistory(of snapshot: SnapshotContents, _ fetched: SnapshotID) throws(QuorumError) {
         var (own, theirs) = (ClusterIdentifiers(), ClusterIdentifiers())
         if let id = latestSnapshot { own.apply(try log.contents(of: id).records) }
         try log.forEachBatch(from: latestSnapshot?.endOffset ?? .zero, upTo: committedEnd) {
             own.apply($0.records)
         }
         theirs.apply(snapshot.records)
-        if let reason = own.contradiction(in: theirs, after: committedEnd) {
+        let isRecovered = QuorumRecovery.separates(log.end, from: fetched)
+        if let reason = own.contradiction(in: theirs, after: isRecovered ? .zero : committedEnd) {
             throw conflict("its snapshot \(reason)")
+        }
+        guard isRecovered else { return }
+        try onDisk { () throws(FileError) in
+            let kept = try KeptFiles(in: directory, at: endOffset, log.fileSystem)
+            try kept.copyLog()
+            emit(.report(.superseded(kept: kept.path)))
         }
     }
 

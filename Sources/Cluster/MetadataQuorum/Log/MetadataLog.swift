@@ -19,7 +19,7 @@ enum LogPosition: Equatable {
 final class MetadataLog {
     let directory: String
     let fileSystem: any FileSystem
-    let log: PartitionLog
+    private(set) var log: PartitionLog
     private let settings: QuorumSettings
     /// The complete snapshots, oldest first, excluding the one at offset 0.
     private(set) var snapshots: [SnapshotID]
@@ -28,6 +28,8 @@ final class MetadataLog {
     private(set) var committed: CommittedOffsetFile
     /// Whether the directory has `QuorumFormat.replacementFileName`.
     private(set) var isReplacement: Bool
+    /// The damage that was set aside when the log was opened, and the directory that keeps it.
+    let startupRepair: (damage: MetadataDamage, kept: String)?
 
     /// The maximum size of one read, in bytes.
     static let readLimit = 4 << 20
@@ -36,12 +38,16 @@ final class MetadataLog {
     static let snapshotLimit = 4 << 30
 
     /// Opens the log under `logDirectory`, creating it if necessary.
+    ///
+    /// - Parameter isIntact: Whether the caller has verified that the files need no repair.
     init(
-        logDirectory: String, settings: QuorumSettings, fileSystem: any FileSystem, now: Int64
+        logDirectory: String, settings: QuorumSettings, fileSystem: any FileSystem, now: Int64,
+        isIntact: Bool = false
     ) throws(QuorumError) {
         self.fileSystem = fileSystem
         self.settings = settings
         directory = "\(logDirectory)/\(QuorumReplica.topicPartition)"
+        startupRepair = isIntact ? nil : try Self.repair(directory, settings, fileSystem)
         do throws(FileError) {
             try fileSystem.createDirectory(directory)
             try fileSystem.syncDirectory(logDirectory)
@@ -49,26 +55,70 @@ final class MetadataLog {
             for name in names where name.hasSuffix(PartialSnapshot.suffix) {
                 try fileSystem.remove("\(directory)/\(name)")
             }
-            snapshots = names.compactMap { SnapshotID(fileName: $0) }
-                .filter { $0.endOffset > .zero }.sorted()
+            snapshots = MetadataLogFiles.snapshots(among: names)
             committed = try CommittedOffsetFile(in: directory, fileSystem)
             isReplacement = names.contains(QuorumFormat.replacementFileName)
         } catch {
             throw .io(error)
         }
-        do throws(LogError) {
-            // Verify the whole log, because it is small and everything else depends on it.
-            log = try PartitionLog.open(
-                directory: directory, topicPartition: QuorumReplica.topicPartition,
-                topicID: .metadataTopic, config: Self.logConfig(settings), fileSystem: fileSystem,
-                recoveryPoint: .zero, logStartOffset: .zero, cleanShutdown: false, now: now)
-        } catch {
-            throw .log(error)
-        }
+        log = try Self.open(directory, settings, fileSystem, now: now)
         // A killed process may have left unsynced records, snapshot file names or election state.
         // Sync them before relying on them.
         try flush()
         try onDisk { () throws(FileError) in try fileSystem.syncDirectory(directory) }
+    }
+
+    private static func open(
+        _ directory: String, _ settings: QuorumSettings, _ fileSystem: any FileSystem, now: Int64
+    ) throws(QuorumError) -> PartitionLog {
+        do throws(LogError) {
+            // Verify the whole log, because it is small and everything else depends on it.
+            return try PartitionLog.open(
+                directory: directory, topicPartition: QuorumReplica.topicPartition,
+                topicID: .metadataTopic, config: logConfig(settings), fileSystem: fileSystem,
+                recoveryPoint: .zero, logStartOffset: .zero, cleanShutdown: false, now: now)
+        } catch {
+            throw .log(error)
+        }
+    }
+
+    /// Sets aside the damaged files of a closed log, after recording how far it had reached.
+    private static func repair(
+        _ directory: String, _ settings: QuorumSettings, _ fileSystem: any FileSystem
+    ) throws(QuorumError) -> (damage: MetadataDamage, kept: String)? {
+        let survey = try onDisk { () throws(FileError) in
+            try LogSurvey(of: directory, fileSystem)
+        }
+        guard let damage = survey.damage else { return nil }
+        if !settings.namesOtherVoters { try survey.requireSnapshotRecords() }
+        return try onDisk { () throws(FileError) in
+            var committed = try CommittedOffsetFile(in: directory, fileSystem)
+            try committed.raise(to: survey.provenEnd)
+            try committed.sync()
+            if settings.mayVote, survey.end.offset < survey.provenEnd, survey.flushed == .zero {
+                // Apache Kafka and earlier releases do not record the end of the log.
+                try fileSystem.replaceFile(survey.path(QuorumFormat.replacementFileName), with: [])
+            }
+            return (damage, try survey.repair())
+        }
+    }
+
+    /// Reduces the open log to its newest intact snapshot and the intact records after it. Returns
+    /// the directory that keeps the other files, or `nil` if the log would then end below `offset`.
+    func repair(keeping offset: Offset, now: Int64) throws(QuorumError) -> String? {
+        if hasUnflushedRecords { try flush() }
+        let survey = try onDisk { () throws(FileError) in
+            try committed.sync()
+            return try LogSurvey(of: directory, fileSystem)
+        }
+        guard survey.end.offset >= offset else { return nil }
+        do throws(LogError) { try log.close(clean: false) } catch { throw .log(error) }
+        let kept = try onDisk { () throws(FileError) in try survey.repair() }
+        snapshots = survey.snapshot.map { [$0] } ?? []
+        log = try Self.open(directory, settings, fileSystem, now: now)
+        try startBehindNewestSnapshot()
+        try flush()
+        return kept
     }
 
     private static func logConfig(_ settings: QuorumSettings) -> LogConfig {
@@ -82,6 +132,7 @@ final class MetadataLog {
     }
 
     var endOffset: Offset { log.logEndOffset }
+    var end: LogEnd { LogEnd(epoch: lastEpoch, offset: endOffset) }
     var startOffset: Offset { log.logStartOffset }
     /// The epoch of the last record, in the log or in the snapshot before it; 0 for none.
     var lastEpoch: LeaderEpoch {
@@ -147,9 +198,16 @@ final class MetadataLog {
             throw .log(error)
         }
         hasUnflushedRecords = false
+        guard settings.mayVote else { return }
+        do throws(FileError) { try committed.raise(flushed: end) } catch { throw .io(error) }
+    }
+
+    private func prepareTruncation() throws(QuorumError) {
+        try onDisk { () throws(FileError) in try committed.forgetFlushed(ifReachedBy: end) }
     }
 
     func truncate(to offset: Offset) throws(QuorumError) {
+        try prepareTruncation()
         do throws(LogError) { try log.truncate(to: offset) } catch { throw .log(error) }
         try flush()
     }
@@ -232,11 +290,6 @@ final class MetadataLog {
         return try SnapshotContents(decoding: bytes, path: path(of: id))
     }
 
-    /// Runs a file operation, converting its `FileError` to a `QuorumError`.
-    func onDisk<T>(_ body: () throws(FileError) -> T) throws(QuorumError) -> T {
-        do throws(FileError) { return try body() } catch { throw .io(error) }
-    }
-
     func note(_ id: SnapshotID) {
         guard !snapshots.contains(id) else { return }
         snapshots.append(id)
@@ -314,6 +367,7 @@ final class MetadataLog {
 
     /// Deletes the whole log and restarts it at the end of a snapshot.
     func start(behind id: SnapshotID) throws(QuorumError) {
+        try prepareTruncation()
         do throws(LogError) {
             try log.truncateFullyAndStart(at: id.endOffset)
         } catch {

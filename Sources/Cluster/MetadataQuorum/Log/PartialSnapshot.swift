@@ -32,14 +32,14 @@ final class PartialSnapshot {
     func finish(
         in log: MetadataLog, check: (SnapshotContents) throws(QuorumError) -> Void
     ) throws(QuorumError) -> SnapshotContents {
-        let bytes = try log.onDisk { () throws(FileError) in
+        let bytes = try onDisk { () throws(FileError) in
             try file.sync()
             return try file.readBytes(at: 0, count: size)
         }
         let contents = try SnapshotContents(decoding: bytes, path: path)
         try check(contents)
         file.close()
-        try log.onDisk { () throws(FileError) in
+        try onDisk { () throws(FileError) in
             try log.fileSystem.rename(path, to: log.path(of: id))
             try log.fileSystem.syncDirectory(log.directory)
         }

@@ -72,8 +72,10 @@ public enum QuorumFormat {
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> [MetadataRecord]? {
         let path = "\(directory)/\(QuorumReplica.topicPartition)/\(firstSnapshot.fileName)"
-        if let records = try read(path, fileSystem)?.records, !records.isEmpty { return records }
-        return try read("\(directory)/\(bootstrapFileName)", fileSystem)?.records
+        if let records = try read(path, in: directory, fileSystem)?.records, !records.isEmpty {
+            return records
+        }
+        return try read("\(directory)/\(bootstrapFileName)", in: directory, fileSystem)?.records
     }
 
     /// Returns the control records of the snapshot at offset 0, or `nil` if it does not exist.
@@ -83,12 +85,12 @@ public enum QuorumFormat {
         in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> (KRaftVersionRecord?, VotersRecord?)? {
         let path = "\(directory)/\(QuorumReplica.topicPartition)/\(firstSnapshot.fileName)"
-        guard let contents = try read(path, fileSystem) else { return nil }
+        guard let contents = try read(path, in: directory, fileSystem) else { return nil }
         return (contents.kraftVersion, contents.voters)
     }
 
     private static func read(
-        _ path: String, _ fileSystem: any FileSystem
+        _ path: String, in directory: String, _ fileSystem: any FileSystem
     ) throws(QuorumError) -> SnapshotContents? {
         let bytes: [UInt8]?
         do throws(FileError) {
@@ -97,6 +99,17 @@ public enum QuorumFormat {
             throw .io(error)
         }
         guard let bytes else { return nil }
-        return try SnapshotContents(decoding: bytes, path: path)
+        do throws(QuorumError) { return try SnapshotContents(decoding: bytes, path: path) } catch {
+            // Damage is harmless once the log has the contents of these files.
+            let log = "\(directory)/\(QuorumReplica.topicPartition)"
+            let isObsolete = try onDisk { () throws(FileError) in
+                guard try MetadataLogFiles.damage(inSnapshot: path, fileSystem) != nil else {
+                    return false
+                }
+                return try LogSurvey(of: log, fileSystem).isBootstrapped
+            }
+            guard isObsolete else { throw error }
+            return nil
+        }
     }
 }

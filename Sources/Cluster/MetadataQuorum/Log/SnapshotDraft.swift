@@ -56,11 +56,18 @@ extension QuorumReplica {
         return SnapshotDraft(self, upTo: end, now: now)
     }
 
+    /// Begins the snapshot that `repair` needs, which may overwrite a damaged one. Returns `nil` if
+    /// there is no committed record below `end`. Do not pass it to `adopt`.
+    public func draftRepair(upTo end: Offset, now: ClockReading) -> SnapshotDraft? {
+        precondition(end <= highWatermark, "a snapshot must not include uncommitted records")
+        return end > .zero ? SnapshotDraft(self, upTo: end, now: now) : nil
+    }
+
     /// Registers a written snapshot, then deletes older snapshots and log segments as retention
     /// allows. A snapshot that a newer one has superseded is deleted immediately.
     public func adopt(_ draft: SnapshotDraft, now: ClockReading) throws(QuorumError) {
         guard draft.id.endOffset > latestSnapshot?.endOffset ?? .zero else {
-            return try log.onDisk { () throws(FileError) in
+            return try onDisk { () throws(FileError) in
                 try log.fileSystem.remove(log.path(of: draft.id))
             }
         }

@@ -31,10 +31,10 @@ extension QuorumReplica {
             return voteResponse(.invalidVoterKey, false, version)
         }
         let candidate = MemberKey(BrokerID(requested.replicaID), requested.replicaDirectoryID)
-        let end = Offset(requested.lastOffset)
+        let end = LogEnd(
+            epoch: LeaderEpoch(requested.lastOffsetEpoch), offset: Offset(requested.lastOffset))
         let isUpToDate =
-            (LeaderEpoch(requested.lastOffsetEpoch), end) >= (log.lastEpoch, endOffset)
-            && objection(toLogEndingAt: end) == nil || PlantedBug.staleCandidate.isPlanted
+            end >= log.end && objection(to: end) == nil || PlantedBug.staleCandidate.isPlanted
         sometimes(.candidateLacksRecords, when: !isUpToDate)
         let isGranted =
             requested.preVote

@@ -153,8 +153,13 @@ extension QuorumReplica {
                 endOffset: id.endOffset.rawValue, epoch: id.epoch.rawValue)
         case .valid where offset < end:
             let limit = min(Int(max(0, fetch.maxBytes)), MetadataLog.readLimit)
-            answer.responses[0].partitions[0].records = .bytes(
-                try reads.read(log, from: offset, upTo: end, maxBytes: limit))
+            do throws(QuorumError) {
+                answer.responses[0].partitions[0].records = .bytes(
+                    try reads.read(log, from: offset, upTo: end, maxBytes: limit))
+            } catch {
+                try noteDamage(error)
+                return fetchResponse(.kafkaStorageError, fetch.version)
+            }
         case .valid: break
         }
         return answer

@@ -40,7 +40,14 @@ extension QuorumReplica {
             epoch: LeaderEpoch(requested.snapshotID.epoch))
         guard log.snapshots.contains(id) else { return .snapshotNotFound }
         do throws(FileError) {
-            let file = try log.fileSystem.open(log.path(of: id), .read)
+            let path = log.path(of: id)
+            if requested.position == 0, damage.takeSnapshotCheck(now: now.monotonicMs),
+                let reason = try MetadataLogFiles.damage(inSnapshot: path, log.fileSystem)
+            {
+                noteDamage(in: path, reason)
+                return .snapshotNotFound
+            }
+            let file = try log.fileSystem.open(path, .read)
             let size = try file.size
             guard requested.position >= 0, requested.position < Int64(size) else {
                 return .positionOutOfRange

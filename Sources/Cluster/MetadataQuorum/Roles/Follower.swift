@@ -210,8 +210,12 @@ extension QuorumReplica {
             let id = SnapshotID(
                 endOffset: Offset(snapshot.endOffset), epoch: LeaderEpoch(snapshot.epoch))
             sometimes(.snapshotFetched)
+            if isVoter, controls.isReconfigurable, QuorumRecovery.separates(log.end, from: id) {
+                // The former voters must not elect each other in the recovered quorum's epochs.
+                try log.setReplacement(true)
+            }
             let log = self.log
-            role.snapshot = try log.onDisk { () throws(FileError) in
+            role.snapshot = try onDisk { () throws(FileError) in
                 try PartialSnapshot(id, in: log)
             }
             emit(.report(.fetchesSnapshot(id.fileName)))

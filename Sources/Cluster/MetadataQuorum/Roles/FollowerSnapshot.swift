@@ -50,7 +50,7 @@ extension QuorumReplica {
 
     private func drop(_ partial: PartialSnapshot, _ role: FollowerRole) throws(QuorumError) {
         role.snapshot = nil
-        try log.onDisk { () throws(FileError) in try partial.discard(in: log) }
+        try onDisk { () throws(FileError) in try partial.discard(in: log) }
     }
 
     /// Appends a chunk, and installs the snapshot once it is complete. Returns whether the chunk
@@ -67,16 +67,17 @@ extension QuorumReplica {
             Int64(partial.size + bytes.count) <= reply.size,
             reply.size <= Int64(MetadataLog.snapshotLimit)
         else { return false }
-        try log.onDisk { () throws(FileError) in try partial.append(bytes) }
+        try onDisk { () throws(FileError) in try partial.append(bytes) }
         guard Int64(partial.size) == reply.size else { return true }
         let contents: SnapshotContents
         do throws(QuorumError) {
             contents = try partial.finish(in: log) { (fetched) throws(QuorumError) in
-                try checkHistory(of: fetched)
+                try checkHistory(of: fetched, id)
             }
         } catch {
             guard case .corrupt(let path, let reason) = error, path == partial.path else {
-                throw error
+                try noteDamage(error)
+                return false
             }
             emit(
                 .report(

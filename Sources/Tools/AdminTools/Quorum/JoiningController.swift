@@ -11,6 +11,10 @@ struct JoiningController {
     let directoryID: KafkaUUID
     /// The controller's endpoints, one for each name in `controller.listener.names`.
     let endpoints: [VoterEndpoint]
+    /// `metadata.log.dir`, or else the first of `log.dirs`.
+    let metadataDirectory: String
+    /// Whether `controller.quorum.voters` includes this controller.
+    let isStaticVoter: Bool
 
     /// Reads the controller's properties and its formatted directory. Throws `Failure` naming the
     /// missing item.
@@ -18,7 +22,10 @@ struct JoiningController {
         let properties = try ProvidedFiles.serverProperties(file)
         nodeID = try Self.nodeID(properties)
         endpoints = try Self.endpoints(properties)
-        directoryID = try Self.directoryID(at: try Self.metadataDirectory(properties))
+        metadataDirectory = try Self.metadataDirectory(properties)
+        directoryID = try Self.directoryID(at: metadataDirectory)
+        isStaticVoter = Self.list(properties["controller.quorum.voters"])
+            .map { Int32($0.prefix { $0 != "@" }) }.contains(nodeID)
     }
 
     private static let question = "Is this a valid controller configuration file?"

@@ -1,11 +1,12 @@
 import MartletClient
+import PosixFiles
 import ToolSupport
 
 /// `martlet metadata-quorum`, `kafka-metadata-quorum.sh`.
 enum MetadataQuorumTool: Tool {
     static let name = "metadata-quorum"
     static let kafkaNames = ["kafka-metadata-quorum"]
-    static let summary = "Describe the metadata quorum, or add and remove its voters."
+    static let summary = "Describe or recover the metadata quorum, or add and remove its voters."
     static let options: [OptionSpec] = [
         .bootstrapServer, .bootstrapController,
         .value(
@@ -45,10 +46,15 @@ enum MetadataQuorumTool: Tool {
                     help: "Also unregister the controller after removing it from the voters."),
                 dryRun,
             ]),
+        RecoverCommand.verb,
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
+        if invocation.verb == RecoverCommand.verb.name {
+            try RecoverCommand.run(options, PosixFileSystem(), console)
+            return 0
+        }
         _ = try options.exactlyOne(
             of: ["--bootstrap-server", "--bootstrap-controller"], "The command")
         switch invocation.verb {

@@ -17,7 +17,7 @@ enum StoreClaim {
     static func run(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
         let (directory, fileSystem) = (store.node.metadataDirectory, PosixFileSystem())
         var records: [MetadataRecord] = []
-        try StoredRecords.forEach(in: directory, fileSystem) { records.append($0) }
+        try StoredRecords.forEach(in: directory, fileSystem, isAlone: true) { records.append($0) }
         var image = MetadataImage.empty
         try image.replay(records)
         let configs = image.configs[.allBrokers]

@@ -81,12 +81,17 @@ public struct DiskJob: Sendable {
         case removals(PendingDeletions)
         /// Writes the snapshot of an image.
         case snapshot(SnapshotDraft, MetadataImage)
+        /// Syncs a file of the metadata log, to find out whether its disk responds.
+        case probe(any StorageFile)
     }
     let work: Work
     let directories: NodeDirectories
     let fileSystem: any FileSystem
     /// Milliseconds since 1970.
     let now: Int64
+
+    /// Whether the job only syncs the disk of the metadata log.
+    package var isMetadataProbe: Bool { if case .probe = work { true } else { false } }
 
     public func run() -> DiskJobResult {
         switch work {
@@ -100,6 +105,9 @@ public struct DiskJob: Sendable {
             return DiskJobResult(outcome: .removals(error, strays: strays))
         case .snapshot(let draft, let image):
             return DiskJobResult(outcome: .snapshot(draft, write(draft, of: image)))
+        case .probe(let file):
+            do { try file.sync() } catch { return DiskJobResult(outcome: .probe(error)) }
+            return DiskJobResult(outcome: .probe(nil))
         }
     }
 
@@ -233,6 +241,7 @@ public struct DiskJobResult: @unchecked Sendable {
         case steps([LogOperation], [LogOperationResult])
         case removals(FileError?, strays: [String])
         case snapshot(SnapshotDraft, QuorumError?)
+        case probe(FileError?)
     }
     let outcome: Outcome
 }

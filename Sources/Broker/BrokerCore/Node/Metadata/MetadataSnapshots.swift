@@ -7,6 +7,8 @@ import MetadataQuorum
 final class MetadataSnapshots {
     /// The backoff after a failed write, in ms.
     private static let retryMs: Int64 = 60_000
+    /// The minimum time between two repairs, in ms.
+    private static let repairIntervalMs: Int64 = 2000
 
     private let context: NodeContext
     private let metadata: CommittedMetadata
@@ -15,7 +17,10 @@ final class MetadataSnapshots {
     private var lastSnapshotMs: Int64
     /// No snapshot is written before this instant, in monotonic ms.
     private var nextAttempt = Int64.min
+    private var nextRepair = Int64.min
     private(set) var isWriting = false
+    /// Whether the snapshot that is being written replaces damaged files.
+    private var isRepairing = false
     /// A snapshot of up to this many partitions is written synchronously (30 ms). A larger one is
     /// written on an I/O thread, because elections and heartbeats cannot wait for seconds.
     var maxInlinePartitions = 10_000
@@ -38,6 +43,30 @@ final class MetadataSnapshots {
             now.monotonicMs >= nextAttempt, !isWriting,
             let draft = quorum.draftSnapshot(upTo: metadata.end, now: now)
         else { return }
+        write(draft)
+    }
+
+    /// Starts to replace damaged files of the log with a snapshot of the image. Returns whether it
+    /// did. All effects of the quorum must have been processed.
+    func repairIfDue() -> Bool {
+        guard quorum.needsRepair, !isWriting, case let now = context.clock(),
+            now.monotonicMs >= max(nextAttempt, nextRepair)
+        else { return false }
+        if let draft = quorum.draftRepair(upTo: metadata.end, now: now) {
+            isRepairing = true
+            write(draft)
+        } else {
+            repair()
+        }
+        return true
+    }
+
+    private func repair() {
+        quorum.repair(now: context.clock())
+        nextRepair = context.clock().monotonicMs + Self.repairIntervalMs
+    }
+
+    private func write(_ draft: SnapshotDraft) {
         isWriting = true
         let work = DiskJob.Work.snapshot(draft, metadata.image)
         if metadata.image.topics.partitionCount > maxInlinePartitions {
@@ -50,10 +79,11 @@ final class MetadataSnapshots {
     /// Adopts a written snapshot, or handles the failure to write it.
     func finished(_ draft: SnapshotDraft, _ error: QuorumError?) {
         isWriting = false
+        defer { isRepairing = false }
         let now = context.clock()
         do throws(QuorumError) {
             if let error { throw error }
-            try quorum.adopt(draft, now: now)
+            if isRepairing { repair() } else { try quorum.adopt(draft, now: now) }
             lastSnapshotMs = now.monotonicMs
         } catch {
             // Wait before the next snapshot attempt. Otherwise every new record would trigger one,

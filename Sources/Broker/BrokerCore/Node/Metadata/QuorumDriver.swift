@@ -60,9 +60,12 @@ final class QuorumDriver {
                 context.complete(waiting, message)
             }
         case .report(let report):
-            // The events of a single-voter quorum are not worth reporting.
-            let isStuck = if case .abstains = report { true } else { false }
-            if quorum.voters.count > 1 || isStuck { context.report(NodeEvent(report)) }
+            switch report {
+            case .abstains, .damaged, .repaired, .superseded, .cannotReadSnapshot: break
+            // The other events of a single-voter quorum are not worth reporting.
+            default: guard quorum.voters.count > 1 else { return .sent }
+            }
+            context.report(NodeEvent(report))
         }
         return .sent
     }
@@ -105,6 +108,9 @@ extension NodeEvent {
             case .fetchesSnapshot(let name): .quorum(.snapshotFetched(name))
             case .cannotReadSnapshot(let reason): .quorum(.snapshotNotRead(reason: reason))
             case .abstains(let reason): .quorum(.abstains(reason: reason))
+            case .damaged(let path, let reason): .quorum(.files(.damaged(path, reason: reason)))
+            case .repaired(let end, let kept): .quorum(.files(.repaired(end: end, kept: kept)))
+            case .superseded(let kept): .quorum(.files(.superseded(kept: kept)))
             case .refuses(let reason): .quorum(.messageRejected(reason: reason))
             }
     }

@@ -9,6 +9,8 @@ import MetadataQuorum
 struct StoredMetadata {
     /// The records that an empty metadata log starts with; `nil` if the directory has none.
     let bootstrap: [MetadataRecord]?
+    /// Whether the log can be opened without a repair.
+    private(set) var isIntact = false
     private var topicNames: [KafkaUUID: String] = [:]
     /// By topic, the value of `remote.storage.enable` where it is set.
     private var remoteStorage: [String: ConfigSet] = [:]
@@ -20,7 +22,9 @@ struct StoredMetadata {
     init(in directory: String, _ fileSystem: any FileSystem, isAlone: Bool) throws(NodeError) {
         do throws(QuorumError) {
             bootstrap = try QuorumFormat.readBootstrap(in: directory, fileSystem)
-            try StoredRecords.forEach(in: directory, fileSystem, isAlone: isAlone) { apply($0) }
+            isIntact = try StoredRecords.forEach(in: directory, fileSystem, isAlone: isAlone) {
+                apply($0)
+            }
         } catch .corrupt(let path, let reason) {
             throw NodeError(
                 "\(path) is damaged or was written by a newer version of Kafka: \(reason). "

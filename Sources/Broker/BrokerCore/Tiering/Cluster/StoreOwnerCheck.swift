@@ -21,7 +21,8 @@ package enum StoreOwnerCheck {
         ).clusterID
         let config: OwnerConfig?
         do throws(QuorumError) {
-            config = try storedConfig(in: options.metadataDirectory, fileSystem)
+            config = try storedConfig(
+                in: options.metadataDirectory, fileSystem, isAlone: options.isAlone)
         } catch {
             // The start of the node runs into the same error, and reports it with its remedy.
             return then(.success(nil))
@@ -63,12 +64,12 @@ package enum StoreOwnerCheck {
 
     /// Returns `martlet.remote.owner` from the metadata on disk, whether or not it is committed.
     package static func storedConfig(
-        in directory: String, _ fileSystem: any FileSystem
+        in directory: String, _ fileSystem: any FileSystem, isAlone: Bool = false
     ) throws(QuorumError) -> OwnerConfig? {
         var config: OwnerConfig?
         func apply(_ record: MetadataRecord) { config = OwnerConfig(record) ?? config }
         try QuorumFormat.readBootstrap(in: directory, fileSystem)?.forEach(apply)
-        try StoredRecords.forEach(in: directory, fileSystem, apply)
+        try StoredRecords.forEach(in: directory, fileSystem, isAlone: isAlone, apply)
         return config
     }
 }
