@@ -83,11 +83,10 @@ public struct Simulation {
         } else {
             Faults(world).start()
         }
-        let healing = options.seconds * 1_000_000_000
-        while world.scheduler.runNext(upTo: healing) {}
-        world.heal()
+        while !world.isHealed, world.scheduler.runNext(upTo: options.seconds * 1_000_000_000) {}
+        if !world.isHealed { world.heal() }
         let settleSeconds = settleSeconds(of: options)
-        let end = healing + settleSeconds * 1_000_000_000
+        let end = world.scheduler.now + settleSeconds * 1_000_000_000
         while world.scheduler.now < end, !(scenario.isSettled && world.checker.isConverged) {
             let look = min(end, world.scheduler.now + checkIntervalNs)
             while world.scheduler.runNext(upTo: look) {}
@@ -116,6 +115,7 @@ public struct Simulation {
             dueFaults: world.dueFaults,
             events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
             tierCounts: world.tierCounts,
-            damageCounts: world.damageChecker?.counts ?? DamageCounts(), details: world.details)
+            damageCounts: world.damageChecker?.counts ?? world.healingChecker?.counts ?? .init(),
+            details: world.details)
     }
 }

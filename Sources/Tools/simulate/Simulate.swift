@@ -20,6 +20,7 @@ import Foundation
 ///     simulate --tiers …                run only tiered topics, with a faulty remote store
 ///     simulate --damage …               damage the disk or the clock of one broker in three
 ///     simulate --tiers --damage …       give a node a wrong view of the remote store
+///     simulate --healing …              inject gray faults, which must heal without an operator
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -278,6 +279,7 @@ private struct Arguments {
             case "--streams": way.shape = .streams
             case "--shares": way.shape = .shares
             case "--tiers": way.shape = .tiers
+            case "--healing": way.shape = .healing
             case "--short": way.shape = .short
             case "--jobs": jobs = try count(word, atMost: 256)
             default: throw UsageError("unknown argument '\(word)'")

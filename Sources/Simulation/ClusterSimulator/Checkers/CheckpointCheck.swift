@@ -7,7 +7,7 @@ extension ClusterChecker {
     func ends(_ process: NodeProcess, on node: SimulatedNode) {
         // Skip a node with an injected disk failure. If it could not write a checkpoint, it did
         // nothing that depends on that checkpoint.
-        guard !node.hasBadDisk, !world.isDamaged(node.id) else { return }
+        guard !node.hasBadDisk, !world.mayHaveWrongFiles(node.id) else { return }
         var starts = CheckpointFiles(.logStartOffset, node.disk)
         var points = CheckpointFiles(.recoveryPoint, node.disk)
         for cell in process.view.topicsByName.flatMap({ $0.partitions.compactMap { $0 } }) {

@@ -182,6 +182,7 @@ final class ClusterChecker {
     ) {
         let key = PartitionKey(topic: topic.name, partition: partition.id)
         if let damage = world.damageChecker { return damage.checkStart(start, of: key, on: node) }
+        if let healing = world.healingChecker { return healing.checkStart(start, on: node) }
         guard start > 0, !world.history.mayBeDeleted(before: start, of: key) else { return }
         world.violation(
             "\(key): the log on node \(node) starts at \(start), but no client deleted records")

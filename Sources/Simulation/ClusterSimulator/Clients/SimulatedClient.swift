@@ -37,7 +37,7 @@ final class SimulatedClient {
 
     /// The time after which a request without a response closes its connection, in ns.
     private var requestTimeout: Int64 {
-        let isBrief = world.options.tiers != nil || world.options.hasDamage
+        let isBrief = [.tiers, .healing].contains(world.options.shape) || world.options.hasDamage
         return (isBrief ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
     }
 

@@ -5,10 +5,29 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 
+/// The limits and exemptions of the clients in a world with damage.
+protocol DamageRules: AnyObject {
+    var world: SimulatedWorld { get }
+    var counts: DamageCounts { get set }
+    /// The number of batches after which a producer stops.
+    var maxBatches: Int { get }
+    /// Returns whether a node may return damaged batches, or errors for them.
+    func isDamaged(_ node: Int32) -> Bool
+    /// Returns whether a topic's offsets may be assigned twice.
+    func mayHaveDiverged(_ topic: String) -> Bool
+}
+
+extension DamageRules {
+    /// Returns a topic's partition in the newest metadata.
+    func partition(of topic: DamagePlan.Topic) -> PartitionImage? {
+        world.checker.image.topics[topic.rawValue]?[0]
+    }
+}
+
 /// Checks that the victim's damage destroys no record on other nodes, and determines which of the
 /// usual checks the damage invalidates.
-final class DamageChecker {
-    private unowned let world: SimulatedWorld
+final class DamageChecker: DamageRules {
+    unowned let world: SimulatedWorld
     let plan: DamagePlan
     let ledgers: [RecordLedger]
     var counts = DamageCounts()
@@ -26,10 +45,7 @@ final class DamageChecker {
         plan.topology.brokers.filter { $0 != plan.victim }.compactMap(world.node)
     }
 
-    /// Returns a topic's partition in the newest metadata.
-    func partition(of topic: DamagePlan.Topic) -> PartitionImage? {
-        world.checker.image.topics[topic.rawValue]?[0]
-    }
+    var maxBatches: Int { plan.maxBatches }
 
     // MARK: Exemptions
 
@@ -103,7 +119,7 @@ final class DamageChecker {
     }
 
     /// Returns the offsets of records, by their numbers.
-    private static func offsets(of records: [Record]) -> [Int: Int64] {
+    static func offsets(of records: [Record]) -> [Int: Int64] {
         records.reduce(into: [:]) { offsets, record in
             if let id = RecordID(record.value) { offsets[Int(id.number)] = record.offset.rawValue }
         }
@@ -152,4 +168,10 @@ final class DamageChecker {
 extension SimulatedWorld {
     /// Returns whether a node is the victim of a `--damage` world and its disk has been damaged.
     func isDamaged(_ node: Int32) -> Bool { damageChecker?.isDamaged(node) == true }
+
+    /// Returns whether a node's files may be wrong. Unlike `isDamaged`, this does not exempt the
+    /// node from recovering.
+    func mayHaveWrongFiles(_ node: Int32) -> Bool {
+        isDamaged(node) || healingChecker?.everDamaged.contains(node) == true
+    }
 }

@@ -21,7 +21,7 @@ enum DamageKind: String, CaseIterable, Sendable {
     case clockJump = "clock jumps"
 }
 
-/// Counts the faults of `--damage` worlds and their outcomes, as a measure of their coverage.
+/// Counts the faults and outcomes of `--damage` and `--healing` worlds, to measure their coverage.
 public struct DamageCounts: Sendable {
     /// A circumstance or an outcome of damage, with its name in reports.
     enum Event: String, CaseIterable, Sendable {
@@ -44,20 +44,27 @@ public struct DamageCounts: Sendable {
 
     private(set) var faults: [DamageKind: Int] = [:]
     private(set) var events: [Event: Int] = [:]
+    private(set) var healingFaults: [HealingFault: Int] = [:]
 
     public init() {}
 
     mutating func count(_ kind: DamageKind) { faults[kind, default: 0] += 1 }
     mutating func count(_ event: Event) { events[event, default: 0] += 1 }
+    mutating func count(_ fault: HealingFault) { healingFaults[fault, default: 0] += 1 }
 
     /// Adds the counts of another world.
     public mutating func add(_ other: DamageCounts) {
         faults.merge(other.faults, uniquingKeysWith: +)
+        healingFaults.merge(other.healingFaults, uniquingKeysWith: +)
         events.merge(other.events, uniquingKeysWith: +)
     }
 
-    /// One line for the faults and one for the outcomes; `nil` if nothing was counted.
+    /// The faults, and the outcomes of `--damage` worlds; `nil` if nothing was counted.
     public var summary: String? {
+        guard healingFaults.isEmpty else {
+            let all = HealingFault.allCases.map { "\(healingFaults[$0] ?? 0) \($0.rawValue)" }
+            return "healing: \(all.joined(separator: ", "))"
+        }
         guard !events.isEmpty else { return nil }
         let applied = DamageKind.allCases.map { "\(faults[$0] ?? 0) \($0.rawValue)" }
         let outcomes = Event.allCases.map { "\(events[$0] ?? 0) \($0.rawValue)" }

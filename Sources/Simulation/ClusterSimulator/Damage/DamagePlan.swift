@@ -14,6 +14,20 @@ struct DamagePlan: Sendable {
         case keyed
 
         var key: PartitionKey { PartitionKey(topic: rawValue, partition: 0) }
+
+        /// Returns the configs of the topic's segments and their deletion.
+        func configs(segmentBytes: Int) -> [(String, String)] {
+            let policy: [(String, String)] =
+                switch self {
+                case .log: []
+                case .expiring: [("retention.ms", "\(DamagePlan.retentionMs)")]
+                case .bounded: [("retention.bytes", "\(DamagePlan.retentionBytes)")]
+                case .keyed: [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01")]
+                }
+            return policy + [
+                ("internal.segment.bytes", "\(segmentBytes)"), ("file.delete.delay.ms", "300"),
+            ]
+        }
     }
 
     let topology: Topology
@@ -56,17 +70,8 @@ struct DamagePlan: Sendable {
 
     /// Returns the configs of a topic.
     func configs(of topic: Topic) -> [(String, String)] {
-        let policy: [(String, String)] =
-            switch topic {
-            case .log: []
-            case .expiring: [("retention.ms", "\(Self.retentionMs)")]
-            case .bounded: [("retention.bytes", "\(Self.retentionBytes)")]
-            case .keyed: [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01")]
-            }
-        return policy + [
-            ("internal.segment.bytes", "\(segmentBytes)"), ("file.delete.delay.ms", "300"),
-            ("unclean.leader.election.enable", "\(electsUncleanly)"),
-        ]
+        topic.configs(segmentBytes: segmentBytes)
+            + [("unclean.leader.election.enable", "\(electsUncleanly)")]
     }
 
     /// The node configs. Their times are short, so that a short run includes several failovers.

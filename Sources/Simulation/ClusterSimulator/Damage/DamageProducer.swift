@@ -7,7 +7,7 @@ import KafkaWire
 /// not retry, so each record has at most one offset.
 final class DamageProducer {
     private let world: SimulatedWorld
-    private let checker: DamageChecker
+    private let checker: any DamageRules
     private let ledger: RecordLedger
     private let client: SimulatedClient
     private var acknowledged = 0
@@ -17,7 +17,7 @@ final class DamageProducer {
     /// The number of keys that are overwritten. Half of the records have a key of their own.
     private static let sharedKeys = 4
 
-    init(_ world: SimulatedWorld, _ checker: DamageChecker, _ ledger: RecordLedger) {
+    init(_ world: SimulatedWorld, _ checker: any DamageRules, _ ledger: RecordLedger) {
         (self.world, self.checker, self.ledger) = (world, checker, ledger)
         client = SimulatedClient(world, "producer-\(ledger.topic)")
     }
@@ -27,7 +27,7 @@ final class DamageProducer {
 
     /// Sends the next batch after a pause.
     func start(backsOff: Bool = false) {
-        guard acknowledged < checker.plan.maxBatches else { return }
+        guard acknowledged < checker.maxBatches else { return }
         let maxPauseMs: Int64 = backsOff || acknowledged >= Self.initialBatches ? 300 : 20
         world.scheduler.after(world.draw(1...maxPauseMs) * 1_000_000) { [self] in
             if !world.isHealed { send() }

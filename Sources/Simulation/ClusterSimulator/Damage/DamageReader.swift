@@ -7,20 +7,20 @@ import KafkaWire
 /// it skips no record, and that only a damaged node returns damage.
 final class DamageReader {
     private let world: SimulatedWorld
-    private let checker: DamageChecker
+    private let checker: any DamageRules
     private let ledger: RecordLedger
     private let client: SimulatedClient
     /// The replica to fetch from (KIP-392); `nil` for the leader.
     private let replica: Int32?
-    private let done: () -> Void
+    private let done: (_ position: Int64) -> Void
     private var position: Int64 = 0
     private var retriesLeft = 3
 
     private var key: PartitionKey { ledger.topic.key }
 
     init(
-        _ ledger: RecordLedger, _ checker: DamageChecker, _ client: SimulatedClient,
-        replica: Int32?, done: @escaping () -> Void
+        _ ledger: RecordLedger, _ checker: any DamageRules, _ client: SimulatedClient,
+        replica: Int32?, done: @escaping (_ position: Int64) -> Void
     ) {
         (world, self.checker, self.ledger, self.client) = (client.world, checker, ledger, client)
         (self.replica, self.done) = (replica, done)
@@ -94,7 +94,7 @@ final class DamageReader {
                     continue
                 }
                 world.violation("\(key): a consumer of node \(response.node) \(fault)")
-                return done()
+                return done(position)
             }
         }
         if position >= data.highWatermark { return finish(.completeRead) }
@@ -137,6 +137,6 @@ final class DamageReader {
     private func finish(_ outcome: DamageCounts.Event) {
         world.trace.record(world.scheduler.now, "\(client.name) ends at \(position): \(outcome)")
         checker.counts.count(outcome)
-        done()
+        done(position)
     }
 }

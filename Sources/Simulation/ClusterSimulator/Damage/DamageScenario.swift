@@ -61,7 +61,7 @@ final class DamageScenario: Scenario {
         world.scheduleOperatorAction(ms: 200...1500) { [self] in
             guard !world.isHealed else { return }
             let replica = world.chance(40) ? plan.victim : nil
-            let reader = DamageReader(ledger, checker, client, replica: replica) { [self] in
+            let reader = DamageReader(ledger, checker, client, replica: replica) { [self] _ in
                 reread(ledger, with: client)
             }
             if world.chance(50) { return reader.readFromEarliest() }
@@ -118,7 +118,7 @@ final class DamageScenario: Scenario {
             for replica in checker.partition(of: ledger.topic)?.replicas ?? [] {
                 readers += 1
                 let client = SimulatedClient(world, "final-\(ledger.topic)-on-\(replica)")
-                DamageReader(ledger, checker, client, replica: replica) { [self] in readers -= 1 }
+                DamageReader(ledger, checker, client, replica: replica) { [self] _ in readers -= 1 }
                     .readFromEarliest()
             }
         }

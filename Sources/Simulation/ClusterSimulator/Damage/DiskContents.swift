@@ -1,7 +1,7 @@
 import KafkaRecords
 import LogStorage
 
-/// Reads a node's files without the code under test.
+/// Reads and changes a node's files without the code under test.
 extension MemoryFileSystem {
     /// Returns the paths of the files in a directory, sorted by name.
     func files(in directory: String, recursively: Bool = false) throws(FileError) -> [String] {
@@ -21,6 +21,14 @@ extension MemoryFileSystem {
     /// Returns the bytes of a file; none if it does not exist.
     func contents(of path: String) throws(FileError) -> [UInt8] {
         try readFile(path, limit: .max) ?? []
+    }
+
+    /// Durably replaces bytes of a file.
+    func overwrite(_ path: String, at position: Int, with bytes: [UInt8]) throws(FileError) {
+        let file = try open(path, .create)
+        // Safe because `UInt8` has no padding.
+        try unsafe file.write(bytes.span.bytes, at: position)
+        try file.sync()
     }
 }
 

@@ -96,7 +96,7 @@ struct FileDamage {
     private func flip(at position: Int, of path: String) throws(FileError) -> String {
         let bit = draw(0..<8)
         let byte = try disk.contents(of: path)[position]
-        try write([byte ^ (1 << bit)], at: position, of: path)
+        try disk.overwrite(path, at: position, with: [byte ^ (1 << bit)])
         return "bit \(bit) at position \(position) of \(path) is flipped"
     }
 
@@ -106,15 +106,8 @@ struct FileDamage {
         let blockBytes = draws.chance(50) ? 128 : 512
         let start = draw(0..<size) / blockBytes * blockBytes
         let count = min(blockBytes, size - start)
-        try write([UInt8](repeating: 0, count: count), at: start, of: path)
+        try disk.overwrite(path, at: start, with: [UInt8](repeating: 0, count: count))
         return "\(count) bytes at position \(start) of \(path) are zeroed"
-    }
-
-    private func write(_ bytes: [UInt8], at position: Int, of path: String) throws(FileError) {
-        let file = try disk.open(path, .create)
-        // Safe because `UInt8` has no padding.
-        try unsafe file.write(bytes.span.bytes, at: position)
-        try file.sync()
     }
 
     private func falsifyCheckpoint() throws(FileError) -> String? {

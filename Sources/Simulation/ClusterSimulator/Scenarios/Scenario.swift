@@ -39,6 +39,7 @@ final class Scenarios: Scenario {
         if let plan = world.options.tiers, let checker = world.tierChecker {
             all.append(TierScenario(world, plan, checker))
         }
+        if let checker = world.healingChecker { all.append(HealingScenario(world, checker)) }
         self.all = all
         coordinatorLogs = world.options.cleaning.map { CoordinatorLogs(world, $0) }
     }

@@ -77,6 +77,7 @@ extension SimulationOptions {
         case .streams: words += " --streams"
         case .shares: words += " --shares"
         case .tiers: words += " --tiers"
+        case .healing: words += " --healing"
         }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
@@ -109,6 +110,7 @@ extension SimulationOptions {
             case "--streams": shape = .streams
             case "--shares": shape = .shares
             case "--tiers": shape = .tiers
+            case "--healing": shape = .healing
             case "--alone": shape = .alone
             case "--operators": hasOperators = true
             case "--swift-clients": hasSwiftClients = true

@@ -20,6 +20,8 @@ final class SimulatedWorld {
     var tierCounts = TierCounts()
     /// The checker of a simulation with a damaged node.
     private(set) var damageChecker: DamageChecker?
+    /// The checker of a `healing` simulation.
+    private(set) var healingChecker: HealingChecker?
     /// Whether `TierRollback` has undone the history that the other checks rely on.
     var ignoresViolations = false
     private(set) var nodes: [SimulatedNode] = []
@@ -52,6 +54,7 @@ final class SimulatedWorld {
             tierChecker = TierChecker(self, plan, store)
         }
         damageChecker = options.damage.map { DamageChecker(self, $0) }
+        healingChecker = options.healing.map { HealingChecker(self, $0) }
         nodes = options.topology.nodes.map { id in
             SimulatedNode(self, id: id, monotonicOffset: draw(1...1_000_000_000_000))
         }
@@ -102,7 +105,7 @@ final class SimulatedWorld {
         trace.record(scheduler.now, "VIOLATION: \(text)")
         if violations.isEmpty { details = tierChecker?.report(on: text) ?? [] }
         if violations.count < 10,
-            (store == nil && damageChecker == nil) || !violations.contains(text)
+            (store == nil && damageChecker == nil && healingChecker == nil) || !violations.contains(text)
         {
             violations.append(text)
         }
@@ -149,6 +152,9 @@ final class SimulatedWorld {
     /// Kills a node's process after a fatal error, and restarts it after a delay.
     func nodeFailed(_ node: SimulatedNode, _ reason: String) {
         trace.record(scheduler.now, "\(node.name) fails: \(reason)")
+        if healingChecker?.isDamaged(node.id) == false {
+            violation("\(node.name) exits although its files are intact: \(reason)")
+        }
         node.kill()
         scheduler.after(draw(100...2000) * 1_000_000) { node.start() }
     }
@@ -198,12 +204,15 @@ final class SimulatedWorld {
     /// Calls a fault-injecting `action` at random intervals around `meanMs` until fault injection
     /// ends. Each occurrence is numbered, so that a rerun can skip it.
     func repeatingFault(_ meanMs: Int64, _ action: @escaping () -> Void) {
-        repeating(meanMs) { [self] in
-            dueFaults += 1
-            guard options.faults?.contains(dueFaults) ?? true else { return }
-            trace.log(scheduler.now, "fault \(dueFaults):")
-            action()
-        }
+        repeating(meanMs) { [self] in if admitsFault() { action() } }
+    }
+
+    /// Numbers a fault that is due. Returns `false` if this run skips it.
+    func admitsFault() -> Bool {
+        dueFaults += 1
+        guard options.faults?.contains(dueFaults) ?? true else { return false }
+        trace.log(scheduler.now, "fault \(dueFaults):")
+        return true
     }
 
     /// Calls `action` after a delay drawn from the random stream for administrative actions.

@@ -16,6 +16,8 @@ public enum SimulatedShape: Sendable {
     case shares
     /// One node or three brokers with a remote store and two tiered topics, and no other load.
     case tiers
+    /// Three brokers with gray faults, from which they must recover without an operator.
+    case healing
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
@@ -26,6 +28,7 @@ public enum SimulatedShape: Sendable {
         switch bug.rawValue.prefix(while: { $0 != "-" }) {
         case "share": self = .shares
         case "tier": self = .tiers
+        case _ where bug.healingFault != nil: self = .healing
         default: return nil
         }
     }
@@ -106,6 +109,8 @@ public struct SimulationOptions: Sendable {
     var shares: SharePlan?
     /// The store and the topics of a `tiers` simulation.
     var tiers: TierPlan?
+    /// The faults of a `healing` simulation.
+    var healing: HealingPlan?
     /// The controller's session timeout for brokers, in ms; `nil` for the default.
     var brokerSessionMs: Int64?
     /// Node settings by Kafka's keys.
@@ -164,7 +169,8 @@ public struct SimulationOptions: Sendable {
         if shape == .alone { topology = .single }
         if let topologies { topology = pick(topologies) }
         if hasDamage, shape == .any { damage = DamagePlan(seed: seed) }
-        topology = damage?.topology ?? topology
+        if shape == .healing { healing = HealingPlan(seed: seed) }
+        topology = damage?.topology ?? healing?.topology ?? topology
         if topology.nodes.count > 1 { drawCluster(&random) }
         if shape == .short { lighten() }
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
@@ -174,7 +180,8 @@ public struct SimulationOptions: Sendable {
         if tiers != nil { brokerSessionMs = TierPlan.sessionMs }
         if let tiers { addTierWorkloads(tiers) }
         if let damage { addDamageWorkloads(damage) }
-        if damage != nil || [.streams, .shares, .tiers].contains(shape) { return }
+        if let healing { addHealingWorkload(healing) }
+        if damage != nil || [.streams, .shares, .tiers, .healing].contains(shape) { return }
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
@@ -191,7 +198,7 @@ public struct SimulationOptions: Sendable {
     private var topologies: [Topology]? {
         let apart = Topology.apart(controllers: 1, brokers: 3)
         return switch shape {
-        case .any, .alone: nil
+        case .any, .alone, .healing: nil
         case .short:
             [.combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3), apart]
         case .streams: [.single, .single, .combined(3)]
@@ -306,7 +313,7 @@ public struct SimulationOptions: Sendable {
     }
 
     private var planSummaries: [String?] {
-        [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary]
+        [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary, healing?.summary]
     }
 
     private var faultSummary: String {

@@ -1,0 +1,101 @@
+/// Runs the faults of a `--healing` world one after another, under a producer and a consumer. No
+/// operator intervenes.
+final class HealingScenario: Scenario {
+    private let world: SimulatedWorld
+    private let checker: HealingChecker
+    private let draws: Draws
+    private let steps: HealingSteps
+    private let admin: AdminWorkload
+    private let producer: DamageProducer
+    private var readers = 0
+
+    /// The interval between evaluations of an expectation, in ns.
+    private static let pollNs: Int64 = 250_000_000
+
+    init(_ world: SimulatedWorld, _ checker: HealingChecker) {
+        (self.world, self.checker) = (world, checker)
+        draws = Draws(seed: world.options.seed ^ 0x4EA1_FA17)
+        steps = HealingSteps(checker, draws: draws)
+        admin = AdminWorkload(world)
+        producer = DamageProducer(world, checker, checker.ledger)
+    }
+
+    func start() {
+        let plan = checker.plan
+        let configs =
+            plan.topic.configs(segmentBytes: plan.segmentBytes)
+            + [("index.interval.bytes", "\(world.options.indexIntervalBytes)")]
+        admin.create(plan.topic.rawValue, partitions: 1, configs: configs) { [self] in
+            producer.start()
+            // Without a consumer, only the scrubber finds damage.
+            if draws.chance(50) { reread(with: SimulatedClient(world, "rereader")) }
+            run(steps.preparation[...]) { [self] in inject(plan.faults[...]) }
+        }
+    }
+
+    private func reread(with client: SimulatedClient) {
+        world.scheduleOperatorAction(ms: 500...3000) { [self] in
+            guard !world.isHealed else { return }
+            let replica = world.chance(40) ? world.pick(checker.plan.topology.brokers) : nil
+            DamageReader(checker.ledger, checker, client, replica: replica) { [self] _ in
+                reread(with: client)
+            }
+            .read(from: world.draw(0...checker.ledger.end))
+        }
+    }
+
+    private func inject(_ faults: ArraySlice<HealingFault>) {
+        guard let fault = faults.first else { return world.heal() }
+        guard world.admitsFault() else { return inject(faults.dropFirst()) }
+        checker.counts.count(fault)
+        run((steps.steps(of: fault) + steps.recovery)[...]) { [self] in inject(faults.dropFirst()) }
+    }
+
+    /// Runs steps in order. The first violation ends the fault period.
+    private func run(
+        _ list: ArraySlice<HealingStep>, waitedNs: Int64 = 0, then done: @escaping () -> Void
+    ) {
+        guard world.violations.isEmpty else { return world.heal() }
+        let next = { [self] in run(list.dropFirst(), then: done) }
+        switch list.first {
+        case nil: done()
+        case .run(let action):
+            action()
+            next()
+        case .pause(let ms): world.scheduler.after(draws.draw(ms) * 1_000_000, next)
+        case .expect(let ms, let obstacle):
+            guard let reason = obstacle() else { return next() }
+            if waitedNs >= ms * 1_000_000 {
+                world.violation(reason + (ms > 0 ? " (waited \(ms) ms)" : ""))
+            }
+            world.scheduler.after(Self.pollNs) { [self] in
+                run(list, waitedNs: waitedNs + Self.pollNs, then: done)
+            }
+        }
+    }
+
+    // MARK: Final checks
+
+    var isSettled: Bool { producer.isIdle && checker.ledger.end > 0 }
+    var state: String { "the topic is still empty, or its producer is waiting" }
+
+    func readAll() {
+        for node in checker.brokers {
+            readers += 1
+            readToEnd(on: node.id, SimulatedClient(world, "final-on-\(node.id)"))
+        }
+    }
+
+    /// Repeats a read that an election or retention has interrupted.
+    private func readToEnd(on node: Int32, _ client: SimulatedClient) {
+        DamageReader(checker.ledger, checker, client, replica: node) { [self] position in
+            guard position < checker.ledger.end, world.violations.isEmpty else {
+                return readers -= 1
+            }
+            world.scheduler.after(Self.pollNs) { [self] in readToEnd(on: node, client) }
+        }
+        .readFromEarliest()
+    }
+
+    var isChecked: Bool { readers == 0 }
+}
