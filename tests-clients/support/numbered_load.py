@@ -19,6 +19,7 @@ class Load(threading.Thread):
         self.topic, self.partition, self.pause, self.burst = topic, partition, pause, burst
         self.acknowledged, self.without_offset, self.failed = {}, set(), []
         self.longest_pause, self.last_delivery = 0.0, None
+        self.count = 0
         self.ending = threading.Event()
         self.producer = confluent_kafka.Producer({
             "bootstrap.servers": server.bootstrap, "enable.idempotence": True, "acks": "all",
@@ -45,24 +46,25 @@ class Load(threading.Thread):
         longest, self.longest_pause = self.longest_pause, 0.0
         return longest
 
+    def acknowledged_count(self):
+        return len(self.acknowledged) + len(self.without_offset)
+
     def rest(self):
         end = time.monotonic() + self.pause
         while (left := end - time.monotonic()) > 0:
             self.producer.poll(left)
 
     def run(self):
-        number = 0
         while not self.ending.is_set():
-            value = b"%d %d " % (self.partition, number) + b"x" * (number % 700)
+            value = b"%d %d " % (self.partition, self.count) + b"x" * (self.count % 700)
             try:
                 self.producer.produce(
                     self.topic, value, partition=self.partition, on_delivery=self.delivered)
-                number += 1
+                self.count += 1
             except BufferError:  # full while the node is down: deliveries make room
                 self.producer.poll(0.1)
-            if number % self.burst == 0:
+            if self.count % self.burst == 0:
                 self.rest()
-        self.count = number
         self.left = self.producer.flush(60)
 
 
@@ -159,7 +161,7 @@ def check(server, loads, followed=()):
     assert [load.left for load in loads] == [0] * len(loads), "records that were not taken within 60 s"
     for load in loads:
         stored = {one.offset: one.value for one in seen if one.partition == load.partition}
-        assert len(load.acknowledged) + len(load.without_offset) == load.count
+        assert load.acknowledged_count() == load.count
         told = load.acknowledged | {
             offset: value for offset, value in stored.items() if value in load.without_offset}
         differing = [
