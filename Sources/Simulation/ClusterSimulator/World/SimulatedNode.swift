@@ -242,7 +242,9 @@ final class SimulatedNode {
             fileSystem: disk, makeLock: { NoLock() },
             report: { event in
                 let node = node.value
-                if case .recovery(.journal(.damaged)) = event, !node.world.mayHaveWrongFiles(node.id) {
+                if case .recovery(.journal(.damaged)) = event,
+                    !node.world.mayHaveWrongFiles(node.id)
+                {
                     node.world.violation("\(node.name) reports damage: \(event.words.text)")
                 }
                 node.world.onReport?(node.id, event)

@@ -105,7 +105,8 @@ final class SimulatedWorld {
         trace.record(scheduler.now, "VIOLATION: \(text)")
         if violations.isEmpty { details = tierChecker?.report(on: text) ?? [] }
         if violations.count < 10,
-            (store == nil && damageChecker == nil && healingChecker == nil) || !violations.contains(text)
+            (store == nil && damageChecker == nil && healingChecker == nil)
+                || !violations.contains(text)
         {
             violations.append(text)
         }
