@@ -33,7 +33,7 @@ final class NodeProcess {
     private var blockedTasks: [(NodeController) -> Void]?
     private let controllerTimer = NodeTimer()
     private lazy var flusher = SimulatedFlusher(
-        on: node, durability: view.settings.durability,
+        on: node, durability: view.settings.durability, syncs: environment.syncs,
         wake: { [unowned self] in wake($0, except: nil) },
         failed: { [unowned self] path, error in
             onController { $0.fail(directory: path, reason: error.description) }
@@ -419,7 +419,7 @@ final class NodeProcess {
         every(ms: 2300) { [self] round in betweenFlushes { round.checkpoint(.logStartOffset) } }
         let node = self.node
         every(ms: 1000) { [self] round in betweenFlushes { round.flushClosedSegments() } }
-        let isBrief = world.options.damage != nil
+        let isBrief = world.options.damage != nil || world.options.healing != nil
         let retentionMs = isBrief ? DamagePlan.retentionCheckMs : 3100
         every(ms: tiering == nil ? retentionMs : TierPlan.retentionCheckMs) { [self] round in
             betweenFlushes { round.applyRetention(now: node.now) }
@@ -475,7 +475,9 @@ final class NodeProcess {
         ms: Int64, _ round: @escaping (NodeMaintenance) -> NodeMaintenance.Outcome
     ) {
         after(us: ms * 500...ms * 1500) { [self] in
-            carryOut(round(NodeMaintenance(view: view, environment: environment)))
+            if !node.stall.isHung {
+                carryOut(round(NodeMaintenance(view: view, environment: environment)))
+            }
             every(ms: ms, round)
         }
     }

@@ -22,6 +22,7 @@ final class SimulatedFlusher {
     private let generation: Int
     private let durability: Durability
     private let directories: [Directory]
+    private let syncs: SyncMonitor
     private let wake: ([WaitTicket]) -> Void
     private let failed: (_ directory: String, FileError) -> Void
     /// The partitions that wait for a flush of their own, and whether such flushes are running.
@@ -33,11 +34,12 @@ final class SimulatedFlusher {
     private var now: Int64 { world.scheduler.now }
 
     init(
-        on node: SimulatedNode, durability: Durability, wake: @escaping ([WaitTicket]) -> Void,
+        on node: SimulatedNode, durability: Durability, syncs: SyncMonitor,
+        wake: @escaping ([WaitTicket]) -> Void,
         failed: @escaping (_ directory: String, FileError) -> Void
     ) {
         (self.node, generation, self.durability) = (node, node.generation, durability)
-        (self.wake, self.failed) = (wake, failed)
+        (self.syncs, self.wake, self.failed) = (syncs, wake, failed)
         let world = node.world
         var pace = FlushPace()
         pace.journalBytes = [0, 1, 1, 4, 4, 16, 16, 16][Int(world.draw(0...7))] * Journal.minBytes
@@ -70,6 +72,16 @@ final class SimulatedFlusher {
         node.afterSync(us: stallUs + world.draw(1...world.options.syncUs), generation, action)
     }
 
+    /// Runs `action` after a sync that requests may wait for, and that the node therefore watches.
+    private func afterSync(in directory: String, stallUs: Int64, _ action: @escaping () -> Void) {
+        let (token, wakes) = syncs.begin(in: directory, now: node.monotonicNow)
+        wake(wakes)
+        afterSync(stallUs: stallUs) { [self] in
+            syncs.end(token, now: node.monotonicNow)
+            action()
+        }
+    }
+
     // MARK: Journal
 
     private func wakeUp(_ directory: Directory) {
@@ -81,7 +93,8 @@ final class SimulatedFlusher {
         node.after(due - now, generation) { [unowned self, unowned directory] in
             guard directory.wakesAt == due else { return }
             (directory.wakesAt, directory.isCommitting) = (.max, true)
-            afterSync { [self] in run(directory) }
+            let delay = world.draw(1...world.options.syncUs) * 1000
+            node.after(delay, generation) { [self] in run(directory) }
         }
     }
 
@@ -105,7 +118,7 @@ final class SimulatedFlusher {
         var rest = cells
         let stallUs = node.syncs()
         carryOut(directory.commits.stage(&rest, now: now), stallUs: stallUs)
-        afterSync(stallUs: stallUs) { [self] in
+        afterSync(in: directory.commits.directory, stallUs: stallUs) { [self] in
             do throws(FileError) { carryOut(try directory.commits.commit(now: now)) } catch {
                 failed(directory.commits.directory, error)
             }
@@ -155,7 +168,7 @@ final class SimulatedFlusher {
             for work in exchange(&afterFlush, with: []) { node.run(generation, work) }
             return flush([])
         }
-        afterSync(stallUs: stallUs) { [self] in
+        afterSync(in: cell.logDirectory, stallUs: stallUs) { [self] in
             sync(cell, ticket)
             finish(tickets.dropFirst())
         }
