@@ -63,7 +63,8 @@ extension PartitionLog {
         guard offset >= localStartOffset, offset <= logEndOffset else {
             throw .offsetOutOfRange(requested: offset, start: localStartOffset, end: logEndOffset)
         }
-        let end = min(upTo, logEndOffset)
+        var end = min(upTo, logEndOffset)
+        if hasDamage { end = try damage.readableEnd(from: offset, upTo: end) }
         func lookUp() throws(LogError) -> LogRead {
             var read = try reading { () throws(FileError) in
                 var read = try readBatches(offset, maxBytes, end, atLeastOneBatch)

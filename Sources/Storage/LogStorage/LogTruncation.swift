@@ -33,7 +33,7 @@ extension PartitionLog {
         let index = segmentIndex(of: offset)
         let (end, first) = try reading { () throws(FileError) in
             let end = try self.end(cutAt: offset)
-            return (end, try segments[index].batch(holding: end, order(ofSegment: index)))
+            return (end, try firstRemoved(from: end, inSegment: index))
         }
         try failingLog { () throws(FileError) in
             sometimes(.logTruncated)
@@ -84,11 +84,27 @@ extension PartitionLog {
         guard offset >= segments[0].baseOffset, offset < logEndOffset else { return offset }
         let index = segmentIndex(of: offset)
         var order = order(ofSegment: index)
-        if let batch = try segments[index].batch(holding: offset, order) {
+        if let batch = try firstRemoved(from: offset, inSegment: index) {
             return min(offset, batch.header.baseOffset)
         }
         order.next = min(offset, try segments[index].nextOffset())
         return order.isComplete ? offset : order.next
+    }
+
+    /// Returns the first batch that a truncation to `offset` removes. If damage hides it, the cut
+    /// is at the damage, because no other replica can repair records that have diverged.
+    func firstRemoved(from offset: Offset, inSegment index: Int) throws(FileError)
+        -> LogSegment.Found?
+    {
+        do throws(FileError) {
+            return try segments[index].batch(holding: offset, order(ofSegment: index))
+        } catch {
+            guard error.isDamage else { throw error }
+            let found = try segments[index].firstDamage(order(ofSegment: index))
+            let end = found.header.baseOffset
+            guard end == offset || end < offset && damage.mayTruncateFurther else { throw error }
+            return found
+        }
     }
 
     private func ended(at end: Offset) throws(FileError) {
@@ -114,6 +130,7 @@ extension PartitionLog {
         tier.forgetUploads()
         updateUnsyncedStart()
         compaction.truncated(to: end)
+        damage.truncated(to: end)
         journaled.truncated(to: end)
         moving.truncated(to: end)
         snapshots.truncated(to: end)

@@ -60,6 +60,8 @@ public final class PartitionLog {
     var compaction: CompactionState
     var tier: TierState
     var moving = MovingState()
+    /// The segments that need a repair.
+    package var damage = LogDamage()
 
     init(
         topicPartition: TopicPartition, topicID: KafkaUUID?, loader: SegmentLoader,
@@ -191,6 +193,7 @@ public final class PartitionLog {
         } catch {
             guard error.isDamage || error.isNotFound && (try? fileSystem.status(directory)) != nil
             else { throw .io(error) }
+            suspect(file: error.path, reason: error.message, rewrites: true)
             throw .corrupt("\(error.path): \(error.message)")
         }
     }

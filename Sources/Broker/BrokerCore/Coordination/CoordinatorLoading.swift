@@ -9,8 +9,8 @@ import LogStorage
 public struct CoordinatorLoad: Sendable {
     let run: @Sendable () -> CoordinatorTask?
 
-    /// Replays the log. Returns the task that an event loop must run to activate the coordinator,
-    /// or `nil` after reporting a failure.
+    /// Replays the log. Returns the task that an event loop must run to activate the coordinator
+    /// or to repair its log, or `nil` after reporting a record that cannot be decoded.
     public func load() -> CoordinatorTask? { run() }
 }
 
@@ -36,6 +36,7 @@ extension ShardCell {
     ) -> CoordinatorLoad {
         CoordinatorLoad { [self] in
             let machine = make()
+            let repairCount = partition.locked { $0.log.damage.repairCount }
             do {
                 let replay = try replayLog(into: machine)
                 if let reason = replay.undecodableRecord {
@@ -51,11 +52,32 @@ extension ShardCell {
                 }
             } catch {
                 report(.coordinator(.notLoaded(partition.topicPartition, reason: "\(error)")))
-                return nil
+                return CoordinatorTask { [self] loop, now in
+                    reloadAfterRepair(epoch, repairCount: repairCount, on: loop, now: now)
+                }
             }
             let handover = Handover(machine)
             return CoordinatorTask { [self] loop, now in
                 finishLoading(epoch, handover.machine, on: loop, now: now)
+            }
+        }
+    }
+
+    /// Loads the log again once a repair has changed it, if the leadership has not moved by then.
+    private func reloadAfterRepair(
+        _ epoch: LeaderEpoch, repairCount: Int, on loop: BrokerLoop, now: ClockReading
+    ) {
+        guard serves(epoch) else { return }
+        let (damage, wakes) = partition.locked {
+            ($0.log.damage, loop.view.damage?.reportFindings(of: $0.log) ?? [])
+        }
+        loop.emit(.wake(wakes))
+        if damage.repairCount != repairCount {
+            for (caller, result) in deactivate() { loop.deliver(result, to: caller, now: now) }
+            loop.emit(.reloadCoordinator(partition))
+        } else if !damage.findings.isEmpty {
+            loop.after(500, now: now) { [self] in
+                reloadAfterRepair(epoch, repairCount: repairCount, on: $0, now: $1)
             }
         }
     }
@@ -81,9 +103,17 @@ extension ShardCell {
             let found = try read.get()
             guard let slice = found.slice else { return replay }
             let bytes = try slice.bytes()
-            // Bytes have no padding.
-            let end = try replay.replay(unsafe bytes.span.bytes, from: next, into: machine)
-            next = max(end, found.nextOffset)
+            do throws(BatchError) {
+                // Bytes have no padding.
+                let end = try replay.replay(unsafe bytes.span.bytes, from: next, into: machine)
+                next = max(end, found.nextOffset)
+            } catch {
+                partition.locked {
+                    let reason = "\($0.log.directory), after offset \(next): \(error)"
+                    $0.log.suspect(at: found.nextOffset - 1, reason: reason, rewrites: false)
+                }
+                throw error
+            }
         }
     }
 }

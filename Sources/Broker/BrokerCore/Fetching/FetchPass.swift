@@ -117,6 +117,12 @@ extension FetchHandler {
                         to: replica, now: context.now)
                 }
                 fetch.records?.isThrottled = isThrottled
+                if let records = fetch.records, records.byteCount > 0,
+                    cell.repeatedFetches.record(broker, at: interest.fetchOffset),
+                    let slice = records.slice
+                {
+                    verify(slice, at: interest.fetchOffset, of: replica.log, in: cell)
+                }
                 return fetch
             }
         } catch {
@@ -133,14 +139,21 @@ extension FetchHandler {
         if case .io(let cause) = error {
             loop.emit(.directoryFailed(path: cell.logDirectory, cause))
         }
-        loop.view.damage?.readFailed(error, in: cell.topicPartition)
+        loop.emit(.wake(loop.view.damage?.readFailed(error, in: cell.topicPartition) ?? []))
         return .failed(error.kafkaError)
+    }
+
+    /// Returns whether another broker reads for a repair, which needs no more than a follower does.
+    private func isRepair(_ state: PendingFetch, _ context: RequestContext) -> Bool {
+        state.request.replicaState.replicaID == RepairSource.replicaID
+            && loop.allows(
+                .clusterAction, .cluster, ACLResource.clusterName, context, auditsDenial: false)
     }
 
     private func find(
         _ interest: FetchInterest, _ state: PendingFetch, _ context: RequestContext
     ) -> FoundTopic {
-        guard state.reader.isReplica else {
+        guard state.reader.isReplica || isRepair(state, context) else {
             return loop.topic(id: interest.topicID, name: interest.topic, for: .read, context)
         }
         if state.isForbidden { return .forbidden }

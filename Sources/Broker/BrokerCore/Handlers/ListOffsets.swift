@@ -49,8 +49,9 @@ private struct ListOffsetsHandler {
             return loop.respond(
                 ListOffsetsResponse(topics: lookups.map { $0.makeResponse() }), to: context)
         }
-        loop.inBackground(context) { _ in
-            ListOffsetsResponse(topics: lookups.map { $0.makeResponse() })
+        loop.inBackground(context) { [damage = loop.view.damage] effects in
+            defer { effects.wakes += damage?.pendingWakes ?? [] }
+            return ListOffsetsResponse(topics: lookups.map { $0.makeResponse() })
         }
     }
 
@@ -199,7 +200,7 @@ private struct OffsetLookup: Sendable {
                 try lookUp(requested, replica, cell.remote)
             }
         } catch {
-            view.damage?.readFailed(error, in: cell.topicPartition)
+            _ = view.damage?.readFailed(error, in: cell.topicPartition)
             return .failure(error.kafkaError)
         }
     }

@@ -40,6 +40,7 @@ public final class BrokerLoop {
     var sharePersister = SharePersister()
     let fetchers = ReplicaFetchers()
     private let withdrawalDriver = WithdrawalDriver()
+    private let repairs = ReplicaRepairs()
     let meter = LoopMeter()
     var traffic = TrafficCounter()
     private var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
@@ -58,6 +59,7 @@ public final class BrokerLoop {
         delayed = DelayedRequests(loop: index)
         fetchSessions = FetchSessions(slots: limits.fetchSessions)
         fetchers.reconcile(on: self)
+        repairs.viewChanged(on: self)
     }
 
     // MARK: Events
@@ -175,6 +177,7 @@ public final class BrokerLoop {
         quotas.viewChanged()
         emit(.wake(fetchSessions.viewChanged()))
         fetchers.reconcile(on: self)
+        repairs.viewChanged(on: self)
     }
 
     // MARK: Effects
@@ -337,7 +340,10 @@ public final class BrokerLoop {
             return operation.resume(on: self, now: now)
         }
         if ticket == WithdrawalDriver.ticket { return withdrawalDriver.start(on: self, now: now) }
-        guard let request = delayed[ticket] else { return }
+        guard let request = delayed[ticket] else {
+            if ticket == ReplicaRepairs.ticket { repairs.startQueued(on: self) }
+            return
+        }
         switch request.kind {
         case .produce(let produce):
             ProduceHandler(loop: self).retry(

@@ -211,7 +211,7 @@ struct MoveStep {
         case .failed(.original(.io(let error))), .failed(.original(.failed(let error))):
             outcome.failures.append((move.source, error))
         case .failed(.original(let error)):
-            view.damage?.readFailed(error, in: move.cell.topicPartition)
+            outcome.wakes += view.damage?.readFailed(error, in: move.cell.topicPartition) ?? []
             cancel("\(error)", &outcome)
         case .failed(let error): cancel("\(error)", &outcome)
         }

@@ -47,6 +47,8 @@ public final class PartitionCell: @unchecked Sendable {
     private let replica: PartitionReplica
     /// The partition's traffic counters, protected by the cell's lock.
     var traffic = Traffic()
+    /// The followers' last fetches, protected by the cell's lock.
+    var repeatedFetches = RepeatedFetches()
     /// The partition's remote segments, protected by the cell's lock; `nil` until they are known.
     /// A truncation of the log, or turning tiering off, resets it.
     var remote: RemoteTier? {

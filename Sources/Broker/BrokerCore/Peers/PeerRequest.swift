@@ -34,6 +34,8 @@ public enum PeerLane: Hashable, Sendable {
     case quorumFetch
     /// The active controller's checks of whether a disconnected broker's process is still alive.
     case probe
+    /// Fetches of the records that a damaged replica lacks.
+    case repair
     /// Fetches of the replica fetcher with this number.
     case replica(Int32)
 }

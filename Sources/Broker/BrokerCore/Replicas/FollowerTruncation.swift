@@ -98,7 +98,8 @@ struct FollowerTruncation: Sendable {
         } catch LogError.io(let error) {
             effects.failures.append((cell.logDirectory, error))
         } catch LogError.corrupt(let reason) {
-            view.damage?.readFailed(.corrupt(reason), in: cell.topicPartition)
+            effects.wakes +=
+                view.damage?.readFailed(.corrupt(reason), in: cell.topicPartition) ?? []
         } catch {
             // Ignore other errors: the log had already failed, and that failure has been reported
             // for its directory.

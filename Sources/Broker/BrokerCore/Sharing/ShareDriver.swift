@@ -65,7 +65,8 @@ struct ShareDriver {
             loop.after(delayMs, now: now) { _, now in run(now) { $0.timerFired(now: now) } }
         case .reportReadFailure(let error, let directory):
             if case .io(let cause) = error { loop.emit(.directoryFailed(path: directory, cause)) }
-            loop.view.damage?.readFailed(error, in: cell.partition.topicPartition)
+            let wakes = loop.view.damage?.readFailed(error, in: cell.partition.topicPartition)
+            loop.emit(.wake(wakes ?? []))
         case .reportDeadLetterFailure(let reason):
             let (source, group) = (cell.partition.topicPartition, cell.key.groupID)
             loop.emit(

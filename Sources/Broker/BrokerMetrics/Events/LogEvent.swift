@@ -13,6 +13,7 @@ public enum LogEvent: Sendable {
     case tieredReplicaOffline(topic: String)
     /// A replica's records are damaged or missing. The reason names the file.
     case damaged(TopicPartition, reason: String)
+    case repair(RepairEvent)
     /// Retention has deleted local segments. The reason names the config or the request.
     case segmentsDeleted(TopicPartition, count: Int, bytes: Int, start: Offset, reason: String)
     /// The wall clock is ahead of the time by which data expires.
@@ -21,6 +22,7 @@ public enum LogEvent: Sendable {
     var message: EventMessage {
         switch self {
         case .damaged(let partition, let reason): Self.damage(partition, reason)
+        case .repair(let event): event.message
         case .segmentsDeleted(let partition, let count, let bytes, let start, let reason):
             EventMessage(
                 "segments-deleted", .storage, .info,
@@ -60,7 +62,7 @@ public enum LogEvent: Sendable {
             EventMessage(
                 "compaction-ended", .storage, .error,
                 "\(path) is corrupt: \(reason); the log is marked uncleanable and grows without "
-                    + "compaction",
+                    + "compaction until it is repaired",
                 [("path", path), ("reason", reason)])
         case .replicaMoved(let partition, let source, let target):
             EventMessage(
@@ -87,8 +89,8 @@ public enum LogEvent: Sendable {
         EventMessage(
             "log-damaged", .storage, .error,
             "this replica of \(partition) is damaged: \(reason). Reads there fail with "
-                + "CORRUPT_MESSAGE. Let an intact replica lead and replace this one, or accept the "
-                + "loss as docs/operations/damage.md describes",
+                + "CORRUPT_MESSAGE until the broker has repaired it from another copy; martlet "
+                + "scrub status shows the progress. Check the disk",
             [("partition", "\(partition)"), ("reason", reason)])
     }
 }

@@ -8,6 +8,7 @@ public struct CleanerInput: Sendable {
     let config: LogConfig
     /// The log's truncation count. Segment contents may differ after a truncation.
     let generation: Int
+    let repairCount: Int
     let gapLimit: Offset?
     let gaps: GapRules
     let logStartOffset: Offset

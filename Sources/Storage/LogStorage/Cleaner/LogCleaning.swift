@@ -54,7 +54,8 @@ extension PartitionLog {
         }
         return CleanerInput(
             directory: directory, fileSystem: fileSystem, config: config,
-            generation: unsynced.generation, gapLimit: gapLimit, gaps: manifest.gaps,
+            generation: unsynced.generation, repairCount: damage.repairCount, gapLimit: gapLimit,
+            gaps: manifest.gaps,
             logStartOffset: logStartOffset, segmentsEnd: segments[closed.count].baseOffset,
             flushedOffset: flushedOffset,
             segments: closed.map {
@@ -62,6 +63,11 @@ extension PartitionLog {
                     baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
             }, aborted: aborted, lastRecords: lastRecords, highWatermark: highWatermark,
             range: range)
+    }
+
+    /// Returns whether `work` must stop, because the log was deleted, is damaged or was repaired.
+    package func supersedes(_ work: CleanerWork) -> Bool {
+        isRetired || hasDamage || work.repairCount != damage.repairCount
     }
 
     /// Adds the swap that `work` has ready to the manifest, and returns the indexes of the segments
@@ -73,7 +79,7 @@ extension PartitionLog {
     package func announceSwap(_ work: CleanerWork) throws(CleanerError) -> Range<Int> {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
-        guard let first, failure == nil, !moving.isActive, allowsCleaning,
+        guard let first, failure == nil, !moving.isActive, allowsCleaning, !supersedes(work),
             work.input.directory == directory,
             work.input.generation == unsynced.generation,
             matches(ready.replaced, at: first)
@@ -142,4 +148,9 @@ extension PartitionLog {
         }
         return files
     }
+}
+
+extension CleanerWork {
+    /// The number of repairs that the log had when the work started.
+    package var repairCount: Int { input.repairCount }
 }

@@ -32,6 +32,19 @@ struct LogEpochs {
     /// Replaces the whole history, for a log that restarts or is a copy.
     mutating func replace(with history: LeaderEpochCache) { (cache, isUnsynced) = (history, true) }
 
+    /// Replaces the history within `range` with the epochs of the batches there.
+    mutating func correct(_ range: Range<Offset>, to found: [EpochStart]) {
+        let end = range.upperBound
+        var later = cache
+        later.truncate(fromStart: end)
+        cache.truncate(fromEnd: range.lowerBound)
+        for entry in found { cache.assign(entry.epoch, at: entry.startOffset) }
+        for entry in later.entries where entry.epoch > cache.latest {
+            cache.assign(entry.epoch, at: entry.startOffset)
+        }
+        isUnsynced = true
+    }
+
     /// Records that a flush has stored `text`. The epochs may have changed again since it started.
     mutating func flushed(_ text: String) {
         if text == cache.text { isUnsynced = false }

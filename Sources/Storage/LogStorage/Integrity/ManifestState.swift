@@ -74,6 +74,13 @@ struct ManifestState {
         announcedSwap = nil
     }
 
+    /// Drops the losses in a range that a repair has replaced, and any swap that it has cancelled.
+    mutating func repaired(_ range: Range<Offset>, denseFrom: Offset) {
+        gaps.lost.removeAll { range.contains($0.end - 1) }
+        announcedSwap = nil
+        allowGaps(below: denseFrom)
+    }
+
     // MARK: Swaps
 
     /// Whether the stored manifest has the announced swap.

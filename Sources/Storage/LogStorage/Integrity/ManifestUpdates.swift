@@ -19,16 +19,22 @@ extension PartitionLog {
         if manifest.isKept { manifest.compare(with: currentManifest) }
     }
 
-    /// Durably replaces the stored manifest, if there is one. No flush may be running.
-    func storeManifest(_ replacement: LogManifest? = nil) throws(FileError) {
-        guard manifest.stored != nil else { return }
-        var contents = replacement ?? currentManifest
+    /// Returns `contents` without the segments that are not synced yet.
+    func storable(_ contents: LogManifest) -> LogManifest {
+        var contents = contents
         if let first = unsynced.segments.first {
             contents.segments.removeAll { $0.base >= first.baseOffset }
             contents.journal?.firstSegment = max(
                 segments[segmentIndex(of: flushedOffset)].baseOffset,
                 manifest.stored?.journal?.firstSegment ?? .zero)
         }
+        return contents
+    }
+
+    /// Durably replaces the stored manifest, if there is one. No flush may be running.
+    func storeManifest(_ replacement: LogManifest? = nil) throws(FileError) {
+        guard manifest.stored != nil else { return }
+        let contents = storable(replacement ?? currentManifest)
         try contents.write(in: directory, fileSystem)
         try fileSystem.syncDirectory(directory)
         manifest.written(contents)

@@ -31,7 +31,7 @@ extension PartitionLog {
             guard end < logEndOffset else { return nil }
             let index = segmentIndex(of: end)
             let segment = segments[index]
-            let first = try segment.batch(holding: end, order(ofSegment: index))
+            let first = try firstRemoved(from: end, inSegment: index)
             guard first != nil || segments[(index + 1)...].contains(where: { $0.size > 0 }) else {
                 return nil
             }

@@ -53,7 +53,7 @@ extension PartitionLog {
             directory: directory, config: config, fileSystem: fileSystem,
             recoveryPoint: recoveryPoint, logStartOffset: logStartOffset,
             cleanedOffset: cleanedOffset, gapLimit: gapLimit, cleanShutdown: cleanShutdown,
-            epochs: try isNew ? LeaderEpochCache() : .read(directory, fileSystem), now: now)
+            epochs: LeaderEpochCache(), now: now)
         if topicID == .metadataTopic { loader.gaps.denseFrom = .zero }
         let names = try isNew ? [] : loader.prepare()
         do throws(FileError) {
@@ -72,6 +72,10 @@ extension PartitionLog {
             if let topicID, found == nil { try log.writeMetadata(topicID) }
             try log.trimStoredManifest()
             if !log.ignoredFiles.isEmpty { log.manifest.markUnsynced() }
+            for (base, reason) in log.losses {
+                log.suspect(at: base, reason: reason, rewrites: true)
+            }
+            log.damage.restore(from: names, in: directory)
             return log
         } catch {
             throw .io(error)

@@ -69,8 +69,11 @@ extension SegmentLoader {
 }
 
 extension PartitionLog {
-    /// Describes the losses that are known without reading the segments.
-    package var knownDamage: [String] {
+    /// Describes the damage that is known without reading the segments.
+    package var knownDamage: [String] { damage.findings.map(\.reason) }
+
+    /// The segments that are shortened or are followed by missing ones.
+    var losses: [(segment: Offset, reason: String)] {
         segments.indices.dropLast().compactMap { index in
             var order = order(ofSegment: index)
             order.next = max(order.next, logStartOffset)
@@ -79,7 +82,7 @@ extension PartitionLog {
                 ? !order.isComplete : order.gaps.lost.contains { $0.end == order.end }
             guard isLost else { return nil }
             let error = order.missingRecords(after: segments[index].path(.log))
-            return "\(error.path): \(error.message)"
+            return (segments[index].baseOffset, "\(error.path): \(error.message)")
         }
     }
 }

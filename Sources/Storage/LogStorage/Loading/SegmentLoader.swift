@@ -22,23 +22,27 @@ struct SegmentLoader {
     var gaps = GapRules(denseFrom: Offset(.max))
     /// See `PartitionLog.ignoredFiles`.
     var ignoredFiles: [String] = []
+    /// Why the leader epoch checkpoint cannot be parsed.
+    var epochFault: String?
 
-    /// Completes an interrupted restart, and reads `RemoteStartFile` and the manifest. Returns the
-    /// names of the files in the directory, for `load`.
+    /// Completes an interrupted repair or restart, and reads the epochs, `RemoteStartFile` and the
+    /// manifest. Returns the names of the files in the directory, for `load`.
     mutating func prepare() throws(LogError) -> [String] {
         var names: [String]
-        let restart: RestartCommit?
         do throws(FileError) {
             names = try fileSystem.list(directory)
-            restart = names.lazy.compactMap { RestartCommit($0) }.first
-            if let restart {
+            if names.contains(where: RepairCommit.isTrace) {
+                try RepairCommit(directory: directory, fileSystem: fileSystem).recover(among: names)
+                names = try fileSystem.list(directory)
+            }
+            if let restart = names.lazy.compactMap({ RestartCommit($0) }).first {
                 try restart.complete(in: directory, config, fileSystem, now: now)
                 names = try fileSystem.list(directory)
             }
         } catch {
             throw .io(error)
         }
-        if restart != nil { epochs = try LeaderEpochCache.read(directory, fileSystem) }
+        try readEpochs()
         do throws(LogDirectoryError) {
             if names.contains(RemoteStartFile.name) {
                 remoteStart = try RemoteStartFile.read(in: directory, fileSystem)
@@ -86,6 +90,7 @@ struct SegmentLoader {
         var segments = try openSegments(files)
         if !isNew, isUnused(segments) { logStartOffset = .zero }
         findLosses(segments, names)
+        try rebuildEpochsIfLost(segments)
         var snapshots = files.filter { $0.kind == .producerSnapshot }.map(\.baseOffset).sorted()
         var unsynced = UnsyncedFiles()
         var epochs = epochs
@@ -340,9 +345,11 @@ struct SegmentLoader {
     private func loadProducers(
         _ snapshots: inout [Offset], _ segments: [LogSegment], _ logEnd: Offset
     ) throws(FileError) -> ProducerTable {
-        // Skip the replay for a cleanly closed log without a snapshot: it predates producer
-        // snapshots.
-        if snapshots.isEmpty && cleanShutdown { return ProducerTable(endOffset: logEnd) }
+        // Skip the replay for a cleanly closed log without a snapshot or a manifest: it predates
+        // producer snapshots.
+        if snapshots.isEmpty, cleanShutdown, manifest == nil {
+            return ProducerTable(endOffset: logEnd)
+        }
         return try ProducerReplay(loader: self).table(
             upTo: logEnd, segments, from: segments[0].baseOffset, &snapshots)
     }

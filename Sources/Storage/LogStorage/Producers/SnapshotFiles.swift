@@ -41,6 +41,11 @@ struct SnapshotFiles {
         unsynced.append(offset)
     }
 
+    /// Lists a durable snapshot that a repair has written.
+    mutating func adopt(_ offset: Offset) {
+        if !offsets.contains(offset) { offsets = (offsets + [offset]).sorted() }
+    }
+
     /// Deletes the obsolete snapshots, oldest first.
     mutating func removeAll(
         in directory: String, _ fileSystem: any FileSystem, where isObsolete: (Offset) -> Bool

@@ -143,6 +143,19 @@ extension LogSegment {
         }
     }
 
+    /// Returns the position at which the valid headers end, with the offset that belongs there.
+    func firstDamage(_ order: BatchOrder) throws(FileError) -> Found {
+        var order = order
+        var last: Found?
+        let end = try walk(from: 0, to: size) { header, position in
+            guard order.accept(header) else { return false }
+            last = Found(header: header, position: position)
+            return true
+        }
+        if let last, try !hasValidCRC(BatchExtent(last.header, at: last.position)) { return last }
+        return Found(header: RecordBatchHeader(baseOffset: order.next), position: end)
+    }
+
     private func hasValidCRC(_ batch: BatchExtent) throws(FileError) -> Bool {
         // A damaged length must not make the node load most of a segment.
         guard batch.end - batch.position <= LogConfig().maxDecompressedBatchBytes else {

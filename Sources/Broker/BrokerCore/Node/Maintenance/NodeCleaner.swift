@@ -18,6 +18,8 @@ public final class NodeCleaner: @unchecked Sendable {
     private var lastRound: Int64?
     private var current: Round?
     private var schedule = CleaningSchedule()
+    /// The number of repairs that each uncleanable log had when its cleaning started.
+    private var repairCounts: [TopicPartition: Int] = [:]
     private var random: SplitMix64
     /// The cleaner's metrics. Read them only between rounds.
     public private(set) var report = CleanerReport()
@@ -117,10 +119,20 @@ public final class NodeCleaner: @unchecked Sendable {
         let configs = view.controller.brokerConfigs
         lastRound = now
         guard configs.flag(.logCleanerEnable) else { return false }
+        resumeRepairedLogs(view)
         settings = CleanerSettings(configs, cleaners: share.count)
         report.begin(now: now, uncleanable: uncleanable(view))
         current = Round(view, now: now, expiryMs: expiryMs ?? now)
         return true
+    }
+
+    private func resumeRepairedLogs(_ view: BrokerView) {
+        for (partition, count) in repairCounts {
+            let cell = view.topic(named: partition.topic)?[partition.partition]
+            guard cell?.locked({ $0.log.damage.repairCount }) != count else { continue }
+            schedule.forget(partition)
+            repairCounts[partition] = nil
+        }
     }
 
     /// Returns the number of uncleanable logs in each log directory.
@@ -218,7 +230,7 @@ public final class NodeCleaner: @unchecked Sendable {
         } catch {
             round.cleaning = nil
             schedule.finish(partition)
-            return failed(cleaning, error, &outcome)
+            return failed(cleaning, error, round.view, &outcome)
         }
         try round.view.directories.checkpoint(.cleaner, of: directory)
     }
@@ -228,7 +240,7 @@ public final class NodeCleaner: @unchecked Sendable {
     private func step(
         _ cleaning: Cleaning, _ round: Round, _ outcome: inout NodeMaintenance.Outcome
     ) throws(CleanerError) -> Offset? {
-        if cleaning.cell.locked({ $0.log.isRetired }) { throw .superseded }
+        if cleaning.cell.locked({ $0.log.supersedes(cleaning.work) }) { throw .superseded }
         switch try cleaning.work.step() {
         case .again(let bytes):
             pace(bytes)
@@ -247,7 +259,8 @@ public final class NodeCleaner: @unchecked Sendable {
     }
 
     private func failed(
-        _ cleaning: Cleaning, _ error: CleanerError, _ outcome: inout NodeMaintenance.Outcome
+        _ cleaning: Cleaning, _ error: CleanerError, _ view: BrokerView,
+        _ outcome: inout NodeMaintenance.Outcome
     ) {
         let cell = cleaning.cell
         var error = error
@@ -259,6 +272,11 @@ public final class NodeCleaner: @unchecked Sendable {
         case .corrupt(let path, let reason):
             environment.report(.log(.logUncleanable(path: path, reason: reason)))
             schedule.markUncleanable(cell.topicPartition, reason: reason)
+            repairCounts[cell.topicPartition] = cleaning.work.repairCount
+            cell.locked { $0.log.suspect(file: path, reason: reason, rewrites: false) }
+            outcome.wakes +=
+                view.damage?.readFailed(.corrupt("\(path): \(reason)"), in: cell.topicPartition)
+                ?? []
         // The log was truncated or moved concurrently; the next round considers it again.
         case .superseded: break
         }
@@ -280,7 +298,7 @@ public final class NodeCleaner: @unchecked Sendable {
             do throws(LogError) {
                 let candidate = try cell.lookUp {
                     replica throws(LogError) -> CleaningSchedule.Candidate? in
-                    guard !replica.log.isRetired else { return nil }
+                    guard !replica.log.isRetired, !replica.log.hasDamage else { return nil }
                     let range = try replica.log.cleanableRange(
                         checkpoint: view.directories.cleanedOffset(
                             of: cell.topicPartition, in: cell.logDirectory),

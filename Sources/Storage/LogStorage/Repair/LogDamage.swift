@@ -1,0 +1,114 @@
+package import KafkaWire
+
+/// The segments of a log that are damaged, or suspected to be (ADR 55). Missing segments count as
+/// damage to the segment before them.
+package struct LogDamage {
+    /// A segment that a repair must verify.
+    package struct Finding: Sendable {
+        /// The segment's base offset.
+        package let segment: Offset
+        /// Names the file and the fault.
+        package let reason: String
+        /// Whether the segment is rewritten even if its batches are intact.
+        fileprivate(set) var rewrites: Bool
+        /// The offsets that verification could not read. Reads of them fail.
+        package fileprivate(set) var ranges: [Range<Offset>] = []
+    }
+
+    /// The findings, at most one for each segment.
+    package private(set) var findings: [Finding] = []
+    /// The number of repairs that have replaced segments since the log was opened.
+    package private(set) var repairCount = 0
+    /// Whether a truncation that meets damage may end the log below its target. That is safe only
+    /// while no election can choose this replica.
+    package var mayTruncateFurther = false
+
+    private static let markerPrefix = "damaged-"
+
+    /// Returns the path of the empty file that keeps a finding across restarts.
+    static func marker(_ segment: Offset, in directory: String) -> String {
+        SmallFile.path(directory, "\(markerPrefix)\(segment)")
+    }
+
+    /// Restores the findings whose markers are among the names in a partition's directory.
+    mutating func restore(from names: [String], in directory: String) {
+        for name in names where name.utf8.starts(with: Self.markerPrefix.utf8) {
+            guard let base = Int64(name.dropFirst(Self.markerPrefix.count)) else { continue }
+            let file = SegmentFileName(baseOffset: Offset(base), kind: .log).text
+            let reason = "\(directory)/\(file): its repair had not finished at the last shutdown"
+            add(Offset(base), reason: reason, rewrites: true)
+        }
+    }
+
+    /// The finding of the segment with this base offset.
+    package subscript(segment: Offset) -> Finding? { findings.first { $0.segment == segment } }
+
+    /// Adds a finding. A segment keeps its first reason.
+    mutating func add(_ segment: Offset, reason: String, rewrites: Bool) {
+        guard let index = findings.firstIndex(where: { $0.segment == segment }) else {
+            return findings.append(Finding(segment: segment, reason: reason, rewrites: rewrites))
+        }
+        if rewrites { findings[index].rewrites = true }
+    }
+
+    /// Records the result of a segment's verification.
+    mutating func confirm(_ segment: Offset, ranges: [Range<Offset>]) {
+        guard let index = findings.firstIndex(where: { $0.segment == segment }) else { return }
+        findings[index].ranges = ranges
+    }
+
+    /// Drops the finding of a segment that is intact or gone.
+    mutating func remove(_ segment: Offset) {
+        findings.removeAll { $0.segment == segment }
+        if findings.isEmpty { mayTruncateFurther = false }
+    }
+
+    /// Records that a repair has replaced segments.
+    mutating func countRepair() { repairCount += 1 }
+
+    /// Drops the ranges whose offsets new records will take. Their segments are verified again.
+    mutating func truncated(to end: Offset) {
+        for index in findings.indices { findings[index].ranges.removeAll { $0.upperBound > end } }
+    }
+
+    /// Returns where a read from `offset` to `end` must stop.
+    ///
+    /// - Throws: `corrupt` if `offset` is damaged.
+    func readableEnd(from offset: Offset, upTo end: Offset) throws(LogError) -> Offset {
+        var end = end
+        for finding in findings {
+            for range in finding.ranges where range.upperBound > offset {
+                guard range.lowerBound > offset else { throw .corrupt(finding.reason) }
+                end = min(end, range.lowerBound)
+            }
+        }
+        return end
+    }
+}
+
+extension PartitionLog {
+    /// Whether a segment is damaged or awaits verification.
+    package var hasDamage: Bool { !damage.findings.isEmpty }
+
+    /// Requests the verification of the segment that holds `offset`.
+    ///
+    /// - Parameter rewrites: whether to rebuild its indexes even if its batches are intact.
+    package func suspect(at offset: Offset, reason: String, rewrites: Bool) {
+        let index = segmentIndex(of: offset)
+        guard order(ofSegment: index).end > logStartOffset else { return }
+        damage.add(segments[index].baseOffset, reason: reason, rewrites: rewrites)
+    }
+
+    /// Like `suspect(at:reason:rewrites:)`, for the segment to which a file belongs.
+    package func suspect(file path: String, reason: String, rewrites: Bool) {
+        guard let name = path.split(separator: "/").last, let file = SegmentFileName(String(name))
+        else { return }
+        suspect(at: file.baseOffset, reason: "\(path): \(reason)", rewrites: rewrites)
+    }
+
+    /// Removes a finding and its marker. A marker that survives a crash only costs a rewrite.
+    func dismissDamage(of segment: Offset) throws(FileError) {
+        try fileSystem.removeTree(LogDamage.marker(segment, in: directory))
+        damage.remove(segment)
+    }
+}

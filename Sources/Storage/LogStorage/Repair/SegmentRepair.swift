@@ -1,0 +1,244 @@
+import KafkaRecords
+package import KafkaWire
+
+/// One attempt to rewrite a damaged segment from its intact batches and fetched ones (ADR 55).
+///
+/// `PartitionLog.planRepair` creates it. Its methods block, need no lock, and must not overlap. The
+/// log changes only in `PartitionLog.install`.
+package final class SegmentRepair {
+    /// The result of a step.
+    package enum Step: Equatable, Sendable {
+        case again
+        /// Verification has ended. Call `PartitionLog.confirm`.
+        case verified
+        /// These offsets, of about this size, must be passed to `offer` or `acceptLoss`.
+        case needs(Range<Offset>, bytes: Int)
+        /// The new segments are durable. Call `PartitionLog.install`.
+        case complete
+    }
+
+    /// The number of bytes that one step processes.
+    package static let stepBytes = 4 << 20
+
+    /// The damaged segment, and all that are replaced. They may be used only under the log's lock.
+    let original: LogSegment
+    let replaced: [LogSegment]
+    let truncationCount: Int
+    /// The offsets of the new segments.
+    package let offsets: Range<Offset>
+    /// Whether the segments were closed and durable when the repair was planned.
+    package let isSealed: Bool
+    /// Whether the whole compacted part of the log is fetched.
+    package let isWide: Bool
+    /// The size of the replaced segments when they were intact.
+    package let expectedBytes: Int
+    /// The ranges that verification could not read.
+    package private(set) var ranges: [Range<Offset>] = []
+    /// The ranges whose loss was accepted.
+    package private(set) var lost: [Range<Offset>] = []
+    let output: RepairedSegments
+    private(set) var survey: SegmentSurvey
+
+    private var isVerified = false
+    private var hasStarted = false
+    /// The holes that remain, and the read position in the original file.
+    private var holes: ArraySlice<SegmentSurvey.Hole> = []
+    private var position = 0
+    /// The batches for the first hole that has offsets, and the offset up to which they fill it.
+    private var fetched: (batches: [VerifiedBatch], end: Offset)?
+    private var hasFetchedGaps = false
+    private let epochs: LeaderEpochCache
+    private let denseFrom: Offset
+    private let isCompacted: Bool
+    private let producers: SnapshotSource?
+    private let oldAborts: TransactionIndex
+
+    /// The caller holds the log's lock.
+    init(segment index: Int, of log: PartitionLog, isWide: Bool) throws(FileError) {
+        (original, self.isWide) = (log.segments[index], isWide)
+        (epochs, denseFrom) = (log.epochs.cache, log.manifest.gaps.denseFrom)
+        (isCompacted, truncationCount) = (log.config.compact, log.truncationCount)
+        let base = log.segments[isWide ? 0 : index].baseOffset
+        let last = isWide ? max(index, log.segmentIndex(of: denseFrom - 1)) : index
+        let end = log.order(ofSegment: last).end
+        offsets = max(base, log.logStartOffset)..<end
+        // Records below the log start offset cannot be fetched, so all of them are dropped.
+        replaced = Array(log.segments[(isWide || base < log.logStartOffset ? 0 : index)...last])
+        isSealed = log.isSealed(upTo: end)
+        expectedBytes = log.currentManifest.segments.filter { (base..<end).contains($0.base) }
+            .reduce(0) { $0 + $1.size }
+        let followsDamage = log.damage.findings.contains { $0.segment < base }
+        producers =
+            followsDamage && !log.snapshots.offsets.contains(base)
+            ? nil : log.snapshotSource(at: base)
+        oldAborts = TransactionIndex(
+            file: try log.segments[isWide ? 0 : index]
+                .detachedIndex(.transactionIndex, entrySize: TransactionIndex.entrySize))
+        survey = try SegmentSurvey(segment: index, of: log)
+        output = RepairedSegments(replacing: original, of: log, from: offsets.lowerBound)
+    }
+
+    /// The number of bytes that have been verified or, after that, written.
+    package var bytesDone: Int { isVerified ? output.byteCount : survey.position }
+
+    /// Whether the fetched batches were compacted further or less than those that they replace. One
+    /// log may then have dropped a tombstone or marker whose earlier records the other still has.
+    package var differsInCompaction: Bool {
+        guard isCompacted, let first = ranges.first, lost.isEmpty else { return false }
+        return (hasFetchedGaps || first.lowerBound < denseFrom) && output.byteCount != expectedBytes
+    }
+
+    /// Does a bounded amount of work.
+    package func step() throws(FileError) -> Step {
+        defer { survey.file.release() }
+        guard isVerified else { return try verify() }
+        if !hasStarted {
+            // A repair without a source must not take disk space.
+            if fetched == nil, let request { return request }
+            try output.loadProducers(from: producers)
+            hasStarted = true
+        }
+        let limit = output.byteCount + Self.stepBytes
+        var isWaiting = false
+        while output.byteCount < limit, !isWaiting {
+            if let hole = holes.first, position >= hole.positions.lowerBound {
+                isWaiting = try !fill(hole)
+            } else if position < survey.file.size {
+                guard let batch = try survey.file.batch(at: position) else {
+                    throw .damage(in: survey.file.path, "two reads at position \(position) differ")
+                }
+                try append(batch)
+            } else {
+                try output.finish(at: offsets.upperBound, old: oldAborts)
+                return .complete
+            }
+        }
+        try output.writePending()
+        return isWaiting ? request ?? .again : .again
+    }
+
+    private func verify() throws(FileError) -> Step {
+        guard try survey.advance(by: Self.stepBytes) else { return .again }
+        isVerified = true
+        holes = survey.holes[...]
+        for index in holes.indices {
+            if holes[index].offsets.lowerBound < offsets.lowerBound { output.missBatches() }
+            holes[index].offsets = holes[index].offsets.clamped(to: offsets)
+        }
+        ranges = holes.map(\.offsets).filter { !$0.isEmpty }
+        if isWide {
+            position = survey.file.size
+            holes = [.init(offsets: offsets, positions: position..<position)]
+        }
+        return .verified
+    }
+
+    private func append(_ batch: VerifiedBatch) throws(FileError) {
+        try output.append(batch)
+        position += batch.bytes.count
+    }
+
+    /// Advances in the first hole. Returns `false` if that needs more batches.
+    private func fill(_ hole: SegmentSurvey.Hole) throws(FileError) -> Bool {
+        var (next, end) = (hole.offsets.lowerBound, hole.offsets.upperBound)
+        if next == end {
+            position = holes.removeFirst().positions.upperBound
+            return true
+        }
+        if let found = fetched.take() {
+            for batch in found.batches { try append(batch) }
+            next = found.end
+        } else if let batch = try survey.file.batch(at: position), epochs.matches(batch.header),
+            position > hole.positions.lowerBound, batch.header.baseOffset == next,
+            batch.header.nextOffset <= end
+        {
+            // The sizes of the fetched batches have located one that verification could not find.
+            try append(batch)
+            next = batch.header.nextOffset
+        } else {
+            return false
+        }
+        if PlantedBug.partialRepair.isPlanted { end = next }
+        holes[holes.startIndex].offsets = next..<end
+        return true
+    }
+
+    // MARK: Sources
+
+    private var wanted: SegmentSurvey.Hole? { holes.first { !$0.offsets.isEmpty } }
+
+    private var request: Step? {
+        wanted.map {
+            let isTail = $0.positions.upperBound == survey.file.size
+            return .needs($0.offsets, bytes: isTail ? Self.stepBytes : $0.positions.count)
+        }
+    }
+
+    /// Takes the usable prefix of the batches that a source has at the needed offset. Returns the
+    /// reason if there is none.
+    ///
+    /// - Parameter isInSync: whether the source is known to have the committed history. Only then
+    ///   is a gap in its batches attributed to compaction.
+    package func offer(_ bytes: [UInt8], isInSync: Bool) -> String? {
+        guard let range = wanted?.offsets else { return "no records are needed" }
+        var (batches, next, used) = ([VerifiedBatch](), range.lowerBound, 0)
+        var reason = "its copy is damaged too"
+        while next < range.upperBound, let batch = VerifiedBatch(bytes, at: used) {
+            if let fault = check(batch.header, for: next..<range.upperBound, isInSync) {
+                reason = fault
+                break
+            }
+            if batch.header.baseOffset < range.upperBound { batches.append(batch) }
+            next = min(batch.header.nextOffset, range.upperBound)
+            used += batch.bytes.count
+            if PlantedBug.partialRepair.isPlanted { break }
+        }
+        guard next > range.lowerBound else { return reason }
+        fetched = (batches, next)
+        return nil
+    }
+
+    /// Returns why a batch cannot be the first one in or after `range`, or `nil` if it can.
+    private func check(_ header: RecordBatchHeader, for range: Range<Offset>, _ isInSync: Bool)
+        -> String?
+    {
+        var (next, end) = (range.lowerBound, range.upperBound)
+        // The log may start inside a batch.
+        if next == offsets.lowerBound, header.nextOffset > next {
+            next = max(min(next, header.baseOffset), replaced[0].baseOffset)
+        }
+        if header.baseOffset < end {
+            guard header.baseOffset >= next, header.nextOffset <= end else {
+                return "its batch at offset \(header.baseOffset) overlaps this replica's"
+            }
+            // An epoch starts too late in a log that has never read its first batches.
+            let (epoch, own) = (header.partitionLeaderEpoch, epochs.epoch(of: header.lastOffset))
+            let isUnseen = isInSync && own < epoch && epoch <= epochs.epoch(of: end)
+            guard epochs.matches(header) || isUnseen || header == wanted?.header else {
+                return "it has leader epoch \(epoch) at offset \(next), but this replica has \(own)"
+            }
+            if header.isDense(from: next) { return nil }
+            end = header.nextOffset
+        }
+        guard isCompacted || end <= denseFrom else { return "it lacks offset \(next)" }
+        guard isInSync else { return "it has a gap at offset \(next), and is not in sync" }
+        hasFetchedGaps = true
+        return nil
+    }
+
+    /// Continues without the needed offsets.
+    package func acceptLoss() {
+        guard let range = wanted?.offsets else { return }
+        lost.append(range)
+        output.missBatches()
+        // As in compaction, an empty batch lets readers advance even if no record follows.
+        let last = range.upperBound - 1
+        let header = RecordBatchHeader(
+            baseOffset: last, partitionLeaderEpoch: epochs.epoch(of: last))
+        let empty = VerifiedBatch(RecordBatchBuilder.emptyBatch(like: header))
+        fetched = (empty.map { [$0] } ?? [], range.upperBound)
+    }
+
+    /// Deletes the files that were not installed.
+    package func discard() throws(FileError) { try output.discard() }
+}
