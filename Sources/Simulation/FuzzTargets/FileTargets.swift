@@ -71,7 +71,11 @@ private func fuzzPartitionMetadata(_ bytes: RawSpan) {
 }
 
 private func fuzzEpochCheckpoint(_ bytes: RawSpan) {
-    // A log's manifest has the same text format.
+    // The scrubber's checkpoint and a log's manifest have the same text format.
+    if let position = try? ScrubCheckpoint(parsing: bytes.toArray(), path: "file") {
+        let again = try? ScrubCheckpoint(parsing: Array(position.text.utf8), path: "file")
+        require(again == position, "the scrub checkpoint changed in a round trip")
+    }
     if let manifest = try? LogManifest.parse(bytes.toArray(), path: "file") {
         let again = try? LogManifest.parse(manifest.bytes, path: "file")
         require(again == manifest, "the log manifest changed in a round trip")

@@ -74,7 +74,12 @@ final class PosixFile: DiscardableFile {
             let count = retrying {
                 pread(descriptor, rest.baseAddress, rest.count, off_t(position + done))
             }
-            guard count >= 0 else { throw FileError.current("read", path) }
+            guard count >= 0 else {
+                let error = FileError.current("read", path)
+                // Direct I/O rejects the unaligned read that follows a short one.
+                if error.code == EINVAL, mf_set_direct(descriptor, 0) == 1 { continue }
+                throw error
+            }
             if count == 0 { break }
             done += count
         }

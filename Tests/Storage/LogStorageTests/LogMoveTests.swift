@@ -287,7 +287,7 @@ import Testing
 }
 
 /// Applies random operations to a log.
-private final class RandomLife {
+final class RandomLife {
     let files: MemoryFileSystem
     let log: PartitionLog
     private var writers: [Int64: TestProducer] = [:]

@@ -114,8 +114,8 @@ public protocol StorageFile: AnyObject, Sendable {
     func sync() throws(FileError)
     /// Starts writeback of unsynced bytes. This is a hint with no durability guarantee.
     func startWriting()
-    /// Hints that the file will not be read, and that writes are aligned to 4096 bytes in memory,
-    /// position and size.
+    /// Hints that reads and writes should not use the page cache, and that they are aligned to 4096
+    /// bytes in memory, position and size.
     func bypassCache()
     var size: Int { get throws(FileError) }
     /// Closes the file immediately. Every later call fails.

@@ -11,9 +11,9 @@ final class IndexFile {
     private let fileSystem: any FileSystem
     private var opened: (any StorageFile)?
     /// The number of entries in the file.
-    private var written: Int
+    private(set) var written: Int
     /// The buffered entries that have not been written yet.
-    private var tail: [UInt8] = []
+    private(set) var tail: [UInt8] = []
     private static let tailLimit = 4096
     /// A cached page of entries from where the last search ended, which a sequential reader needs
     /// next.

@@ -33,10 +33,10 @@ final class LogSegment {
     static let maxUnwrittenBytes = 16_384
     private(set) var recent = RecentBatches()
     var upcoming = UpcomingBatches()
-    private var indexes: Indexes?
+    private(set) var indexes: Indexes?
     /// The aborted transaction index. It is loaded separately from the other indexes, because
     /// `read_committed` fetches need only this index from later segments.
-    private var aborted: TransactionIndex?
+    private(set) var aborted: TransactionIndex?
     /// Whether reads may block on the disk. Shared with the log once the segment belongs to one.
     var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
