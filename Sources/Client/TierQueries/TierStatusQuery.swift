@@ -13,16 +13,23 @@ extension Admin {
     /// It requires DESCRIBE_CONFIGS on the cluster, and omits topics that the user may not
     /// describe.
     package func tierStatus(of brokers: [BrokerID]) async -> TierStatuses {
-        typealias Response = (broker: BrokerID, result: Result<[PartitionTierStatus], ClientError>)
-        return await withTaskGroup(of: Response.self) { group in
+        let (entries, errors) = await statusEntries(PartitionTierStatus.configKey, of: brokers)
+        let all = entries.values.joined().compactMap(PartitionTierStatus.init)
+        return (Dictionary(all.map { ($0.partition, $0) }, uniquingKeysWith: { $1 }), errors)
+    }
+
+    /// Returns the values with which each broker responds to DescribeConfigs for a status key.
+    package func statusEntries(
+        _ key: String, of brokers: [BrokerID]
+    ) async -> (entries: [BrokerID: [String]], errors: [BrokerID: ClientError]) {
+        await withTaskGroup(of: (BrokerID, Result<[String], ClientError>).self) { group in
             for broker in brokers {
-                group.addTask { (broker, await self.tierStatus(at: broker)) }
+                group.addTask { (broker, await self.statusEntries(key, at: broker)) }
             }
-            var found: TierStatuses = ([:], [:])
+            var found: (entries: [BrokerID: [String]], errors: [BrokerID: ClientError]) = ([:], [:])
             for await (broker, result) in group {
                 switch result {
-                case .success(let all):
-                    for status in all { found.statuses[status.partition] = status }
+                case .success(let entries): found.entries[broker] = entries
                 case .failure(let error): found.errors[broker] = error
                 }
             }
@@ -36,14 +43,14 @@ extension Admin {
         await tierStatus(of: brokers).statuses.mapValues(\.copyBytes)
     }
 
-    private func tierStatus(
-        at broker: BrokerID
-    ) async -> Result<[PartitionTierStatus], ClientError> {
+    private func statusEntries(
+        _ key: String, at broker: BrokerID
+    ) async -> Result<[String], ClientError> {
         let request = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: ConfigResource.Kind.broker.rawValue,
                 resourceName: "\(broker.rawValue)",
-                configurationKeys: [PartitionTierStatus.configKey])
+                configurationKeys: [key])
         ])
         let response: DescribeConfigsResponse
         do throws(ClientError) {
@@ -58,6 +65,6 @@ extension Admin {
             return .failure(
                 .broker(KafkaError(code: result.errorCode), message: result.errorMessage))
         }
-        return .success(result.configs.compactMap { $0.value.flatMap(PartitionTierStatus.init) })
+        return .success(result.configs.compactMap(\.value))
     }
 }

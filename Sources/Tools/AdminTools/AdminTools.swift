@@ -11,7 +11,7 @@ extension ToolGroup {
             ReassignPartitionsTool.self, RebalanceTool.self, ACLsTool.self,
             DelegationTokensTool.self, ClientMetricsTool.self, LeaderElectionTool.self,
             GetOffsetsTool.self, DeleteRecordsTool.self, LogDirsTool.self, ClusterTool.self,
-            MetadataQuorumTool.self, FeaturesTool.self, BrokerAPIVersionsTool.self,
+            MetadataQuorumTool.self, FeaturesTool.self, BrokerAPIVersionsTool.self, ScrubTool.self,
         ])
 }
 
