@@ -18,9 +18,6 @@ RACKS = 10
 REPLICAS = 3
 # Starting more at once would keep each from the CPU for longer than its registration timeout.
 STARTED_TOGETHER = 100
-# When all brokers are busy at once, they wait for the CPU for longer than the default 9 s, and are rightly fenced. The
-# failover does not depend on this value, because a killed broker's port refuses connections.
-SESSION_MS = 60_000
 TIMEOUT_SECONDS = 900
 
 Partitions = dict[tuple[str, int], tuple[int, list[int], list[int]]]
@@ -50,11 +47,11 @@ class YieldingMartlet(Martlet):
 
 
 class LargeCluster:
-    """Brokers with default settings apart from their sessions, spread over the racks in turn."""
+    """Brokers with default settings, spread over the racks in turn."""
 
     def __init__(self, folder: pathlib.Path, brokers: int) -> None:
         roles = ["controller"] * CONTROLLERS + ["broker"] * brokers
-        self.cluster = Cluster(folder, roles=roles, broker_session_timeout_ms=SESSION_MS)
+        self.cluster = Cluster(folder, roles=roles)
         self.controllers: list[Any] = self.cluster.nodes[:CONTROLLERS]
         self.brokers: list[Any] = self.cluster.nodes[CONTROLLERS:]
         # The rack that fails. The observer and the bootstrap servers are in others.

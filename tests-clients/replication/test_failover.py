@@ -3,6 +3,8 @@
 ROUNDS=50 python -m pytest -s -m timing tests-clients/replication/test_failover.py measures the waits with the
 default configuration. The other tests set timeouts so long that only fast failover or controlled
 shutdown can explain progress. ControllerClusterTests bounds the waits in virtual time.
+
+BASELINE=/path/to/martlet measures the death of leaders with that binary too, in alternate rounds.
 """
 
 import os
@@ -12,7 +14,9 @@ import time
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from martlet_server import wait_for
+import wire
+from cluster import Martlet
+from martlet_server import BINARY, wait_for
 from numbered_load import Follower, Load, check
 
 ROUNDS = int(os.environ.get("ROUNDS", "10"))
@@ -60,32 +64,68 @@ def finish(cluster, load, *followers):
 
 def figures(name, waits):
     ordered = sorted(waits)
-    print(f"\n{name}: {len(ordered)} rounds, p50 {statistics.median(ordered):.2f} s, "
-          f"p90 {ordered[int(len(ordered) * 0.9)]:.2f} s, worst {ordered[-1]:.2f} s; "
+    print(f"\n{name}: {len(ordered)} rounds, p50 {statistics.median(ordered):.3f} s, "
+          f"p90 {ordered[int(len(ordered) * 0.9)]:.3f} s, worst {ordered[-1]:.2f} s; "
           + " ".join(f"{wait:.2f}" for wait in waits))
     return statistics.median(ordered), ordered[-1]
 
 
-def leaders_die(cluster, rounds):
-    """The longest time without a delivery around each kill of the leader's process. Each round has
-    a producer of its own: one that saw a node die goes on waiting for it for seconds."""
-    waits, loads = [], []
-    for round in range(rounds):
-        create(cluster, f"load-{round}")
-        load = new_load(cluster, f"load-{round}")
-        loads.append(load)
-        load.take_longest_pause()
-        victim = cluster.node(cluster.leader(load.topic))
-        victim.kill()
-        progress(load)
-        waits.append(load.take_longest_pause())
-        load.ending.set()
-        load.join()
-        victim.start()
-        cluster.healed()
-    for load in loads:
-        finish(cluster, load)
-    return waits
+class Build(Martlet):
+    """Runs a node with the given binary."""
+
+    def __init__(self, binary):
+        self.binary = str(binary)
+
+    def server(self, config):
+        return [self.binary, "server", "--config", str(config)]
+
+    def storage_tool(self):
+        return [self.binary, "storage"]
+
+
+def accepts_writes(survivors, topic):
+    """Whether all survivors name the same one as the leader of partition 1, and it acknowledges a record."""
+    leaders = {wire.metadata(node.port, topics=[topic])[1][topic, 1][0] for node in survivors}
+    for node in survivors:
+        if leaders == {node.number}:
+            with wire.connect(node.port) as connection:
+                connection.sendall(wire.produce(topic, 1, wire.record_batch([b"probe"])))
+                return wire.produce_result(wire.read_frame(connection))[0] == 0
+    return False
+
+
+def leader_dies(cluster, round, delay=0.0):
+    """Kills a leader `delay` seconds after its producer has made progress; in every third round, it
+    is also the active controller. Returns the measurements by name, in seconds.
+
+    Each round has its own producer, because one that saw a node die avoids it for seconds. The
+    nodes' share is the pause of a client that has no backoff."""
+    topic = f"load-{round}"
+    victim = cluster.node((wait_for(cluster.controller, "controller") + round - 1) % 3 + 1)
+    survivors = [node for node in cluster.nodes if node is not victim]
+    replicas = [node.number for node in (victim, *survivors)]
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic(topic, 2, replica_assignment=[replicas] * 2)])[topic].result(30)
+    cluster.healed()
+    created = time.monotonic()
+    load = new_load(cluster, topic)
+    time.sleep(delay)
+    load.take_longest_pause()
+    killed = time.monotonic()
+    victim.kill()
+    wait_for(lambda: accepts_writes(survivors, topic), "new leader")
+    share = time.monotonic() - killed
+    progress(load)
+    pause = load.take_longest_pause()
+    load.ending.set()
+    load.join()
+    victim.start()
+    cluster.healed()
+    finish(cluster, load)
+    return {
+        "pause": pause, f"nodes' share, {'broker' if round % 3 else 'controller'} killed": share,
+        "client's share": max(0.0, pause - share), "producer's age at the kill": killed - created,
+        "producer's age when it resumed": killed - created + pause}
 
 
 def controllers_die(cluster, rounds):
@@ -117,7 +157,8 @@ def is_created(admin, topic):
 def test_a_producer_does_not_wait_for_long_when_its_leader_dies(new_cluster):
     cluster = new_cluster(**NO_EXPIRY)
     cluster.start()
-    leaders_die(cluster, 2)
+    for round in range(2):
+        leader_dies(cluster, round)
 
 
 def test_a_controller_that_dies_is_replaced_at_once(new_cluster):
@@ -128,8 +169,21 @@ def test_a_controller_that_dies_is_replaced_at_once(new_cluster):
 
 
 @pytest.mark.timing
-def test_leaders_die_again_and_again(cluster):
-    typical, worst = figures("leader killed", leaders_die(cluster, ROUNDS))
+def test_leaders_die_again_and_again(new_cluster):
+    """librdkafka looks for leaders at each full second of its life, so the kills are spread evenly
+    over a second. Otherwise the pause would depend on how long the producer took to start."""
+    binaries = {"current": BINARY} | ({"baseline": os.environ["BASELINE"]} if "BASELINE" in os.environ else {})
+    clusters, results = {name: new_cluster(name=name) for name in binaries}, {}
+    for name, cluster in clusters.items():
+        for node in cluster.nodes:
+            node.software = Build(binaries[name])
+        cluster.start()
+    for round in range(ROUNDS):
+        for name, cluster in clusters.items():
+            for what, seconds in leader_dies(cluster, round, round / ROUNDS).items():
+                results.setdefault(f"{what} ({name})", []).append(seconds)
+    summary = {what: figures(what, values) for what, values in sorted(results.items())}
+    typical, worst = summary["pause (current)"]
     assert typical < TYPICAL and worst < WORST
 
 

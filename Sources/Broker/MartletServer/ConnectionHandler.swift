@@ -40,6 +40,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     private var reportedBytes = 0
     private var requestBytes = 0
     private var responseBytes = 0
+    private var reportedFrame: MemoryBudget.Frame?
     private var usedSinceSweep = true
     private var isAwaitingSweep = false
     /// The size in bytes up to which a response buffer is kept on an idle connection. A larger one
@@ -203,9 +204,12 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         if buffer.capacity > 0, loop.isMemoryShort { buffer.release() }
         let frame = buffer.capacity > MemoryBudget.smallBytes ? buffer.capacity : 0
         let bytes = frame + requestBytes + responseBytes
-        guard bytes != reportedBytes else { return }
-        reportedBytes = bytes
-        loop.holds(id, bytes)
+        // The progress of a frame matters only while memory is short.
+        guard bytes != reportedBytes || frame > 0 && loop.isMemoryShort else { return }
+        let partial = bytes == frame ? buffer.partial : nil
+        guard bytes != reportedBytes || partial != reportedFrame else { return }
+        (reportedBytes, reportedFrame) = (bytes, partial)
+        loop.holds(id, bytes, receiving: partial)
     }
 
     /// Registers the connection for the next periodic release of idle buffers (`sweep`). Only
@@ -221,6 +225,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
     /// which is about a second earlier.
     func sweep() {
         isAwaitingSweep = false
+        if pauses.isEmpty { buffer.recordSecond() }
         guard !usedSinceSweep else {
             usedSinceSweep = false
             return awaitSweep()

@@ -1,3 +1,5 @@
+import BrokerCore
+
 /// An owned, reusable, size-limited buffer for a connection's partially received frame. Frames that
 /// arrive in one read bypass it.
 ///
@@ -21,6 +23,24 @@ struct FrameBuffer: ~Copyable {
 
     /// The allocated size of the frame buffer in bytes.
     var capacity: Int { memory.count }
+
+    /// The number of frames that have been completed in the buffer.
+    private var completed = 0
+    /// The calls of `recordSecond` during the current frame.
+    private var seconds = 0
+    private var wasLastLargeFrameFast = false
+
+    /// The partly received frame; `nil` until its size is known.
+    var partial: MemoryBudget.Frame? {
+        guard used >= 4 else { return nil }
+        return MemoryBudget.Frame(
+            number: completed,
+            size: 4 + Int(Int32(bigEndian: memory.loadUnaligned(as: Int32.self))),
+            received: used, isFromFastSender: wasLastLargeFrameFast)
+    }
+
+    /// Records that about a second has passed in which the client was able to send.
+    mutating func recordSecond() { if used > 0 { seconds += 1 } }
 
     enum Fault: Error, CustomStringConvertible {
         case badLength(Int32, limit: Int)
@@ -95,6 +115,8 @@ struct FrameBuffer: ~Copyable {
         guard try missing == 0 else { return true }
         var frame = UnsafeMutableRawBufferPointer(rebasing: memory[4..<used]).mutableBytes
         let shouldContinue = body(&frame, isFollowed)
+        if used > MemoryBudget.smallBytes { wasLastLargeFrameFast = seconds < 2 }
+        (completed, seconds) = (completed &+ 1, 0)
         used = 0
         if memory.count > Self.keptBytes { release() }
         return shouldContinue

@@ -235,8 +235,9 @@ final class LoopShell: @unchecked Sendable {
     var isMemoryShort: Bool { node.memory.isShort }
 
     /// Reports the bytes that a connection currently holds to the memory budget.
-    func holds(_ connection: ConnectionID, _ bytes: Int) {
-        node.memory.holds(connection, bytes, on: self)
+    func holds(_ connection: ConnectionID, _ bytes: Int, receiving frame: MemoryBudget.Frame? = nil)
+    {
+        node.memory.holds(connection, bytes, receiving: frame, on: self)
     }
 
     /// Pauses, resumes or closes a connection as the node's memory budget directs. A pause must be
@@ -255,7 +256,7 @@ final class LoopShell: @unchecked Sendable {
                 log.connectionClosed(
                     id,
                     "the broker is low on memory, and the connection held buffers without making "
-                        + "progress")
+                        + "enough progress")
                 handlers[id]?.close()
             }
         }

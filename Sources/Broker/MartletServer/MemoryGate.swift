@@ -13,21 +13,27 @@ final class MemoryGate: @unchecked Sendable {
     private let clock = Clock()
     private let short = Atomic(false)
     private let maintenance: MaintenanceThread
+    private let log: EventLog
 
     /// Whether connections have used up the node's memory budget. The value may be slightly stale.
     var isShort: Bool { short.load(ordering: .relaxed) }
 
     /// - Parameter maintenance: calls `check` while the budget is exhausted.
-    init(limit: Int, maintenance: MaintenanceThread) {
+    init(limit: Int, maintenance: MaintenanceThread, log: EventLog) {
+        self.log = log
         budget = MemoryBudget(limit: limit)
         self.maintenance = maintenance
     }
 
     /// Records the bytes that a connection of `loop` currently holds.
-    func holds(_ connection: ConnectionID, _ bytes: Int, on loop: LoopShell) {
+    func holds(
+        _ connection: ConnectionID, _ bytes: Int, receiving frame: MemoryBudget.Frame?,
+        on loop: LoopShell
+    ) {
         let orders = lock.withLock {
             owners[connection] = bytes > 0 ? loop : nil
-            let orders = budget.holds(connection, bytes, now: clock.now.monotonicNs)
+            let orders = budget.holds(
+                connection, bytes, receiving: frame, now: clock.now.monotonicNs)
             short.store(budget.isShort, ordering: .relaxed)
             return addressed(orders)
         }
@@ -38,7 +44,13 @@ final class MemoryGate: @unchecked Sendable {
     /// Closes stalled connections that hold memory while the budget is exhausted. Must be called
     /// periodically.
     func check() {
-        deliver(lock.withLock { addressed(budget.check(now: clock.now.monotonicNs)) })
+        let (before, orders, waiting) = lock.withLock {
+            let before = budget.blockedCount
+            let orders = budget.check(now: clock.now.monotonicNs)
+            return (before, addressed(orders), budget.blockedCount)
+        }
+        deliver(orders)
+        if before == 0, waiting > 0 { log.report(.network(.slowSenders(waiting: waiting))) }
     }
 
     /// Returns gauges of the memory used by all connections and still available to them.
@@ -52,6 +64,10 @@ final class MemoryGate: @unchecked Sendable {
                 MetricName("network", "SocketServer", "MemoryPoolAvailable"), .gauge,
                 "Bytes still available for requests and responses (martlet.memory.max).",
                 max(0, limit - used)),
+            MetricFamily(
+                MetricName("martlet_memory_blocked_connections"), .gauge,
+                "Number of connections that wait for memory behind a slow sender.",
+                lock.withLock { budget.blockedCount }),
         ]
     }
 

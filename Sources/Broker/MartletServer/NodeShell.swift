@@ -41,6 +41,7 @@ final class NodeShell: @unchecked Sendable {
     let certificateChecks: CertificateChecks?
     private var limits = LoopLimits()
     let memory: MemoryGate
+    let misrouted = MisroutedConnections()
     var logins: CredentialVerifiers { security.checks }
     /// The node's file, overridden by the dynamic TLS and SASL configs in effect.
     var securityConfig: BrokerConfig? { security.config }
@@ -61,7 +62,7 @@ final class NodeShell: @unchecked Sendable {
         self.nodeServes = nodeServes
         self.maintenance = maintenance
         self.certificateChecks = CertificateChecks(security.certificates, log)
-        self.memory = MemoryGate(limit: memoryMax, maintenance: maintenance)
+        self.memory = MemoryGate(limit: memoryMax, maintenance: maintenance, log: log)
         self.nodeFailed = nodeFailed
         self.latestView = view
         self.environment = environment
@@ -86,6 +87,8 @@ final class NodeShell: @unchecked Sendable {
         peers.controllerCredentials = logins.controller
         peers.frameBytes = limits.frameBytes
         peers.clientID = "broker-\(view.settings.nodeID.rawValue)"
+        peers.clusterID = view.settings.clusterID
+        peers.misrouted = { [misrouted, log] in misrouted.record(node: $0, at: $1, in: log) }
         var limits = limits
         limits.loopCount = Int32(eventLoops.count)
         self.limits = limits

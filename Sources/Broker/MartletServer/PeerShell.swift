@@ -31,6 +31,12 @@ final class PeerShell: @unchecked Sendable {
     private static let reading = AdaptiveRecvByteBufferAllocator(
         minimum: 2048, initial: 2048, maximum: 131_072)
 
+    /// TCP keepalive starts after this idle time. It keeps the connection in the tables of NAT
+    /// gateways and firewalls, and detects a dropped one during a long poll.
+    private static let keepAliveSeconds: SocketOptionValue = 5
+    /// The connection fails if the other host acknowledges neither data nor keepalives for so long.
+    private static let unacknowledgedMs: SocketOptionValue = 8000
+
     init(
         eventLoop: any EventLoop, clock: Clock, settings: PeerSettings,
         certificates: NodeCertificates
@@ -145,6 +151,12 @@ final class PeerShell: @unchecked Sendable {
         connecting.insert(id)
         let bootstrap = ClientBootstrap(group: eventLoop)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
+            .channelOption(.socketOption(.so_keepalive), value: 1)
+            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: Self.keepAliveSeconds)
+            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 1)
+            .channelOption(
+                .tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: Self.unacknowledgedMs
+            )
             .channelOption(.maxMessagesPerRead, value: 1)
             .channelOption(.recvAllocator, value: Self.reading)
             .channelInitializer { [self] channel in

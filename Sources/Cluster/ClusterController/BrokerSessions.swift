@@ -13,8 +13,14 @@ public struct BrokerSessions: Sendable {
         var isInherited = false
         /// When a contact last ended a silence of at least `overdueMs`.
         var resumed: Int64?
+        /// When a contact last ended a silence of at least `lateMs`.
+        var lastLate: Int64?
         /// The metadata log offset that the broker has applied.
         var metadataOffset: Int64 = -1
+        /// Since when punctual heartbeats have reported the same outdated `metadataOffset`.
+        var behindSince: Int64?
+        /// The offset that the broker must apply before it is unfenced again.
+        var requiredOffset = Int64.min
         /// The metadata log offset that all active brokers must apply before this broker may
         /// complete its controlled shutdown.
         var shutdownOffset: Int64?
@@ -27,24 +33,47 @@ public struct BrokerSessions: Sendable {
     private var sessions: [Int32: Session] = [:]
     /// The time without a heartbeat after which a session expires, in milliseconds.
     public let timeoutMs: Int64
+    /// The silence that indicates a fault rather than the interval between heartbeats.
+    private let lateMs: Int64
     /// When to call `takeExpired`, in monotonic ms, or `nil` if no session can expire. The session
     /// that was to expire then may have been renewed since.
     public private(set) var nextExpiry: Int64?
+    /// The brokers whose sessions the last `takeExpired` extended, and that are still silent.
+    public private(set) var extended: Set<Int32> = []
+    /// The multiple of `timeoutMs` that sessions last during a widespread fault, and until when.
+    private var allowance: (factor: Int64, until: Int64) = (1, .min)
 
     /// The silence after which a broker's heartbeat request may have timed out. Brokers wait for
     /// half of their own `broker.session.timeout.ms`, which is often left at its default.
-    private var overdueMs: Int64 { min(timeoutMs, 9000) / 2 }
+    public var overdueMs: Int64 { min(timeoutMs, 9000) / 2 }
     /// How long a broker still counts as overdue after its late heartbeat has arrived.
     private static let resumeMs: Int64 = 1000
+    /// The multiple of `timeoutMs` that sessions last while most brokers are silent.
+    private static let outageFactor: Int64 = 3
+    /// The multiple of `timeoutMs` that sessions last while late heartbeats keep arriving.
+    private static let overloadFactor: Int64 = 7
+    /// The interval between checks of an extended session or an outdated metadata offset.
+    private static let recheckMs: Int64 = 1000
+    /// How long a broker's metadata offset may stay outdated and unchanged.
+    private var stallMs: Int64 { max(timeoutMs, 9000) }
+
+    /// The number of sessions.
+    public var count: Int { sessions.count }
+
+    /// Returns whether `count` brokers are several, and more than half of `total`.
+    public static func isMost(_ count: Int, of total: Int) -> Bool { count > max(1, total / 2) }
 
     /// Creates a session for every unfenced broker in `image`, with `now` as its last contact.
     ///
     /// - Parameter restarted: A broker known to have stopped, such as the one that shares the
     ///   controller's process. It gets no session, so it can register immediately.
+    /// - Parameter intervalMs: The expected interval between heartbeats.
     public init(
-        image: MetadataImage, timeoutMs: Int64, now: Int64, except restarted: Int32? = nil
+        image: MetadataImage, timeoutMs: Int64, now: Int64, except restarted: Int32? = nil,
+        intervalMs: Int64 = 2000
     ) {
         self.timeoutMs = timeoutMs
+        lateMs = min(timeoutMs, max(timeoutMs / 2, 2 * intervalMs))
         for broker in image.brokers.values where !broker.isFenced && broker.id != restarted {
             sessions[broker.id] = Session(epoch: broker.epoch, lastContact: now, isInherited: true)
             nextExpiry = now + timeoutMs
@@ -56,6 +85,11 @@ public struct BrokerSessions: Sendable {
         var session = sessions[broker] ?? Session(epoch: epoch, lastContact: now)
         if session.epoch != epoch { session = Session(epoch: epoch, lastContact: now) }
         if now - session.lastContact >= overdueMs { session.resumed = now }
+        if now - session.lastContact >= lateMs {
+            (session.lastLate, session.behindSince) = (now, nil)
+        }
+        if metadataOffset != session.metadataOffset { session.behindSince = nil }
+        extended.remove(broker)
         session.lastContact = max(session.lastContact, now)
         session.isInherited = false
         session.metadataOffset = metadataOffset
@@ -75,7 +109,10 @@ public struct BrokerSessions: Sendable {
     }
 
     /// Ends the session of a broker that was fenced, unregistered or replaced.
-    public mutating func end(_ broker: Int32) { sessions[broker] = nil }
+    public mutating func end(_ broker: Int32) {
+        sessions[broker] = nil
+        extended.remove(broker)
+    }
 
     /// Returns whether the broker has a session at this epoch.
     public func contains(_ broker: Int32, epoch: Int64) -> Bool { sessions[broker]?.epoch == epoch }
@@ -101,25 +138,81 @@ public struct BrokerSessions: Sendable {
     /// Ends the expired sessions and returns their brokers, sorted. Visits every session, unless it
     /// is called before `nextExpiry`.
     ///
-    /// - Parameter stalledMs: Returns for how long, since the given instant, the controller could
-    ///   not receive heartbeats. That time does not count toward the timeout.
+    /// Sessions last longer during a fault that affects many brokers (ADR 11).
+    ///
+    /// - Parameters:
+    ///   - dead: Brokers whose sessions are never extended.
+    ///   - stalledMs: Returns for how long, since the given instant, the controller could not
+    ///     receive heartbeats. That time does not count toward the timeout.
     public mutating func takeExpired(
-        now: Int64, stalledMs: (Int64) -> Int64 = { _ in 0 }
+        now: Int64, dead: Set<Int32> = [], stalledMs: (Int64) -> Int64 = { _ in 0 }
     ) -> [Int32] {
         guard let due = nextExpiry, due <= now else { return [] }
+        updateAllowance(now: now, stalledMs: stalledMs)
         var expired: [Int32] = []
         nextExpiry = nil
         for (broker, session) in sessions {
-            let expiry = session.lastContact + timeoutMs + stalledMs(session.lastContact)
-            if expiry <= now {
+            let start = session.lastContact + stalledMs(session.lastContact)
+            let limit = start + timeoutMs * (dead.contains(broker) ? 1 : allowance.factor)
+            guard limit > now else {
                 expired.append(broker)
-            } else {
-                nextExpiry = min(nextExpiry ?? .max, expiry)
+                continue
             }
+            var check = start + timeoutMs
+            if check <= now {
+                extended.insert(broker)
+                check = min(limit, now + Self.recheckMs)
+            }
+            if let since = session.behindSince {
+                check = min(check, max(since + stallMs, now + Self.recheckMs))
+            }
+            nextExpiry = min(nextExpiry ?? .max, check)
         }
-        for broker in expired { sessions[broker] = nil }
+        for broker in expired { end(broker) }
         return expired.sorted()
     }
+
+    /// An allowance outlasts its cause, because brokers do not all reconnect at the same time.
+    private mutating func updateAllowance(now: Int64, stalledMs: (Int64) -> Int64) {
+        let silent = sessions.values.count {
+            now - $0.lastContact - stalledMs($0.lastContact) >= lateMs
+        }
+        let late = sessions.values.count { $0.lastLate.map { now - $0 < timeoutMs } == true }
+        let isOutage = Self.isMost(silent, of: count)
+        let factor = late > 1 ? Self.overloadFactor : isOutage ? Self.outageFactor : 1
+        if factor >= allowance.factor || now >= allowance.until {
+            allowance = (factor, now + overdueMs)
+        }
+    }
+
+    // MARK: Stalled metadata
+
+    /// Records that the heartbeat received at `now` reported an outdated metadata offset.
+    public mutating func recordBehind(_ broker: Int32, now: Int64) {
+        if sessions[broker]?.behindSince == nil { sessions[broker]?.behindSince = now }
+    }
+
+    /// Returns the brokers to fence because they send heartbeats but apply no metadata, sorted.
+    /// Returns none if that is true of most brokers, or during another widespread fault.
+    public func stalledBrokers() -> [Int32] {
+        func behindMs(_ session: Session) -> Int64 {
+            session.behindSince.map { session.lastContact - $0 } ?? 0
+        }
+        let behind = sessions.filter { behindMs($0.value) > 0 }
+        guard allowance.factor == 1, !Self.isMost(behind.count, of: count) else { return [] }
+        return behind.filter { behindMs($0.value) >= stallMs }.keys.sorted()
+    }
+
+    /// Keeps a fenced broker from being unfenced until it has applied `offset`.
+    public mutating func require(offset: Int64, of broker: Int32) {
+        sessions[broker]?.requiredOffset = offset
+    }
+
+    /// Returns the metadata offset that the broker must apply before it is unfenced.
+    func requiredOffset(of broker: Int32) -> Int64 { sessions[broker]?.requiredOffset ?? .min }
+
+    /// The number of brokers that have not applied their required offset. Visits every session.
+    public var stalledCount: Int { sessions.values.count { $0.metadataOffset < $0.requiredOffset } }
 
     // MARK: Controlled shutdown
 

@@ -1,3 +1,4 @@
+import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 
@@ -10,6 +11,8 @@ struct Connections {
     /// The number of connections by listener and client software, kept up to date so that reporting
     /// metrics need not iterate over all connections.
     private(set) var kinds: [LoopReport.ClientKind: Int] = [:]
+    /// Why clients are sent to other brokers; empty if they are served.
+    var outdatedView: OutdatedView = []
 
     private var unauthenticated: UnauthenticatedConnections
     /// The source of nonces for authentication challenges.
@@ -36,6 +39,11 @@ struct Connections {
             last = found
             return found
         }
+    }
+
+    /// The connections of clients and other brokers, in id order.
+    var onBrokerListeners: [ConnectionID] {
+        all.values.filter { $0.serves == .broker }.map(\.id).sorted { $0.rawValue < $1.rawValue }
     }
 
     mutating func add(_ connection: ConnectionCore) {

@@ -69,7 +69,8 @@ final class ActiveController {
         epoch = quorum.epoch
         sessions = BrokerSessions(
             image: committed.image, timeoutMs: committed.settings.brokerSessionTimeoutMs, now: now,
-            except: restarted)
+            except: restarted,
+            intervalMs: committed.brokerConfigs.number(.brokerHeartbeatIntervalMs))
         suspects = BrokerSuspects(
             graceMs: committed.brokerConfigs.number(.martletFastFailoverMs))
         inbox = HeartbeatInbox(lock: environment.makeLock())

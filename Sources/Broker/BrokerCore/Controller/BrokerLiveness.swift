@@ -22,6 +22,7 @@ extension ActiveController {
             recordHeartbeat(
                 from: contact.broker, epoch: contact.epoch, metadataOffset: contact.metadataOffset,
                 now: contact.receivedMs)
+            if contact.isBehind { sessions.recordBehind(contact.broker, now: contact.receivedMs) }
         }
     }
 
@@ -50,11 +51,11 @@ extension ActiveController {
     }
 
     /// Probes a broker whose id another process has tried to register, if the broker has never
-    /// contacted this controller. Its process may have died together with the previous controller.
+    /// contacted this controller or its fencing was deferred.
     ///
     /// A new process does not listen until it has registered, so it cannot respond to probes.
     func suspect(_ known: BrokerRegistration, replacedBy request: BrokerRegistrationRequest) {
-        guard sessions.isInherited(known.id) else { return }
+        guard sessions.isInherited(known.id) || suspects.deferred[known.id] != nil else { return }
         let endpoints = request.listeners.map {
             Endpoint(
                 listener: $0.name, host: $0.host, port: $0.port,
@@ -62,8 +63,34 @@ extension ActiveController {
         }
         let isSameNode = endpoints == known.endpoints && request.logDirs.sorted() == known.logDirs
         suspects.add(
-            known.id, epoch: known.epoch, isSameNode ? .restarted : .doubtful,
+            known.id, epoch: known.epoch, isSameNode ? .restarted : .replaced,
             now: clock().monotonicMs)
+    }
+
+    /// Returns the next broker to probe, a suspect or a witness, and the receiver of the outcome.
+    ///
+    /// - Parameter listener: returns the name of the inter-broker listener.
+    func takeProbe(now: Int64, listener: () -> String) -> (
+        broker: Int32, endpoint: Endpoint, then: (PeerOutcome) -> Void
+    )? {
+        guard suspects.nextProbe <= now else { return nil }
+        let (name, brokers, own) = (listener(), image.brokers, quorum.nodeID.rawValue)
+        while let (id, epoch) = suspects.takeProbe(now: now) {
+            guard brokers[id]?.epoch == epoch, let endpoint = brokers[id]?.endpoint(of: name)
+            else { continue }
+            return (
+                id, endpoint,
+                { [self] in suspects.probed(id, epoch: epoch, $0, now: clock().monotonicMs) }
+            )
+        }
+        let witness = suspects.takeWitness(now: now) {
+            brokers.values.filter { $0.isActive && $0.id != own && $0.endpoint(of: name) != nil }
+                .map(\.id)
+        }
+        guard let witness, let endpoint = brokers[witness]?.endpoint(of: name) else { return nil }
+        return (
+            witness, endpoint, { [self] in suspects.witnessProbed($0, now: clock().monotonicMs) }
+        )
     }
 
     // MARK: Fencing
@@ -78,23 +105,80 @@ extension ActiveController {
     func fenceUnresponsiveBrokers(now: Int64) {
         collectHeartbeats()
         let stalls = inbox.stalls(until: now)
-        var reasons: [Int32: String] = [:]
-        for broker in sessions.takeExpired(now: now, stalledMs: stalls.duration) {
+        var (reasons, spared) = reviewVerdicts(now: now, stalls)
+        for broker in takeExpiredSessions(now: now, stalls) where reasons[broker] == nil {
             reasons[broker] = "no heartbeat was received for \(sessions.timeoutMs) ms"
         }
-        for verdict in suspects.takeVerdicts(now: now, stalls)
-        where image.brokers[verdict.broker]?.epoch == verdict.epoch {
-            reasons[verdict.broker] = verdict.reason
-        }
-        guard !reasons.isEmpty else { return }
-        for (broker, reason) in reasons.sorted(by: { $0.key < $1.key }) {
+        for broker in reasons.keys {
             sessions.end(broker)
-            suspects.remove(broker)
-            guard image.brokers[broker]?.isFenced == false else { continue }
+            suspects.recordFencing(of: broker, now: now)
+            spared.remove(broker)
+        }
+        // Apache Kafka reports an offset only after it has created the logs, which can take long.
+        for broker in sessions.stalledBrokers()
+        where image.brokers[broker]?.isActive == true && image.supportsLongPolls(broker: broker) {
+            sessions.require(offset: endOffset.rawValue, of: broker)
+            reasons[broker] =
+                "it sends heartbeats, but its metadata offset does not advance. Check its "
+                + "metadata disk, and the network (MTU) from the controller to it"
+        }
+        guard !reasons.isEmpty || !spared.isEmpty else { return }
+        for (broker, reason) in reasons.sorted(by: { $0.key < $1.key })
+        where image.brokers[broker]?.isFenced == false {
             report(.controller(.brokerFenced(broker, reason: reason)))
         }
         let doubtful = suspects.brokers.union(sessions.silentBrokers(now: now))
         write(decider.fenceBrokers(reasons.keys.sorted(), avoiding: doubtful))
+        write(decider.removeFromSharedISRs(spared, avoiding: doubtful))
         timers.nextFencing = now + min(Int64(image.brokers.count / 10), Self.maxFencingPauseMs)
+    }
+
+    /// Returns the brokers to fence before their sessions expire, with the reasons, and those that
+    /// keep only the partitions that no other broker can lead. Defers the other verdicts.
+    private func reviewVerdicts(now: Int64, _ stalls: LoopStalls) -> (
+        reasons: [Int32: String], spared: Set<Int32>
+    ) {
+        for (broker, verdict) in suspects.deferred
+        where !sessions.contains(broker, epoch: verdict.epoch) { suspects.remove(broker) }
+        let fenced = suspects.fencedCount(since: now - sessions.overdueMs)
+        let isWidespread = BrokerSessions.isMost(
+            suspects.failing.count + fenced, of: sessions.count + fenced)
+        var verdicts = suspects.takeVerdicts(now: now, stalls).filter {
+            image.brokers[$0.broker]?.epoch == $0.epoch
+        }
+        func postpone(_ reason: String, where matches: (BrokerSuspects.Verdict) -> Bool) {
+            let postponed = verdicts.filter(matches)
+            verdicts.removeAll(where: matches)
+            for verdict in postponed { suspects.postpone(verdict) }
+            reportDeferral(of: postponed.map(\.broker), reason)
+        }
+        postpone("most brokers have lost their connections") {
+            isWidespread && $0.evidence != .successor
+        }
+        postpone("live brokers refuse connections too") { $0.evidence == .contradicted }
+        let spared = decider.irreplaceableLeaders(
+            among: Set(verdicts.filter { $0.evidence == .unconfirmed }.map(\.broker)))
+        postpone("a partition has no other in-sync replica") { spared.contains($0.broker) }
+        return (Dictionary(uniqueKeysWithValues: verdicts.map { ($0.broker, $0.reason) }), spared)
+    }
+
+    private func takeExpiredSessions(now: Int64, _ stalls: LoopStalls) -> [Int32] {
+        let known = sessions.extended
+        let dead = Set(suspects.deferred.filter { $0.value.evidence == .confirmed }.keys)
+        let expired = sessions.takeExpired(now: now, dead: dead, stalledMs: stalls.duration)
+        reportDeferral(
+            of: sessions.extended.subtracting(known).sorted(),
+            "the heartbeats of several brokers are late")
+        return expired
+    }
+
+    private func reportDeferral(of brokers: [Int32], _ reason: String) {
+        if !brokers.isEmpty { report(.network(.fencingDeferred(brokers, reason: reason))) }
+    }
+
+    /// Returns the number of unresponsive brokers whose fencing is deferred.
+    func countDeferredBrokers() -> Int {
+        collectHeartbeats()
+        return sessions.extended.union(suspects.deferred.keys).count
     }
 }

@@ -150,19 +150,18 @@ final class ControllerRole {
     /// broker is fenced within a few round trips. A broker that is merely unreachable has
     /// `martlet.fast.failover.ms` to reconnect.
     func probeSuspects(now: Int64) -> Bool {
-        guard let active, let (broker, epoch) = active.suspects.takeProbe(now: now) else {
-            return false
+        func listener() -> String {
+            ReplicationSettings(metadata.controller, brokerEpoch: -1).listener
         }
-        let listener = ReplicationSettings(metadata.controller, brokerEpoch: epoch).listener
-        guard let registration = active.image.brokers[broker], registration.epoch == epoch,
-            let endpoint = registration.endpoint(of: listener)
-        else { return true }
+        guard let active,
+            let (broker, endpoint, then) = active.takeProbe(now: now, listener: listener)
+        else { return false }
         peers.send(
             to: BrokerID(broker), at: PeerEndpoint(host: endpoint.host, port: endpoint.port),
             lane: .probe, ApiVersionsRequest.ofMartlet, timeoutMs: active.suspects.graceMs
         ) { [unowned self] outcome in
             guard self.active === active else { return }
-            active.suspects.probed(broker, epoch: epoch, outcome, now: context.clock().monotonicMs)
+            then(outcome)
         }
         return true
     }

@@ -17,6 +17,8 @@ final class HeartbeatInbox: @unchecked Sendable {
         let metadataOffset: Int64
         /// The time of arrival, in monotonic ms.
         let receivedMs: Int64
+        /// Whether the broker lacked committed metadata changes at that time.
+        var isBehind = false
     }
 
     private let lock: any PartitionLock
@@ -80,7 +82,8 @@ extension BrokerLoop {
         guard let inbox = view.heartbeats else { return toController(request, context) }
         let contact = HeartbeatInbox.Contact(
             broker: request.brokerID, epoch: request.brokerEpoch,
-            metadataOffset: request.currentMetadataOffset, receivedMs: context.now.monotonicMs)
+            metadataOffset: request.currentMetadataOffset, receivedMs: context.now.monotonicMs,
+            isBehind: request.currentMetadataOffset < view.imageOffset.rawValue)
         let receipt = inbox.record(contact, on: index)
         if receipt.isFirst { scheduleTick(of: inbox, now: context.now) }
         guard receipt.mayRespond, let response = view.controller.routineResponse(to: request) else {

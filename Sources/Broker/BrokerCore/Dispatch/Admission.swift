@@ -24,7 +24,7 @@ extension BrokerLoop {
                 return SaslHandler(loop: self).receivedHeaderless(frame.bytes, login, context)
             }
             var (api, context, bodyStart) = try admit(frame.bytes, client, now)
-            if rejectUnknownVersion(context) { return }
+            if rejectUnknownVersion(context) || rejectIfOutdated(context) { return }
             joinedWrites.isFollowed = isFollowed && api.key == .produce
             if view.clientQuotas != nil { context.throttleMs = startCharging(context) }
             try api.handle(self, &frame, bodyStart, context)

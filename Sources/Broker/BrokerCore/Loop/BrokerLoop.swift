@@ -174,6 +174,7 @@ public final class BrokerLoop {
     /// requests, and starts or stops replica fetchers to match it.
     public func published(_ view: BrokerView) {
         self.view = view
+        setOutdated(.isolated, view.settings.isIsolated)
         quotas.viewChanged()
         emit(.wake(fetchSessions.viewChanged()))
         fetchers.reconcile(on: self)

@@ -194,6 +194,8 @@ public struct BrokerSettings: Sendable {
     public var replication: ReplicationSettings
     /// Whether the cluster has any client metrics subscriptions (KIP-714).
     public var wantsClientMetrics = false
+    /// Whether the broker is fenced although its metadata does not show it.
+    public var isIsolated = false
     /// The level of `kraft.version`, which the quorum stores.
     public var kraftVersion: Int16
     /// Feature names with the levels that this build supports, in order of name.

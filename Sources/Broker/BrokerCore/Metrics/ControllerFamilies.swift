@@ -118,7 +118,8 @@ extension NodeMetrics {
                 MetricName("martlet_controller_reachable"), .gauge,
                 "1 if this node is the active controller or is in contact with it.",
                 controller?.hasController == true ? 1 : 0),
-        ] + channelFamilies() + metadataDamageFamilies()
+        ] + channelFamilies() + (controller?.counts.network.families() ?? [])
+            + metadataDamageFamilies()
     }
 
     private func metadataDamageFamilies() -> [MetricFamily] {

@@ -42,6 +42,7 @@ struct ControllerCounts: Sendable {
     /// The cluster-wide number of elected leaders that were not known to have all committed
     /// records.
     var uncleanElections = 0
+    var network = NetworkFaults()
     /// The leaderless partitions that wait for replicas, and for an operator; 0 unless this node is
     /// the active controller.
     var waitingElections = (replicas: 0, unproven: 0)

@@ -40,6 +40,7 @@ public final class NodeController {
     private let removals: ReplicaRemovals
     private let partitions: LocalPartitions
     private let registration: ControllerLifecycle
+    private let isolation: BrokerIsolation
     let lifecycle: BrokerLifecycle
     let logReporter: LogReporter
 
@@ -95,6 +96,8 @@ public final class NodeController {
         let heartbeats = BrokerHeartbeats(
             context, metadata: metadata, quorum: quorum, channel: channel, directoryReports: reports
         )
+        isolation = BrokerIsolation(
+            context, metadata: metadata, peers: peers, heartbeats: heartbeats)
         lifecycle = BrokerLifecycle(
             context, metadata: metadata, quorum: quorum, channel: channel, heartbeats: heartbeats,
             partitions: partitions, failures: failures)
@@ -126,7 +129,7 @@ public final class NodeController {
     public var currentView: BrokerView {
         views.makeView(
             activeController: channel.location, heartbeats: active?.inbox,
-            brokerEpoch: brokerEpoch, history: history.position)
+            brokerEpoch: brokerEpoch, history: history.position, isIsolated: isolation.isIsolated)
     }
 
     /// The dynamic security configs at the end of the local metadata log, and that end offset.
@@ -142,6 +145,9 @@ public final class NodeController {
     public func report() -> ControllerReport {
         let now = context.clock().monotonicMs
         counts.failedISRUpdates = isrProposals.rejections
+        counts.network = NetworkFaults(
+            deferredBrokers: active?.countDeferredBrokers() ?? 0,
+            stalledBrokers: active?.sessions.stalledCount ?? 0, isIsolated: isolation.isIsolated)
         counts.waitingElections = active?.elections.waitingCounts ?? (0, 0)
         return ControllerReport(
             isActive: active != nil, hasController: quorum.hasLeader(at: now),
@@ -305,7 +311,7 @@ public final class NodeController {
         let next = min(
             quorum.nextDeadline ?? .max, active?.nextDeadline ?? .max, views.nextDeadline,
             own(lifecycle.nextAction), own(updates.nextAction), own(isrProposals.nextAction),
-            own(registration.nextAction), own(logReporter.nextAction))
+            own(registration.nextAction), own(isolation.nextAction), own(logReporter.nextAction))
         return next == .max ? nil : next
     }
 
@@ -404,6 +410,7 @@ public final class NodeController {
             return true
         }
         return registration.step(now: now) || lifecycle.step(now: now)
+            || (lifecycle.isServing && isolation.step(now: now))
             || role.probeSuspects(now: now) || producerIDs.step(brokerEpoch: brokerEpoch)
             || isrProposals.step(brokerEpoch: brokerEpoch, now: now)
             || (lifecycle.isServing && updates.step(brokerEpoch: brokerEpoch, now: now))

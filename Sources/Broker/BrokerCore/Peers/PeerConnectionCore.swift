@@ -10,6 +10,9 @@ import KafkaWire
 /// this node has authenticated if required → `ready`. An expiring session is re-authenticated in
 /// `settingUp`, during which nothing else is sent.
 ///
+/// Setup ends with a check of the other node's identity, if it supports one (KIP-1242). A mismatch
+/// is a failure, so a stale host name is resolved again.
+///
 /// Any failure leads to `backingOff` and, after the backoff, to `connecting` if requests are queued
 /// or to `idle` otherwise. Once `ready`, requests are sent in order and responses arrive in the
 /// same order. A failed or broken connection immediately fails all requests of the lane; requests
@@ -27,6 +30,10 @@ struct PeerConnectionCore {
     }
 
     let endpoint: PeerEndpoint
+    private let node: BrokerID
+    private let lane: PeerLane
+    /// Whether the identity check has been sent on the current connection.
+    private var hasSentIdentity = false
     private let slot: UInt64
     /// The connection's timeouts, limits and SASL credentials. The credentials are replaced when a
     /// dynamic config changes them.
@@ -42,9 +49,14 @@ struct PeerConnectionCore {
     private var reader: PeerResponseReader
     private var effects: [PeerEffect] = []
 
-    init(slot: UInt64, endpoint: PeerEndpoint, settings: PeerSettings, random: SplitMix64) {
+    init(
+        slot: UInt64, endpoint: PeerEndpoint, node: BrokerID, lane: PeerLane,
+        settings: PeerSettings, random: SplitMix64
+    ) {
         self.slot = slot
         self.endpoint = endpoint
+        self.node = node
+        self.lane = lane
         self.settings = settings
         self.random = random
         reader = PeerResponseReader(limit: settings.frameBytes)
@@ -172,7 +184,12 @@ struct PeerConnectionCore {
             handle(body, for: dialogue.takeOldestInFlight(), now)
         }
         if let fault, id == self.id { failConnection(fault.reason, now) }
-        if case .ready = state { sendWaiting(now) }
+        guard case .ready = state else { return }
+        sendWaiting(now)
+        if lane == .probe, dialogue.inFlight.isEmpty, waiting.isEmpty, case .ready = state {
+            effects.append(.close(id))
+            state = .idle
+        }
     }
 
     /// Runs the timers that are due.
@@ -204,9 +221,36 @@ struct PeerConnectionCore {
     private mutating func connect(_ now: ClockReading) {
         attempt += 1
         state = .connecting
+        hasSentIdentity = false
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         reader = PeerResponseReader(limit: settings.frameBytes)
         effects.append(.connect(id, endpoint))
+    }
+
+    /// Follows authentication, because Apache Kafka ignores the expected identity before it.
+    private mutating func checkIdentity(_ now: ClockReading) {
+        guard !hasSentIdentity, let clusterID = settings.clusterID, node.rawValue >= 0,
+            let version = dialogue.version(of: .apiVersions, in: 5...5)
+        else { return becomeReady() }
+        hasSentIdentity = true
+        var request = ApiVersionsRequest.ofMartlet
+        (request.clusterID, request.nodeID) = (clusterID, node.rawValue)
+        do throws(WireError) {
+            try send(request, of: .apiVersions, version, for: nil, deadline: setupDeadline, now)
+        } catch {
+            failConnection("cannot encode the ApiVersions request: \(error)", now)
+        }
+    }
+
+    private mutating func identityChecked(_ outcome: PeerOutcome, _ now: ClockReading) {
+        switch outcome.decoded(ApiVersionsResponse.self) {
+        case .failure(let failure): failConnection(failure.description, now)
+        case .success(let response)
+        where response.errorCode == KafkaError.rebootstrapRequired.rawValue:
+            settings.misrouted(node.rawValue, endpoint)
+            failConnection("the process there is not node \(node.rawValue) of this cluster", now)
+        case .success: becomeReady()
+        }
     }
 
     private mutating func becomeReady() {
@@ -229,7 +273,7 @@ struct PeerConnectionCore {
                 failConnection("cannot encode the \(question.apiKey.name) request: \(error)", now)
             }
         case .negotiated: authenticate(now)
-        case .loggedIn: becomeReady()
+        case .loggedIn: checkIdentity(now)
         }
     }
 
@@ -237,7 +281,7 @@ struct PeerConnectionCore {
     private mutating func authenticate(_ now: ClockReading) {
         let login =
             endpoint.isController ? settings.controllerCredentials : settings.brokerCredentials
-        guard let login else { return becomeReady() }
+        guard let login else { return checkIdentity(now) }
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         state = .settingUp
         switch login {
@@ -306,6 +350,9 @@ struct PeerConnectionCore {
             effects.append(.outcome(request.id, .answered(version: sent.version, body: body)))
             return
         }
+        if hasSentIdentity, sent.apiKey == .apiVersions {
+            return identityChecked(.answered(version: sent.version, body: body), now)
+        }
         do throws(ConnectionFault) {
             follow(try dialogue.take(body, to: sent, now: now.monotonicNs, using: &random), now)
         } catch {
@@ -336,6 +383,7 @@ struct PeerConnectionCore {
         let backoff = Backoff(first: settings.backoffMs, longest: settings.backoffMaxMs)
         state = .backingOff(
             until: now.deadline(afterMs: backoff.pause(after: failures, using: &random)))
+        if lane == .probe { state = .idle }
         setupDeadline = .max
         attempt += 1
         let lost = dialogue.inFlight

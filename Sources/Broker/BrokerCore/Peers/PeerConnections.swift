@@ -22,13 +22,14 @@ public struct QuorumTraffic: Sendable {
 }
 
 /// All connections from one owner (an event loop or the controller) to other nodes: one per
-/// endpoint and lane, opened on demand.
+/// endpoint, node and lane, opened on demand.
 ///
 /// Sans I/O: the shell performs the effects from `takeEffects()` and reports each connection's
 /// events.
 public struct PeerConnections {
     private struct Key: Hashable {
         let endpoint: PeerEndpoint
+        let node: BrokerID
         let lane: PeerLane
     }
 
@@ -66,7 +67,7 @@ public struct PeerConnections {
 
     /// Submits a request on the connection for its endpoint and lane.
     public mutating func submit(_ request: PeerRequest, now: ClockReading) {
-        let key = Key(endpoint: request.to, lane: request.lane)
+        let key = Key(endpoint: request.to, node: request.node, lane: request.lane)
         let slot = slots[key] ?? open(key)
         with(slot) { $0.submit(request, now: now) }
     }
@@ -128,7 +129,7 @@ public struct PeerConnections {
         nextSlot += 1
         slots[key] = slot
         let core = PeerConnectionCore(
-            slot: slot, endpoint: key.endpoint, settings: settings,
+            slot: slot, endpoint: key.endpoint, node: key.node, lane: key.lane, settings: settings,
             random: SplitMix64(seed: random.next()))
         cores[slot] = (key, core)
         return slot

@@ -43,5 +43,9 @@ public struct PeerSettings: Sendable {
     /// Random bytes, unique to one owner of connections, from which authentication nonces are
     /// derived.
     public var secret: [UInt8] = []
+    /// The cluster to which the other nodes must belong; with `nil`, their identity is not checked.
+    public var clusterID: String?
+    /// Receives the id and endpoint of a node whenever that endpoint leads to another process.
+    public var misrouted: @Sendable (Int32, PeerEndpoint) -> Void = { _, _ in }
     public init() {}
 }

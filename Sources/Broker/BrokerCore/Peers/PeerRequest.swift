@@ -32,7 +32,7 @@ public enum PeerLane: Hashable, Sendable {
     case deadLetters
     /// Fetch of the metadata log, a long poll, and FetchSnapshot.
     case quorumFetch
-    /// The active controller's checks of whether a disconnected broker's process is still alive.
+    /// Checks of another broker's state. Each opens a new connection, without a backoff.
     case probe
     /// Fetches of the records that a damaged replica lacks.
     case repair
@@ -45,7 +45,7 @@ public struct PeerRequest: Sendable {
     /// Chosen by the sender, unique among its requests.
     public var id: UInt64
     public var to: PeerEndpoint
-    /// The node expected at the endpoint; used for logging.
+    /// The node expected at the endpoint; negative if any node will do.
     public var node: BrokerID
     public var lane: PeerLane
     public var message: any KafkaMessage

@@ -14,6 +14,7 @@ public enum NodeEvent: Sendable {
     case remoteRead(RemoteReadEvent)
     case coordinator(CoordinatorEvent)
     case connection(ConnectionEvent)
+    case network(NetworkEvent)
     case security(SecurityEvent)
     case http(HTTPEvent)
     case storeOwner(StoreOwnerEvent)
@@ -35,6 +36,7 @@ public enum NodeEvent: Sendable {
         case .remoteRead(let event): event.message
         case .coordinator(let event): event.message
         case .connection(let event): event.message
+        case .network(let event): event.message
         case .security(let event): event.message
         case .http(let event): event.message
         case .storeOwner(let event): event.message

@@ -46,6 +46,7 @@ struct Monitoring: Sendable {
             let directories = shell.view.directories.statuses().map(\.path)
             return shell.metrics(scheme, listeners: listeners)
                 + shell.memory.metrics() + denials.metrics() + ProcessMetrics.families() + [
+                    shell.misrouted.metric(),
                     expiry.metrics(),
                     ProcessMetrics.devices(
                         of: directories,

@@ -66,7 +66,8 @@ extension Controller {
             if request.wantShutDown { return (.fenced, .shutdownNow) }
             // The broker epoch is the offset of the broker's registration record, so a broker that
             // has reached it has applied its own registration.
-            let isCaughtUp = request.currentMetadataOffset >= broker.epoch
+            let required = max(broker.epoch, sessions.requiredOffset(of: broker.id))
+            let isCaughtUp = request.currentMetadataOffset >= required
             return (.fenced, !request.wantFence && isCaughtUp ? .unfenced : .fenced)
         }
         if broker.inControlledShutdown {

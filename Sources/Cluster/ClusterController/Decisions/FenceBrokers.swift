@@ -23,4 +23,25 @@ extension Controller {
         }
         return Decision((), records: records, isAtomic: false)
     }
+
+    /// Returns those of `brokers` that lead a partition with no in-sync replica on another broker.
+    public func irreplaceableLeaders(among brokers: Set<Int32>) -> Set<Int32> {
+        let topics = image.topics.partitions(on: brokers) {
+            brokers.contains($0.leader) && $0.lists.isr.allSatisfy(brokers.contains)
+        }
+        return Set(topics.flatMap { $0.partitions.map(\.leader) })
+    }
+
+    /// Removes `brokers` from each ISR that has another member, without fencing them.
+    public func removeFromSharedISRs(_ brokers: Set<Int32>, avoiding avoided: Set<Int32>)
+        -> Decision<Void>
+    {
+        let records = partitionChanges(afterLeaving: brokers, avoiding: avoided).filter {
+            guard case .partitionChangeRecord(let change) = $0,
+                let partition = image.topics[change.topicID]?[change.partitionID]
+            else { return false }
+            return !partition.lists.isr.allSatisfy(brokers.contains)
+        }
+        return Decision((), records: records, isAtomic: false)
+    }
 }

@@ -5,56 +5,6 @@ import Testing
 
 @testable import BrokerCore
 
-/// A sole controller, and connections that act as its unfenced brokers, with ids from 10 on.
-private final class ScriptedBrokers {
-    let node: TestNode
-    let ids: Range<Int32>
-    private(set) var clients: [Int32: TestClient] = [:]
-    /// The number of metadata log flushes that registering and unfencing the brokers took.
-    private(set) var flushes = 0
-
-    init(count: Int32) throws {
-        node = try TestNode { $0.isBroker = false }
-        ids = 10..<10 + count
-        node.fileSystem.fail(.init(after: 1 << 20, operation: "sync", suffix: ".log"))
-        let before = try #require(node.fileSystem.callsToFailure)
-        node.holdsControllerJobs = true
-        for id in ids {
-            clients[id] = node.connect(listener: "CONTROLLER", serves: .controller)
-            try clients[id]?.send(BrokerRegistrationRequest(broker: id, of: node), version: 4)
-        }
-        node.runControllerJobs()
-        for id in ids { try clients[id]?.send(heartbeat(id), version: 1) }
-        node.runControllerJobs()
-        node.holdsControllerJobs = false
-        for client in clients.values { while node.takeAnswer(client.id) != nil {} }
-        flushes = before - (try #require(node.fileSystem.callsToFailure))
-    }
-
-    var fenced: [Int32] { ids.filter { node.view.image.brokers[$0]?.isFenced != false } }
-
-    func heartbeat(_ id: Int32) -> BrokerHeartbeatRequest {
-        BrokerHeartbeatRequest(
-            brokerID: id, brokerEpoch: node.view.image.brokers[id]?.epoch ?? -1,
-            currentMetadataOffset: node.controller.committedEnd.rawValue - 1)
-    }
-
-    /// Sends a heartbeat of each broker, which must get a response immediately.
-    func sendHeartbeats(_ brokers: some Sequence<Int32>) throws {
-        for id in brokers { try #require(try clients[id]?.call(heartbeat(id)).isFenced == false) }
-    }
-
-    func createTopic(on replicas: [Int32]) throws {
-        let topic = CreateTopicsRequest.CreatableTopic(
-            name: "t", numPartitions: -1, replicationFactor: -1,
-            assignments: [.init(partitionIndex: 0, brokerIDs: replicas)])
-        let client = node.connect(listener: "CONTROLLER", serves: .controller)
-        try #require(try client.call(CreateTopicsRequest(topics: [topic])).topics[0].errorCode == 0)
-    }
-
-    var partition: PartitionImage? { node.view.image.topics["t"]?[0] }
-}
-
 /// Tests the active controller's handling of heartbeats and fencing under load (ADR 49).
 @Suite struct BrokerLivenessTests {
     @Test func thousandBrokersCostFewFlushesAndPasses() throws {
@@ -68,8 +18,13 @@ private final class ScriptedBrokers {
         try brokers.sendHeartbeats(brokers.ids)
         #expect(node.controllerJobs.isEmpty)
         for id in Int32(10)..<110 { brokers.clients[id]?.disconnect() }
-        let probes = node.takePeerRequests()
-        try #require(probes.count == 100)
+        var probes = node.takePeerRequests()
+        try #require(probes.count == 101)
+        // The first witness has died too, so another one is probed.
+        node.respondAsPeer(probes.remove(at: 1), .failed(.refused("down")))
+        let witness = try #require(node.takePeerRequests().first)
+        #expect(witness.request.node == BrokerID(110))
+        node.respondAsPeer(witness, .answered(version: 0, body: []))
         // The first death is acted on immediately, and the suspect 11 is not elected.
         let commits = node.controller.report().quorum.commits.count
         node.respondAsPeer(probes[0], .failed(.refused("down")))
@@ -85,11 +40,13 @@ private final class ScriptedBrokers {
     }
 
     @Test func suspectIsElectedIfNoOtherReplicaIsInSync() throws {
-        let brokers = try ScriptedBrokers(count: 2)
+        let brokers = try ScriptedBrokers(count: 4)
         try brokers.createTopic(on: [10, 11])
-        for id in brokers.ids { brokers.clients[id]?.disconnect() }
-        let probe = try #require(brokers.node.takePeerRequests().first)
-        brokers.node.respondAsPeer(probe, .failed(.refused("down")))
+        for id in [Int32(11), 10] { brokers.clients[id]?.disconnect() }
+        let probes = brokers.node.takePeerRequests()
+        try #require(probes.count == 3)
+        brokers.node.respondAsPeer(probes[1], .answered(version: 0, body: []))
+        brokers.node.respondAsPeer(probes[2], .failed(.refused("down")))
         brokers.node.runTimers()
         #expect(brokers.partition?.leader == 11)
     }
@@ -130,6 +87,8 @@ private final class ScriptedBrokers {
         for id in brokers.ids { brokers.clients[id]?.disconnect() }
         brokers.node.run(ms: 3000)
         #expect(brokers.fenced == [12])
+        brokers.reconnect([11])
+        try brokers.sendHeartbeats([11])
         brokers.node.run(ms: 1000)
         #expect(brokers.fenced == [10, 12])
     }

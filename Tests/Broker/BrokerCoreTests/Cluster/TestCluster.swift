@@ -24,6 +24,8 @@ final class TestCluster {
     var isolated: Set<Int32> = []
     /// Nodes that run no timers and never respond, although their connections stay open.
     var hung: Set<Int32> = []
+    /// Returns whether a node's request fails without reaching its destination.
+    var isUnreachable: (_ sender: Int32, PeerRequest) -> Bool = { _, _ in false }
     /// The number of requests that each node has sent, by API.
     private(set) var requestCounts: [Int32: [APIKey: Int]] = [:]
 
@@ -170,7 +172,7 @@ final class TestCluster {
         let target = Int32(request.to.host.dropFirst(5)) ?? 0
         requestCounts[id, default: [:]][request.apiKey, default: 0] += 1
         if hung.contains(id) || hung.contains(target) { return }
-        guard !isolated.contains(id), !isolated.contains(target) else {
+        guard !isolated.contains(id), !isolated.contains(target), !isUnreachable(id, request) else {
             nodes[id]?.respondAsPeer(sent, .failed(.unreachable("cut off")))
             return
         }

@@ -38,6 +38,45 @@ import Testing
         #expect((traffic.bytesOut > 0) == isCounted)
     }
 
+    @Test func reconnectsUntilTheAddressLeadsToTheExpectedNode() throws {
+        var settings = PeerSettings()
+        settings.clusterID = "c"
+        var peer = ScriptedPeer(settings)
+        for (id, error) in [(UInt64(1), KafkaError.rebootstrapRequired), (2, KafkaError.none)] {
+            peer.advanceToDeadline()
+            peer.submit(id)
+            peer.respondWithVersions(try peer.connect(), [.metadata: 0...9, .apiVersions: 0...5])
+            let sent = peer.takeSent()
+            try #require(sent.map(\.key) == [.apiVersions])
+            peer.answer(
+                sent[0], try ApiVersionsResponse(errorCode: error.rawValue).encoded(version: 5))
+        }
+        #expect(peer.failures[1]?.description.contains("is not node 2") == true)
+        #expect(peer.connects == 2 && peer.closes == 1)
+        #expect(peer.takeSent().map(\.key) == [.metadata])
+    }
+
+    @Test func skipsIdentityCheckOfOlderNode() throws {
+        var settings = PeerSettings()
+        settings.clusterID = "c"
+        var peer = ScriptedPeer(settings)
+        peer.submit(1)
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...9, .apiVersions: 0...4])
+        #expect(peer.takeSent().map(\.key) == [.metadata])
+    }
+
+    @Test func eachProbeConnectsImmediately() throws {
+        var peer = ScriptedPeer()
+        peer.submit(1, lane: .probe)
+        peer.refuse("reset")
+        peer.submit(2, lane: .probe)
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...9])
+        let request = try #require(peer.takeSent().first)
+        peer.answer(request, ControllerlessMetadata.body(version: 9))
+        peer.submit(3, lane: .probe)
+        #expect(peer.responses[2] != nil && peer.connects == 3 && peer.closes == 1)
+    }
+
     @Test func retriesHandshakeWithOlderVersion() throws {
         var peer = ScriptedPeer()
         peer.submit(1)

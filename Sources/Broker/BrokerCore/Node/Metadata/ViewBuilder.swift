@@ -80,9 +80,10 @@ final class ViewBuilder {
     /// Returns a view of the current state.
     func makeView(
         activeController: ControllerLocation, heartbeats: HeartbeatInbox?, brokerEpoch: Int64,
-        history: HistoryPosition
+        history: HistoryPosition, isIsolated: Bool
     ) -> BrokerView {
-        let settings = viewSettings(brokerEpoch: brokerEpoch)
+        var settings = viewSettings(brokerEpoch: brokerEpoch)
+        settings.broker.isIsolated = isIsolated
         let (table, environment) = (logs.table, context.environment)
         return BrokerView(
             controller: metadata.controller, activeController: activeController,

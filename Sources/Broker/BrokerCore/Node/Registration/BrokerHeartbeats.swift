@@ -30,6 +30,9 @@ final class BrokerHeartbeats {
     private(set) var isNextUrgent = false
     /// When the last successful response arrived, in monotonic ms.
     private(set) var lastContactMs = Int64.min
+    /// From when the controller may have fenced this broker, in monotonic ms; `.max` until it is
+    /// first unfenced.
+    private(set) var sessionEndMs = Int64.max
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica,
@@ -92,6 +95,11 @@ final class BrokerHeartbeats {
             case .success(let response) where response.errorCode == 0:
                 directoryReports.acknowledge(reported)
                 recordContact(with: location, now)
+                if !response.isFenced {
+                    sessionEndMs = now + metadata.controller.settings.brokerSessionTimeoutMs
+                } else if sessionEndMs != .max {
+                    sessionEndMs = min(sessionEndMs, now)
+                }
                 return then(.accepted(shouldShutDown: response.shouldShutDown), now)
             case .success(let response): then(.rejected(KafkaError(code: response.errorCode)), now)
             case .failure: then(.failed, now)

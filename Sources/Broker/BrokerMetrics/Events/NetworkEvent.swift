@@ -1,0 +1,51 @@
+/// Events about faults of the network between nodes, or between a node and its clients.
+public enum NetworkEvent: Sendable {
+    /// The active controller does not fence these unresponsive brokers yet.
+    case fencingDeferred([Int32], reason: String)
+    /// This broker has learned from `witness` that it is fenced and its metadata is outdated.
+    case isolated(witness: Int32, offset: Int64, witnessOffset: Int64)
+    case isolationEnded
+    /// The address of `node` led to another node or cluster.
+    case misrouted(node: Int32, address: String)
+    /// Connections wait for memory behind a slow one.
+    case slowSenders(waiting: Int)
+
+    var message: EventMessage {
+        switch self {
+        case .fencingDeferred(let ids, let reason):
+            let brokers = ids.map { "\($0)" }.joined(separator: ",")
+            return EventMessage(
+                "fencing-deferred", .controller, .warn,
+                "deferring the fencing of unresponsive brokers \(brokers), because \(reason). "
+                    + "Check their load, and the network between them and the controller",
+                [("brokers", brokers), ("reason", reason)])
+        case .isolated(let witness, let offset, let witnessOffset):
+            return EventMessage(
+                "broker-isolated", .controller, .warn,
+                "closing client connections: this broker is fenced, and its metadata ends at "
+                    + "offset \(offset) while broker \(witness) is at \(witnessOffset). Check the "
+                    + "network between this node and the active controller",
+                [("offset", "\(offset)"), ("broker", "\(witness)")])
+        case .isolationEnded:
+            return EventMessage(
+                "broker-isolation-ended", .controller, .info,
+                "serving clients again, because this broker's metadata has caught up")
+        case .misrouted(let node, let address):
+            var message = EventMessage(
+                "peer-misrouted", .connections, .warn,
+                "the process at \(address) is not node \(node) of this cluster; reconnecting. If "
+                    + "this persists, check DNS, advertised.listeners, controller.quorum.voters "
+                    + "and the cluster id in meta.properties",
+                [("node", "\(node)"), ("address", address)])
+            message.linesPerMinute = 6
+            return message
+        case .slowSenders(let waiting):
+            return EventMessage(
+                "slow-senders", .connections, .warn,
+                "martlet.memory.max is exhausted, and \(waiting) connections with large requests "
+                    + "wait behind a slow one. Raise the limit, or lower max.request.size on "
+                    + "clients with slow links",
+                [("connections", "\(waiting)")])
+        }
+    }
+}
