@@ -1,13 +1,13 @@
-"""Damage to one broker's files is reported, and never reaches the intact replicas."""
+"""Damage to one broker's files is repaired, and never reaches the intact replicas."""
 
 import os
 import struct
 import subprocess
 
-from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
+from file_damage import flip_record, log_bytes, overwrite
 from martlet_server import BINARY, wait_for
 
 CORRUPT_MESSAGE = 2
@@ -48,12 +48,6 @@ def batches(node, topic, pattern="*.log"):
     return sum(path.stat().st_size for path in segments(node, topic, pattern)) // BATCH_BYTES
 
 
-def overwrite(path, position, data):
-    with path.open("r+b") as file:
-        file.seek(position)
-        file.write(data)
-
-
 def in_sync(cluster, topic):
     return sorted(wire.metadata(cluster.node(1).port)[1][topic, 0][2])
 
@@ -64,49 +58,47 @@ def stop_brokers(cluster):
         cluster.node(number).stop(60)
 
 
-# The damage to the list of segments, and the first offset that it hides.
+# The damage to the list of segments.
 DAMAGE = {
-    "head": (lambda files: overwrite(files[1], 0, bytes(30)), 3),
-    "offset": (lambda files: overwrite(files[1], BATCH_BYTES + 6, b"\x08"), 4),
-    "short": (lambda files: os.truncate(files[1], BATCH_BYTES), 4),
-    "middle": (lambda files: files[1].unlink(), 3),
-    "first": (lambda files: files[0].unlink(), 0),
+    "head": lambda files: overwrite(files[1], 0, bytes(30)),
+    "offset": lambda files: overwrite(files[1], BATCH_BYTES + 6, b"\x08"),
+    "payload": lambda files: flip_record(files[1], 1),
+    "short": lambda files: os.truncate(files[1], BATCH_BYTES),
+    "middle": lambda files: files[1].unlink(),
+    "first": lambda files: files[0].unlink(),
+    "epochs": lambda files: overwrite(files[0].with_name("leader-epoch-checkpoint"), 0, bytes(8)),
 }
 
 
-def test_a_damaged_leader_returns_errors_and_no_replica_copies_its_loss(new_cluster):
+def test_a_damaged_leader_is_repaired_and_no_replica_copies_its_loss(new_cluster):
     cluster = new_cluster(roles=list(ROLES), log_retention_check_interval_ms=100,
                           log_initial_task_delay_ms=0)
     cluster.start(120)
     leader, intact, empty = cluster.nodes[:3]
     fill(cluster, [*DAMAGE, "start"])
     stop_brokers(cluster)
-    for topic, (damage, _) in DAMAGE.items():
+    for topic, damage in DAMAGE.items():
         damage(segments(leader, topic))
     (leader.folder / "data/log-start-offset-checkpoint").write_text("0\n1\nstart 0 7\n")
     empty.wipe()
-    for node in (leader, intact, empty):
+    for node in (leader, empty):
         node.start(120)
 
-    wait_for(lambda: in_sync(cluster, "start") == [1, 2, 3], "the undamaged topic", 120)
+    wait_for(lambda: in_sync(cluster, "start") == [1, 3], "the undamaged topic", 120)
     assert batches(empty, "start") == 12
-    for topic, (_, lost) in DAMAGE.items():
-        wait_for(lambda name=topic: in_sync(cluster, name) == [1, 2], "the intact replica", 120)
-        assert fetch_error(leader, topic, lost) == CORRUPT_MESSAGE
-        assert batches(intact, topic) == 12
-        assert batches(empty, topic) <= lost
-        message = f"replica of {topic}-0 is damaged"
-        wait_for(lambda text=message: text in leader.tail(1000), message)
-
+    assert fetch_error(leader, "first", 0) == CORRUPT_MESSAGE
     command = [BINARY, "replica-verification", "--broker-list", leader.bootstrap, "--once",
                "--time", "-2", "--topics-include", "first"]
     result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert result.returncode == 1
     assert "first-0 on broker 1 is damaged at offset 0" in result.stdout + result.stderr
 
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
-    admin.delete_records([TopicPartition("head", 0, 6)])
-    wait_for(lambda: in_sync(cluster, "head") == [1, 2, 3], "replication past the damage", 120)
+    intact.start(120)
+    for topic in DAMAGE:
+        wait_for(lambda name=topic: in_sync(cluster, name) == [1, 2, 3], f"{topic} in sync", 120)
+        assert batches(intact, topic) == 12
+        assert log_bytes(empty, topic) == log_bytes(intact, topic)
+        wait_for(lambda name=topic: log_bytes(leader, name) == log_bytes(intact, name), topic, 120)
 
 
 def test_followers_set_aside_the_records_that_their_leader_has_lost(new_cluster):

@@ -149,6 +149,16 @@ private struct Repairer {
         #expect(try TestLog.open(closed.files.afterPowerCut()).damage[Offset(4)] != nil)
     }
 
+    @Test func recoveryKeepsTheEndOfALogThatAwaitsItsRepair() throws {
+        let closed = try ClosedLog()
+        var repairer = Repairer(try closed.open(), from: nil)
+        try closed.flip(5, bit: 16 * 8)
+        try #require(try closed.firstError(in: repairer.log) == 20)
+        _ = try repairer.write(Offset(20))
+        let log = try closed.open(clean: false)
+        #expect(log.logEndOffset == Offset(24) && log.hasDamage && log.setAside == nil)
+    }
+
     @Test(arguments: [false, true]) func rejectsAnotherHistoryAndGaps(hasGaps: Bool) throws {
         let closed = try ClosedLog()
         try closed.remove(1)

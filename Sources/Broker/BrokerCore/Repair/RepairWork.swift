@@ -125,6 +125,8 @@ final class RepairWork: @unchecked Sendable {
         try repair.discard()
         try change(for: repair) { log throws(FileError) in try log.prepare(repair) }
         effects.wakes += try cell.flush(view.settings.durability) { $0.log.failure == nil }
+        // Recovery would end the log at the damage, or at a gap in the new segments.
+        try view.directories.checkpoint(.recoveryPoint, of: cell.logDirectory)
         if !repair.isSealed { try restart(in: scope) }
         return .again
     }
@@ -136,7 +138,6 @@ final class RepairWork: @unchecked Sendable {
             try restart(in: .wide)
             return .again
         }
-        try view.directories.checkpoint(.recoveryPoint, of: cell.logDirectory)
         if scope != .segment { try cleanAgain(from: repair.offsets.lowerBound, view.directories) }
         let outcome = try change(for: repair) { log throws(FileError) -> Outcome in
             log.isMoving

@@ -97,7 +97,7 @@ struct SegmentLoader {
         var producers: ProducerTable?
         var aside = SetAsideFiles(directory: directory, fileSystem: fileSystem)
 
-        var first = firstToRecover(segments, files)
+        var first = firstToRecover(segments, files, names)
         var end: Offset?
         if first == nil, let last = segments.last {
             try last.readAheadFirstBatch()
@@ -314,7 +314,9 @@ struct SegmentLoader {
     /// last record below the recovery point, because a flush syncs the indexes of closed segments
     /// only. An earlier segment with a missing index takes precedence: it may also have lost its
     /// transaction index, which is optional.
-    private func firstToRecover(_ segments: [LogSegment], _ files: [SegmentFileName]) -> Int? {
+    private func firstToRecover(
+        _ segments: [LogSegment], _ files: [SegmentFileName], _ names: [String]
+    ) -> Int? {
         let indexed = [SegmentFileKind.offsetIndex, .timeIndex].map { kind in
             Set(files.filter { $0.kind == kind }.map(\.baseOffset))
         }
@@ -323,7 +325,14 @@ struct SegmentLoader {
         }
         guard !cleanShutdown, !segments.isEmpty else { return damaged }
         if PlantedBug.unrecoveredLog.isPlanted { return damaged }
-        let unsynced = segments.lastIndex { $0.baseOffset < recoveryPoint } ?? 0
+        var unsynced = segments.lastIndex { $0.baseOffset < recoveryPoint } ?? 0
+        // A scan would end the log in a damaged segment. The manifest lists only synced ones.
+        if unsynced + 1 < segments.count, segments[unsynced + 1].baseOffset == recoveryPoint,
+            manifest?.segments.contains(where: { $0.end == recoveryPoint }) == true,
+            names.contains(LogDamage.markerName(segments[unsynced].baseOffset))
+        {
+            unsynced += 1
+        }
         return min(damaged ?? unsynced, unsynced)
     }
 

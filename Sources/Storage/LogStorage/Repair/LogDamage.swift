@@ -25,9 +25,12 @@ package struct LogDamage {
 
     private static let markerPrefix = "damaged-"
 
-    /// Returns the path of the empty file that keeps a finding across restarts.
+    /// Returns the name of the empty file that keeps a finding across restarts.
+    static func markerName(_ segment: Offset) -> String { "\(markerPrefix)\(segment)" }
+
+    /// Returns the path of that file.
     static func marker(_ segment: Offset, in directory: String) -> String {
-        SmallFile.path(directory, "\(markerPrefix)\(segment)")
+        SmallFile.path(directory, markerName(segment))
     }
 
     /// Restores the findings whose markers are among the names in a partition's directory.

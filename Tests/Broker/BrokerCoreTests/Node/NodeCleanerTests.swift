@@ -100,7 +100,7 @@ import Testing
         #expect(node.failure == nil)
     }
 
-    @Test func marksCorruptLogUncleanable() throws {
+    @Test func marksCorruptLogUncleanableUntilItIsRepaired() throws {
         let node = try makeNode()
         let cell = try #require(
             node.view.topic(named: "words")?.partitions.compactMap { $0 }
@@ -120,5 +120,18 @@ import Testing
         #expect(
             node.reports.all.count { $0.contains("the log is marked uncleanable") } == 1)
         #expect(node.view.directories.statuses().map(\.error) == [.none, .none])
+
+        let loss = try #require(node.view.damage?.repairs.first?.lossNames.first)
+        _ = try node.connect().call(
+            IncrementalAlterConfigsRequest(resources: [
+                .init(
+                    resourceType: 4, resourceName: "1",
+                    configs: [
+                        .init(name: "martlet.repair.accepted.loss", configOperation: 0, value: loss)
+                    ])
+            ]))
+        node.run(ms: 1000)
+        node.carryOut(cleaner.round(node.view, now: node.clock.now.wallMs + 120_000))
+        #expect(try #require(sizes(node)["/b"]) < 1_300_000)
     }
 }
