@@ -11,7 +11,8 @@ import NIOConcurrencyHelpers
 /// Requests that arrive during a round are batched into the next, so the busier the node, the more
 /// requests each sync completes.
 final class FlushThread: @unchecked Sendable {
-    // Sendable: the variables are guarded by `condition`, and only the flush thread uses `commits`.
+    // Sendable: the variables are guarded by `condition`, but only the flush thread uses `commits`
+    // and `step`.
 
     /// The maximum number of flushes that run beside the journal while requests wait for them.
     private static let maxConcurrentFlushes = 8
@@ -32,8 +33,11 @@ final class FlushThread: @unchecked Sendable {
     private var jobs: [ObjectIdentifier: Bool] = [:]
     private let commits: GroupCommit
     private let directory: String
+    private let syncs: SyncMonitor
     private let concurrent = IOThreads(count: maxConcurrentFlushes, name: "sync")
     private let background = IOThreads(count: 2, name: "checkpoint")
+    /// The flush thread's current step, which may also wait for a lock that a hung write holds.
+    private var step: SyncMonitor.Token?
     private let ended = ConditionLock(value: false)
     private let clock = Clock()
     private let durability: Durability
@@ -42,7 +46,7 @@ final class FlushThread: @unchecked Sendable {
 
     init(
         directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
-        wake: @escaping @Sendable ([WaitTicket]) -> Void,
+        syncs: SyncMonitor, wake: @escaping @Sendable ([WaitTicket]) -> Void,
         failed: @escaping @Sendable (_ directory: String, FileError) -> Void
     ) {
         schedule = FlushSchedule(pace: pace)
@@ -51,6 +55,7 @@ final class FlushThread: @unchecked Sendable {
             seed: .random(in: 0 ... .max))
         self.directory = directory
         self.durability = durability
+        self.syncs = syncs
         self.wake = wake
         self.failed = failed
         Thread.detachNewThread { [self] in
@@ -87,6 +92,8 @@ final class FlushThread: @unchecked Sendable {
 
     private func run() {
         while let round = nextRound() {
+            step = beginSync()
+            defer { if let step { syncs.cancel(step) } }
             do throws(FileError) {
                 if !round.isEmpty { try commit(round) }
                 if let cells = try commits.beginCheckpoint(now: clock.monotonicNs) {
@@ -99,6 +106,18 @@ final class FlushThread: @unchecked Sendable {
         do throws(FileError) { try commits.stop() } catch { journalFailed(error) }
         ended.lock()
         ended.unlock(withValue: true)
+    }
+
+    private func beginSync() -> SyncMonitor.Token {
+        let (token, wakes) = syncs.begin(in: directory, now: clock.monotonicNs)
+        wake(wakes)
+        return token
+    }
+
+    /// Records that the flush thread has completed a sync. A long round of many is not a stall.
+    private func completeStep() {
+        if let step { syncs.end(step, now: clock.monotonicNs) }
+        step = beginSync()
     }
 
     private func journalFailed(_ error: FileError) {
@@ -131,7 +150,11 @@ final class FlushThread: @unchecked Sendable {
         var round = cells[...]
         while !round.isEmpty {
             carryOut(commits.stage(&round, now: began))
-            carryOut(try commits.commit(now: began))
+            guard commits.hasStaged else { continue }
+            var effects = try commits.commit(now: began)
+            wake(exchange(&effects.wakes, with: []))
+            completeStep()
+            carryOut(effects)
         }
         condition.withLock { schedule.finished(began: began, now: clock.monotonicNs) }
     }
@@ -148,7 +171,10 @@ final class FlushThread: @unchecked Sendable {
         if effects.inline.count > 1 {
             for cell in effects.inline { cell.locked { $0.beginFlush() }?.startWriting() }
         }
-        for cell in effects.inline { flush(cell) }
+        for cell in effects.inline {
+            flush(cell)
+            completeStep()
+        }
     }
 
     /// Skips the step if the disk is still busy with the previous one.
@@ -167,7 +193,9 @@ final class FlushThread: @unchecked Sendable {
         concurrent.submit { [self] state in
             guard case .active = state else { return }
             condition.withLock { jobs[id] = false }
+            let token = beginSync()
             flush(cell)
+            syncs.end(token, now: clock.monotonicNs)
             let isWanted = condition.withLock { jobs.removeValue(forKey: id) }
             if isWanted == true { request([(cell, .required)]) }
         }

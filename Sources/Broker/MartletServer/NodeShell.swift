@@ -126,7 +126,8 @@ final class NodeShell: @unchecked Sendable {
         for directory in directories {
             flushers[directory] = FlushThread(
                 directory: directory, durability: view.settings.durability, pace: limits.flushPace,
-                fileSystem: environment.fileSystem, wake: { [self] in wake($0, except: nil) },
+                fileSystem: environment.fileSystem, syncs: environment.syncs,
+                wake: { [self] in wake($0, except: nil) },
                 failed: { [self] in directoryFailed($0, $1) })
         }
         tiering = stores.map { stores in

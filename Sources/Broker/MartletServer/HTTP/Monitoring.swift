@@ -57,6 +57,7 @@ struct Monitoring: Sendable {
             metrics: metrics, clientMetrics: { shell.fold.clientMetrics() },
             isServing: { clients.isOpen }, hasController: { shell.hasController() },
             clusterID: shell.view.settings.clusterID,
+            isStalled: { !shell.view.stalledDirectories(now: Clock().monotonicNs).isEmpty },
             readableSince: { shell.fold.readableSince($0, in: $1) })
         listener = configuration.http.flatMap { Self.listen($0, routes, log, logger) }
         let started = Clock().wallMs

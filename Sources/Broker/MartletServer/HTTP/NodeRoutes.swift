@@ -14,6 +14,8 @@ struct NodeRoutes: Sendable {
     /// Whether the node is the active controller or in contact with it.
     let hasController: @Sendable () -> Bool
     let clusterID: String
+    /// Whether a log directory has stalled.
+    let isStalled: @Sendable () -> Bool
     /// Returns when an offset first became readable by consumers, in ms since the epoch; `nil` if
     /// that was not tracked.
     let readableSince: @Sendable (Int64, TopicPartition) -> Int64?
@@ -24,6 +26,7 @@ struct NodeRoutes: Sendable {
         router.get("health") { _, _ in Self.state("up", isGood: true) }
         router.get("ready") { request, _ in
             guard isServing() else { return Self.state("starting", isGood: false) }
+            if isStalled() { return Self.state("disk-stalled", isGood: false) }
             let needsQuorum = request.uri.queryParameters["quorum"] != nil
             guard !needsQuorum || hasController() else {
                 return Self.state("no-controller", isGood: false)
