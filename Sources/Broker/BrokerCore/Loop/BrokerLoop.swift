@@ -176,6 +176,7 @@ public final class BrokerLoop {
         self.view = view
         setOutdated(.isolated, view.settings.isIsolated)
         quotas.viewChanged()
+        followBlockedMetadata()
         emit(.wake(fetchSessions.viewChanged()))
         fetchers.reconcile(on: self)
         repairs.viewChanged(on: self)
@@ -340,7 +341,10 @@ public final class BrokerLoop {
         if let operation = delayed.removeOperation(ticket) {
             return operation.resume(on: self, now: now)
         }
-        if ticket == WithdrawalDriver.ticket { return withdrawalDriver.start(on: self, now: now) }
+        if ticket.request == WithdrawalDriver.ticket.request {
+            if ticket == WithdrawalDriver.ticket { withdrawalDriver.start(on: self, now: now) }
+            return followBlockedMetadata()
+        }
         guard let request = delayed[ticket] else {
             if ticket == ReplicaRepairs.ticket { repairs.startQueued(on: self) }
             return

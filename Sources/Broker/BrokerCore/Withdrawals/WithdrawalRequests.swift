@@ -19,6 +19,7 @@ final class WithdrawalRequests {
     private var isUnanswered = false
     /// When a request may next list replicas (monotonic ms).
     private var nextListing = Int64.min
+    private var blocked = BlockedMetadata()
 
     /// Sends a request if there is anything to report.
     func send(
@@ -34,7 +35,13 @@ final class WithdrawalRequests {
         request.directories = impaired.sorted().compactMap { view.directoryIDs[$0] }.map {
             .init(id: $0)
         }
-        if now.monotonicMs >= nextListing { request.directories += Self.entries(reasons, view) }
+        let isBlocked = blocked.check(on: loop, now: now)
+        if now.monotonicMs >= nextListing {
+            // A broker without metadata cannot serve its healthy directories either.
+            let replicas =
+                isBlocked ? view.allCells.map { ($0, .diskStalled) } : view.replicas(with: reasons)
+            request.directories += Self.entries(replicas, view)
+        }
         guard !request.directories.isEmpty else { return }
         let isForAll = exchange(&isUnanswered, with: true)
         if view.activeController == .here, inFlight.insert(node).inserted {
@@ -51,13 +58,13 @@ final class WithdrawalRequests {
             loop.sendRequest(
                 voter, at: endpoint, lane: .heartbeat, request, timeoutMs: Self.timeoutMs
             ) {
-                [self, unowned loop] outcome, now in
+                [self, unowned loop, offset = loop.view.imageOffset] outcome, now in
                 inFlight.remove(voter)
                 // Heartbeats report an unreachable controller, and the next check retries.
                 guard
                     case .success(let response) = outcome.decoded(AssignReplicasToDirsResponse.self)
                 else { return }
-                handle(response, on: loop, now: now)
+                handle(response, offset, on: loop, now: now)
             }
         }
     }
@@ -66,20 +73,22 @@ final class WithdrawalRequests {
         _ request: AssignReplicasToDirsRequest, on loop: BrokerLoop, now: ClockReading
     ) {
         let callback: Callback<AssignReplicasToDirsResponse> = loop.delayed.callback {
-            [self, unowned loop] response, now in
+            [self, unowned loop, offset = loop.view.imageOffset] response, now in
             inFlight.remove(loop.view.settings.nodeID)
-            handle(response, on: loop, now: now)
+            handle(response, offset, on: loop, now: now)
         }
         let work = ControllerWork.withdraw(request) { callback.result($0) }
         loop.emit(.controller(ControllerJob(ticket: callback.ticket, work: work)))
     }
 
     /// Lists the replicas that are not withdrawn yet, unless they are alone in the ISR.
-    private static func entries(_ reasons: Withdrawals.Reasons, _ view: BrokerView)
+    private static func entries(
+        _ candidates: [(PartitionCell, WithdrawalReason)], _ view: BrokerView
+    )
         -> [AssignReplicasToDirsRequest.DirectoryData]
     {
         let node = view.settings.nodeID.rawValue
-        let replicas = view.replicas(with: reasons).filter { cell, _ in
+        let replicas = candidates.filter { cell, _ in
             guard let partition = view.partition(ReplicaKey(cell)) else { return false }
             return !partition.isWithdrawn(node) && partition.isr.contains { $0 != node }
         }
@@ -96,13 +105,19 @@ final class WithdrawalRequests {
         }
     }
 
+    /// Handles the response to a request that was built from the view at `offset`.
     private func handle(
-        _ response: AssignReplicasToDirsResponse, on loop: BrokerLoop, now: ClockReading
+        _ response: AssignReplicasToDirsResponse, _ offset: Offset, on loop: BrokerLoop,
+        now: ClockReading
     ) {
         guard response.errorCode == KafkaError.none.rawValue else { return }
         isUnanswered = false
+        let listed = response.directories.flatMap(\.topics).flatMap(\.partitions)
+        if listed.contains(where: { $0.errorCode == KafkaError.none.rawValue }) {
+            blocked.confirmed(after: offset, now: now.monotonicMs)
+        }
         // A long list costs the controller more, so it is repeated less often.
-        let listed = response.directories.flatMap(\.topics).reduce(0) { $0 + $1.partitions.count }
-        nextListing = max(nextListing, now.monotonicMs + min(Int64(listed / 4), Self.maxPauseMs))
+        nextListing = max(
+            nextListing, now.monotonicMs + min(Int64(listed.count / 4), Self.maxPauseMs))
     }
 }

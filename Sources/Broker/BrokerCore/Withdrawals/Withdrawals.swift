@@ -29,6 +29,7 @@ final class Withdrawals: @unchecked Sendable {
     let contacts: FollowerContacts
     private let lock: any PartitionLock
     private var current = Reasons()
+    private var outdated: Offset?
 
     init(makeLock: () -> any PartitionLock) {
         syncs = SyncMonitor(lock: makeLock())
@@ -37,6 +38,12 @@ final class Withdrawals: @unchecked Sendable {
     }
 
     var reasons: Reasons { lock.locked { current } }
+
+    /// The offset of the last view that `BlockedMetadata` found outdated.
+    var outdatedOffset: Offset? {
+        get { lock.locked { outdated } }
+        set { lock.locked { outdated = newValue } }
+    }
 
     /// Turns a reason on or off for one replica. Returns the tickets that the caller must wake.
     func set(_ reason: WithdrawalReason, isOn: Bool, for replica: ReplicaKey) -> [WaitTicket] {
