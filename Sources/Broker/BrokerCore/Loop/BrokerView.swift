@@ -43,6 +43,7 @@ public final class BrokerView: Sendable {
     let quotas: ReplicationQuotas?
     let damage: DamageReports?
     let expiryClock: ExpiryClock?
+    let scrub: ScrubProgress?
     /// The ACL authorizer; `nil` if all operations are allowed.
     let authorizer: Authorizer?
     /// Receives authorization decisions if auditing is enabled. May be called from any thread.
@@ -75,7 +76,7 @@ public final class BrokerView: Sendable {
         fetchers: FetcherPlans = FetcherPlans(),
         quotas: ReplicationQuotas? = nil,
         damage: DamageReports? = nil, expiryClock: ExpiryClock? = nil,
-        clientQuotas: ClientQuotas? = nil,
+        scrub: ScrubProgress? = nil, clientQuotas: ClientQuotas? = nil,
         authorizer: Authorizer? = nil,
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
         coordinators: CoordinatorCells = CoordinatorCells(),
@@ -104,6 +105,7 @@ public final class BrokerView: Sendable {
         self.quotas = quotas
         self.damage = damage
         self.expiryClock = expiryClock
+        self.scrub = scrub
         self.authorizer = authorizer
         self.audit = audit
         self.clientQuotas = controller.image.quotas.isEmpty ? nil : clientQuotas

@@ -214,6 +214,6 @@ extension NodeMetrics {
                 MetricName("martlet_log_directory_free_bytes"), .gauge,
                 "Free bytes on the log directory's volume; -1 if unknown.", labels,
                 statuses.map { Int($0.usableBytes) }),
-        ] + (view.damage?.families ?? [])
+        ] + (view.damage?.families ?? []) + (view.scrub?.families ?? [])
     }
 }

@@ -11,6 +11,7 @@ public enum NodeEvent: Sendable {
     case upload(UploadEvent)
     case recovery(RecoveryEvent)
     case log(LogEvent)
+    case scrub(ScrubEvent)
     case remoteRead(RemoteReadEvent)
     case coordinator(CoordinatorEvent)
     case connection(ConnectionEvent)
@@ -33,6 +34,7 @@ public enum NodeEvent: Sendable {
         case .upload(let event): event.message
         case .recovery(let event): event.message
         case .log(let event): event.message
+        case .scrub(let event): event.message
         case .remoteRead(let event): event.message
         case .coordinator(let event): event.message
         case .connection(let event): event.message

@@ -7,7 +7,7 @@ import NIOCore
 /// Most tasks have work only after a change. The code that makes the change requests them
 /// (`MaintenanceTasks`), and they repeat until the change has settled. An idle node only writes its
 /// checkpoints, which detects a failed disk, and applies the rules that depend on the time:
-/// retention and compaction.
+/// retention, compaction and scrubbing.
 final class Maintenance: Sendable {
     private typealias Job = MaintenanceThread.Job
 
@@ -32,7 +32,8 @@ final class Maintenance: Sendable {
         cleaners = CleanerThreads(
             shell: shell, environment: environment, firstRound: intervals.cleaning)
         mover = ReplicaMover(environment: environment)
-        shell.maintenance.start(processJobs() + logJobs(), pool: pool)
+        let scrubbing = ScrubJob(shell: shell, environment: environment).job(period: intervals.idle)
+        shell.maintenance.start(processJobs() + logJobs() + [scrubbing], pool: pool)
         shell.maintenance.request([.afterView, .moves, .descriptors])
     }
 

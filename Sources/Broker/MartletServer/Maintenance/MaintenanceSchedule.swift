@@ -30,11 +30,13 @@ struct MaintenanceTasks: OptionSet, Hashable, Sendable {
     static let heap = Self(rawValue: 1 << 11)
     /// Deletes the segments that are past retention.
     static let retention = Self(rawValue: 1 << 12)
+    /// Verifies the next part of the logs.
+    static let scrubbing = Self(rawValue: 1 << 13)
 
     /// The tasks that may have work after a log has changed.
     static let afterLogChange: Self = [.groupLag, .closedSegments, .highWatermarks, .heap]
     /// The tasks that may have work after a new view has been published.
-    static let afterView: Self = [.afterLogChange, .views, .certificates, .cleaning]
+    static let afterView: Self = [.afterLogChange, .views, .certificates, .cleaning, .scrubbing]
 }
 
 /// Decides when maintenance tasks are due. Times are monotonic, in ns.

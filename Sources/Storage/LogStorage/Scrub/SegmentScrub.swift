@@ -53,6 +53,10 @@ package final class SegmentScrub {
     fileprivate init(_ log: PartitionLog, _ index: Int, _ history: TransactionIndexCheck.History) {
         let segment = log.segments[index]
         order = log.order(ofSegment: index)
+        // The metadata log has no manifest that could rule out gaps, but is never compacted.
+        if !log.manifest.isKept {
+            order = BatchOrder(gaps: GapRules(denseFrom: .zero), next: order.next, end: order.end)
+        }
         offsets = segment.baseOffset..<max(order.end, segment.baseOffset)
         (size, checksIndexes) = (segment.size, segment.size > 0)
         (generation, cleaningCount) = (log.unsynced.generation, log.tier.cleaningCount)

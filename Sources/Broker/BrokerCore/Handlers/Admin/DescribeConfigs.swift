@@ -14,8 +14,8 @@ extension API {
 }
 
 /// DescribeConfigs (key 32): the effective values and their sources, from the published image. Log
-/// levels and the status of share-partitions (ADR 39) and tiered partitions are read from this
-/// node.
+/// levels and the status of share-partitions (ADR 39), tiered partitions and the scrubber are read
+/// from this node.
 private struct DescribeConfigsHandler {
     unowned let loop: any RequestServices
 
@@ -40,6 +40,10 @@ private struct DescribeConfigsHandler {
                 requested.configurationKeys == [PartitionTierStatus.configKey]
             {
                 response.results[index].configs = tierStatus(context)
+            } else if resource.type == .broker,
+                requested.configurationKeys == [ScrubProgress.configKey]
+            {
+                response.results[index].configs = scrubStatus(context)
             }
         }
         loop.respond(response, to: context)
@@ -57,6 +61,18 @@ private struct DescribeConfigsHandler {
             return .init(
                 name: "\(PartitionTierStatus.configKey).\(partition)", value: status.json,
                 readOnly: true)
+        }
+    }
+
+    /// Returns an entry for the scrubber, and for each repair whose topic the caller may describe.
+    private func scrubStatus(
+        _ context: RequestContext
+    ) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
+        let repairs = (loop.view.damage?.repairs ?? []).filter {
+            loop.allows(.describe, .topic, $0.partition.topic, context, auditsDenial: false)
+        }
+        return (loop.view.scrub?.entries(with: repairs) ?? []).map {
+            .init(name: $0.name, value: $0.value, readOnly: true)
         }
     }
 

@@ -14,6 +14,7 @@ final class ViewBuilder {
     private let logs: LocalLogs
     private let coordinators: NodeCoordinators
     private let expiryClock: ExpiryClock
+    private let scrub: ScrubProgress
     /// The clients' quota usage.
     private let clientQuotas: ClientQuotas
     private let shares: ShareRegistry
@@ -40,6 +41,7 @@ final class ViewBuilder {
             windows: max(1, configs.number(.quotaWindowNum) - 1),
             windowSeconds: configs.number(.quotaWindowSizeSeconds),
             makeLock: environment.makeLock)
+        scrub = ScrubProgress(context.options, environment)
         expiryClock = ExpiryClock(environment, now: context.clock())
     }
 
@@ -95,7 +97,7 @@ final class ViewBuilder {
             topics: table.topics, idsByName: table.idsByName, lingeringBrokers: lingering.ids,
             hasOfflineDirectories: context.directories.all.contains { !$0.isOnline },
             fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
-            expiryClock: expiryClock, clientQuotas: clientQuotas,
+            expiryClock: expiryClock, scrub: scrub, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
             history: history, topicChanges: coordinators.topicChanges,

@@ -1,0 +1,116 @@
+import BrokerMetrics
+import KafkaText
+import KafkaWire
+
+/// The state of a node's scrubber, for metrics and tools. Any thread may use it.
+///
+/// A tool queries it with DescribeConfigs for a broker resource and the single key `configKey`. The
+/// response has one entry for the scrubber and one for each repair, with JSON values that
+/// `ScrubStatus` parses.
+final class ScrubProgress: @unchecked Sendable {
+    // Sendable: `published` is accessed only with `lock` held.
+    static let configKey = "martlet.scrub.status"
+
+    /// The bytes read, the damaged files, and the files that could not be checked.
+    struct Counts {
+        var bytes = 0
+        var findings = 0
+        var failures = 0
+
+        mutating func add(_ after: Counts, since before: Counts) {
+            bytes += after.bytes - before.bytes
+            findings += after.findings - before.findings
+            failures += after.failures - before.failures
+        }
+    }
+
+    struct Status {
+        /// The value of `martlet.scrub.request` that the scrubber has accepted.
+        var request: String?
+        var isRequestPending = false
+        /// The counts since the node started: for that request, and in total.
+        var requested = Counts()
+        var totals = Counts()
+        /// `nil` unless a pass is running.
+        var remainingBytes: Int?
+        /// When the latest complete pass started, in milliseconds since 1970; 0 if unknown.
+        var verifiedMs: Int64 = 0
+        /// Whether the running pass has taken longer than `martlet.scrub.interval.ms`.
+        var isOverdue = false
+    }
+
+    /// The directory of the scrubber's checkpoint.
+    let directory: String
+    let isBroker: Bool
+    private let lock: any PartitionLock
+    private var published = Status()
+
+    init(_ options: NodeOptions, _ environment: NodeEnvironment) {
+        (directory, isBroker) = (options.metadataDirectory, options.isBroker)
+        lock = environment.makeLock()
+    }
+
+    var status: Status {
+        get { lock.locked { published } }
+        set { lock.locked { published = newValue } }
+    }
+
+    /// Returns the entries of a DescribeConfigs response.
+    func entries(with repairs: [RepairStatus]) -> [(name: String, value: String)] {
+        let status = status
+        let own: JSONValue = [
+            "request": status.request.map(JSONValue.string) ?? .null,
+            "isRequestPending": .boolean(status.isRequestPending),
+            "requestFindings": .integer(status.requested.findings),
+            "requestFailures": .integer(status.requested.failures),
+            "findings": .integer(status.totals.findings),
+            "remainingBytes": status.remainingBytes.map { .integer($0) } ?? .null,
+            "verifiedMs": .integer(status.verifiedMs), "isOverdue": .boolean(status.isOverdue),
+        ]
+        return [(Self.configKey, own.description)]
+            + repairs.map { ("\(Self.configKey).\($0.partition).\($0.segment)", Self.json($0)) }
+    }
+
+    private static func json(_ repair: RepairStatus) -> String {
+        // Older versions of the response limit a value to 32,767 bytes.
+        let ranges = repair.ranges.prefix(100).map { "\($0.lowerBound)-\($0.upperBound - 1)" }
+        let value: JSONValue = [
+            "topic": .string(repair.partition.topic),
+            "partition": .integer(repair.partition.partition),
+            "segment": .integer(repair.segment.rawValue),
+            "offsets": .string(ranges.joined(separator: ",")),
+            "state": .string(repair.state.rawValue), "reason": .string(repair.reason),
+            "obstacle": repair.obstacle.map(JSONValue.string) ?? .null,
+            "bytesDone": .integer(repair.bytesDone), "bytesTotal": .integer(repair.bytesTotal),
+            "losses": .array(repair.lossNames.prefix(100).map(JSONValue.string)),
+        ]
+        return value.description
+    }
+
+    /// The status as metrics.
+    var families: [MetricFamily] {
+        let status = status
+        return [
+            MetricFamily(
+                MetricName("martlet_scrub_bytes_total"), .counter,
+                "Bytes that the scrubber has read.", status.totals.bytes),
+            MetricFamily(
+                MetricName("martlet_scrub_findings_total"), .counter,
+                "Files that failed verification.", status.totals.findings),
+            MetricFamily(
+                MetricName("martlet_scrub_failures_total"), .counter,
+                "Files that the scrubber could not check.", status.totals.failures),
+            MetricFamily(
+                MetricName("martlet_scrub_remaining_bytes"), .gauge,
+                "Bytes that the running pass has yet to verify.", status.remainingBytes ?? 0),
+            MetricFamily(
+                MetricName("martlet_scrub_verified_timestamp_seconds"), .gauge,
+                "When the latest complete pass started; 0 if unknown.",
+                Int(status.verifiedMs / 1000)),
+            MetricFamily(
+                MetricName("martlet_scrub_overdue"), .gauge,
+                "1 while a pass has taken longer than the scrub interval.", status.isOverdue ? 1 : 0
+            ),
+        ]
+    }
+}
