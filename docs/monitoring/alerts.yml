@@ -17,7 +17,8 @@ groups:
           summary: "{{ $value }} active controllers; expected exactly one"
           description: >-
             Without an active controller, leaders are not elected and topics cannot be created. Check
-            that a majority of the controllers is running.
+            that a majority of the controllers is running. If their disks are lost, see
+            martlet metadata-quorum recover.
       - alert: KafkaOfflinePartitions
         expr: max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 10s
@@ -51,11 +52,11 @@ groups:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
           description: "Replace the disk and restart the broker, which then replicates the lost partitions."
       - alert: KafkaReplicaDamaged
-        expr: martlet_log_damage_errors_total > 0
+        expr: martlet_log_damage_errors_total > 0 unless martlet_log_damage_errors_total == martlet_log_damage_errors_total offset 1h
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has found damaged or missing records since it started"
-          description: "Its log names the files. Replace the replica while an intact copy exists."
+          summary: "{{ $labels.instance }} has found damaged or missing records within the last hour"
+          description: "Its log names the files. The broker repairs them if an intact copy exists. Check the disk."
       - alert: KafkaRecordsSetAside
         expr: martlet_set_aside_bytes_total > 0 unless martlet_set_aside_bytes_total == martlet_set_aside_bytes_total offset 1h
         labels: {severity: warning}
@@ -174,3 +175,106 @@ groups:
           description: >-
             The store is down, or an object is missing or corrupt. The node's log names the object, and
             martlet remote-storage verify checks all of them.
+  - name: martlet-self-healing
+    rules:
+      - alert: KafkaDiskFull
+        expr: martlet_log_directory_full > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} rejects produce requests"
+          description: "Lower the retention, delete records or enlarge the disk. Do not remove segment files."
+      - alert: KafkaDiskSlow
+        expr: martlet_log_sync_age_seconds >= 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Syncs in {{ $labels.logDirectory }} of {{ $labels.instance }} take seconds"
+          description: "Writes with acks=all wait for them. Check the disk and its load."
+      - alert: KafkaDiskStalled
+        expr: martlet_log_directory_stalled > 0
+        labels: {severity: page}
+        annotations:
+          summary: "A sync in {{ $labels.logDirectory }} of {{ $labels.instance }} hangs"
+          description: "The broker hands over its partitions where it can. Check the disk and the kernel log."
+      - alert: KafkaReplicasWithdrawn
+        expr: martlet_withdrawn_replicas > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has withdrawn {{ $value }} replicas: {{ $labels.reason }}"
+          description: "They rejoin the ISR once the fault of the broker's disk or network has ended."
+      - alert: KafkaRepairSlow
+        expr: martlet_damaged_replicas > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} replicas of {{ $labels.instance }} are still damaged"
+          description: "martlet scrub status shows the progress of their repair."
+      - alert: KafkaRepairBlocked
+        expr: martlet_blocked_repairs > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair {{ $value }} segments"
+          description: "Start the brokers with the other replicas. martlet scrub status names the records."
+      - alert: KafkaScrubOverdue
+        expr: martlet_scrub_overdue > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot verify its logs within martlet.scrub.interval.ms"
+          description: "Raise martlet.scrub.bytes.per.second or the interval."
+      - alert: KafkaElectionWaits
+        expr: martlet_elections_waiting > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions wait for an election: {{ $labels.reason }}"
+          description: "For replicas, start the offline brokers. For unproven, consider an UNCLEAN election."
+      - alert: KafkaMetadataDamaged
+        expr: martlet_metadata_damage_total > 0 unless martlet_metadata_damage_total == martlet_metadata_damage_total offset 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged metadata within the last hour"
+          description: "The node replaces the files. Check its disk."
+      - alert: KafkaMetadataIncomplete
+        expr: martlet_metadata_incomplete > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} lacks part of the metadata log, and does not vote"
+          description: "It needs an active controller to copy from. Start the other controllers."
+      - alert: KafkaFencingDeferred
+        expr: martlet_fencing_deferred_brokers > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost contact with most brokers, and delays their fencing"
+          description: "Check the network and the load of the active controller."
+      - alert: KafkaMetadataStalled
+        expr: martlet_metadata_stalled_brokers > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} brokers are fenced because their metadata does not advance"
+          description: "Check their metadata disks, and the MTU of the path to the controller."
+      - alert: KafkaBrokerIsolated
+        expr: martlet_broker_isolated > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has outdated metadata, and closes client connections"
+          description: "Check its network path to the active controller."
+      - alert: KafkaPeerMisrouted
+        expr: increase(martlet_misrouted_connections_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps reaching the wrong node at a peer's address"
+          description: "Its peer-misrouted events name the address. Correct DNS or advertised.listeners."
+      - alert: KafkaSlowSenders
+        expr: martlet_memory_blocked_connections > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} connections of {{ $labels.instance }} wait for memory behind slow senders"
+          description: "Find the clients in the node's log, or raise martlet.memory.max."

@@ -249,6 +249,17 @@ def test_rules_are_valid():
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def test_a_healthy_node_reports_zero_for_each_self_healing_alert(watched):
+    rules = (MONITORING / "alerts.yml").read_text().split("name: martlet-self-healing")[1]
+    names = set(re.findall(r"martlet_\w+", rules))
+    assert names
+    text = get(watched[1], "/metrics")[2]
+    for name in sorted(names):
+        values = re.findall(rf"^{name}(?:{{.*}})? (\S+)$", text, re.MULTILINE)
+        assert values, name
+        assert name.endswith("_seconds") or not any(map(float, values)), name
+
+
 def expressions():
     dashboard = json.loads((MONITORING / "dashboard.json").read_text())
     for panel in dashboard["panels"]:

@@ -206,7 +206,7 @@ import Testing
     ]
     static let plants =
         replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
-        + TierChecksTests.plants
+        + TierChecksTests.plants + GaugeChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

@@ -12,7 +12,7 @@ import Testing
 
     private func report(_ count: Int) -> DoctorReport {
         var snapshot = ClusterSnapshot()
-        snapshot.gaps = [.init(source: .metrics, subject: "broker 2", reason: "it hung up")]
+        snapshot.gaps = [.init(source: .directories, subject: "broker 2", reason: "it hung up")]
         return DoctorReport(
             snapshot,
             checks: [Check("a-check", "") { _ in Array(repeating: Self.finding, count: count) }])
@@ -26,7 +26,7 @@ import Testing
                   remedy: do this
                     martlet x
 
-                not checked: shared-disk, file-descriptors, clocks-apart, cleaner of broker 2: \
+                not checked: directory-failed, disk-nearly-full, byte-skew of broker 2: \
                 it hung up
                 1 finding in 0 brokers, 0 topics, 0 groups.
 
@@ -46,8 +46,8 @@ import Testing
             report(1).json.description
                 == #"{"healthy":false,"findings":[{"check":"a-check","subject":"topic t","#
                 + #""cause":"so it is","effect":"bad","remedy":"do this","command":"martlet x"}],"#
-                + #""notChecked":[{"checks":["shared-disk","file-descriptors","clocks-apart","#
-                + #""cleaner"],"subject":"broker 2","reason":"it hung up"}]}"#)
+                + #""notChecked":[{"checks":["directory-failed","disk-nearly-full","#
+                + #""byte-skew"],"subject":"broker 2","reason":"it hung up"}]}"#)
         #expect(report(0).json["healthy"] == .boolean(true))
     }
 

@@ -9,7 +9,8 @@ extension ClusterSnapshot {
             Finding(
                 subject: "broker \(broker.id)", cause: "the broker is registered, but fenced",
                 effect: "its partitions have moved to other leaders and have one replica fewer",
-                remedy: "restart the broker; if it is permanently lost, move its replicas "
+                remedy: "restart the broker or, if it is running, check its network path to the "
+                    + "controller; if it is permanently lost, move its replicas "
                     + "(martlet rebalance execute --drain \(broker.id)) and unregister it "
                     + "(martlet cluster unregister --id \(broker.id))",
                 command: "martlet server --config server.properties")

@@ -1,6 +1,8 @@
 extension Check {
     /// All checks, in the order of the output.
-    static let all: [Check] = [
+    static let all = availability + GaugeCheck.all.map(\.check) + operation
+
+    private static let availability: [Check] = [
         Check(
             "quorum-lost", "no active controller, because a majority of the voters is unavailable"
         ) { $0.lostQuorum() },
@@ -43,6 +45,9 @@ extension Check {
         Check(
             "directory-failed", "a log directory that has failed", needs: .directories
         ) { $0.failedDirectories() },
+    ]
+
+    private static let operation: [Check] = [
         Check(
             "disk-nearly-full", "a log directory whose disk has less than 10% free space",
             needs: .directories

@@ -34,8 +34,7 @@ extension ClusterSnapshot {
                 subject: "broker \(broker.id)",
                 cause: "\(Formatting.percent(free, of: total)) of the disk of \(path) is free "
                     + "(\(Formatting.bytes(free)) of \(Formatting.bytes(total)))",
-                effect: "when the disk is full, the log directory fails; when the last "
-                    + "directory fails, the node stops",
+                effect: "when the disk is full, the log directory accepts no more records",
                 remedy: largest.map {
                     "reduce the retention of the largest topic, \($0.key) "
                         + "(\(Formatting.bytes($0.value)) on this disk), or move replicas (martlet "

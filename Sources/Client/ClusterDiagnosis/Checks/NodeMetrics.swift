@@ -21,6 +21,8 @@ struct NodeMetrics: Equatable {
     var fetchFailures: [Int32: String] = [:]
     /// The certificates in the key stores and trust stores of all listeners.
     var certificates: [StoredCertificate] = []
+    /// The series of `GaugeCheck.metrics` that are above zero.
+    var conditions: [MetricSample] = []
 
     /// A certificate in one of a listener's stores.
     struct StoredCertificate: Equatable {
@@ -38,7 +40,7 @@ extension NodeMetrics {
     ///
     /// - Parameter queried: the times of the request and the response, in ms since 1970.
     init(_ text: String, queried: ClosedRange<Int64>) {
-        for sample in MetricSample.all(in: text, named: Self.names) {
+        for sample in MetricSample.all(in: text, named: Self.names.union(GaugeCheck.metrics)) {
             let whole = Int64(exactly: sample.value.rounded())
             switch sample.name {
             case "kafka_broker_info":
@@ -67,7 +69,9 @@ extension NodeMetrics {
                         listener: sample.labels["listener"] ?? "",
                         store: sample.labels["store"] ?? "",
                         subject: sample.labels["subject"] ?? "", end: end))
-            default: cleanerAge = whole.flatMap { $0 < 0 ? nil : $0 }
+            case "kafka_log_logcleanermanager_time_since_last_run_ms":
+                cleanerAge = whole.flatMap { $0 < 0 ? nil : $0 }
+            default: if sample.value > 0 { conditions.append(sample) }
             }
         }
     }

@@ -16,12 +16,18 @@ extension ClusterSnapshot {
             let orphans = partitions.filter { $0.1.leader == nil }
             guard let first = orphans.first else { return nil }
             let holders = Set(orphans.flatMap(\.1.replicas)).sorted()
+            let allRun = holders.allSatisfy { broker($0)?.reachability == .reachable }
             return Finding(
                 subject: "topic \(topic)",
                 cause: "no leader for \(Formatting.count(orphans.count, "partition")) of "
                     + "\(partitions.count), starting with partition \(first.number)",
                 effect: "clients cannot produce to or consume from them",
-                remedy: "start the brokers that hold their replicas: \(Formatting.list(holders))",
+                remedy: allRun
+                    ? "all their brokers are running, so fix any failed log directory. If the "
+                        + "controller logs that no replica is provably complete, elect the most "
+                        + "complete one, which may lose records (martlet leader-election "
+                        + "--election-type UNCLEAN)"
+                    : "start the brokers that hold their replicas: \(Formatting.list(holders))",
                 command: "martlet topics --describe --unavailable-partitions \(connection)")
         }
     }

@@ -1,0 +1,125 @@
+import BlockingAdmin
+
+/// A condition that a node detects itself, and reports with a gauge above zero.
+struct GaugeCheck: Sendable {
+    let name: String
+    let summary: String
+    let metric: String
+    /// The label whose value `cause` receives.
+    var label = ""
+    /// Whether the gauge describes the cluster instead of the node that reports it.
+    var isClusterWide = false
+    let cause: @Sendable (_ value: Int64, _ label: String) -> String
+    let effect: String
+    let remedy: String
+    /// The command to suggest, without connection options.
+    var command: String?
+
+    /// The check that returns a finding for each series above zero.
+    var check: Check {
+        Check(name, summary, needs: .metrics) { snapshot in
+            snapshot.reachableBrokers.flatMap { broker in
+                (broker.metrics?.conditions ?? []).filter { $0.name == metric }.map { sample in
+                    Finding(
+                        subject: isClusterWide ? "cluster" : "broker \(broker.id)",
+                        cause: cause(
+                            Int64(exactly: sample.value) ?? 1, sample.labels[label] ?? "?"),
+                        effect: effect, remedy: remedy,
+                        command: command.map { "\($0) \(snapshot.connection)" })
+                }
+            }
+        }
+    }
+}
+
+extension GaugeCheck {
+    /// All conditions, in the order of the output.
+    static let all = disks + damage + network
+    /// The names of their gauges.
+    static let metrics = Set(all.map(\.metric))
+
+    private static let disks = [
+        GaugeCheck(
+            name: "disk-full", summary: "a log directory that rejects writes for lack of space",
+            metric: "martlet_log_directory_full", label: "logDirectory",
+            cause: { "the disk of \($1) has reached martlet.disk.min.free.bytes" },
+            effect: "the partitions that it cannot hand over reject produce requests",
+            remedy: "lower the retention, delete records or topics, or enlarge the disk, but do "
+                + "not remove segment files; writes then resume without a restart",
+            command: "martlet log-dirs --describe"),
+        GaugeCheck(
+            name: "disk-stalled", summary: "a log directory whose syncs hang",
+            metric: "martlet_log_directory_stalled", label: "logDirectory",
+            cause: { "a sync in \($1) has exceeded martlet.disk.stall.ms" },
+            effect: "writes to the partitions that it cannot hand over time out",
+            remedy: "check the disk and the kernel log; the replicas return once syncs are fast"),
+        GaugeCheck(
+            name: "withdrawn-replicas", summary: "replicas that their broker took out of the ISR",
+            metric: "martlet_withdrawn_replicas", label: "reason",
+            cause: { "the broker has withdrawn \(Formatting.count($0, "replica")): \($1)" },
+            effect: "these partitions have one in-sync replica fewer",
+            remedy: "fix the broker's disk or, if it is unreachable, the network from its "
+                + "followers; the replicas then return by themselves"),
+    ]
+
+    private static let damage = [
+        GaugeCheck(
+            name: "damaged-replica", summary: "a replica whose damage is not repaired yet",
+            metric: "martlet_damaged_replicas",
+            cause: { count, _ in "damage in \(Formatting.count(count, "replica"))" },
+            effect: "the damaged records have one copy fewer until they are repaired",
+            remedy: "keep the other replicas running, check the disk, and watch the repair",
+            command: "martlet scrub status"),
+        GaugeCheck(
+            name: "repair-blocked", summary: "damaged records without a reachable intact copy",
+            metric: "martlet_blocked_repairs",
+            cause: { count, _ in "\(Formatting.count(count, "segment")) cannot be repaired" },
+            effect: "consumers cannot read past the damaged records",
+            remedy: "start the brokers with the other replicas; if no intact copy exists, restore "
+                + "the files from a backup or accept the loss",
+            command: "martlet scrub status"),
+        GaugeCheck(
+            name: "scrub-overdue", summary: "a scrub that takes longer than its interval",
+            metric: "martlet_scrub_overdue",
+            cause: { _, _ in "the running scrub has exceeded martlet.scrub.interval.ms" },
+            effect: "damage to old records stays undetected for longer",
+            remedy: "raise martlet.scrub.bytes.per.second or the interval",
+            command: "martlet scrub status"),
+        GaugeCheck(
+            name: "metadata-incomplete", summary: "a node that has lost part of its metadata log",
+            metric: "martlet_metadata_incomplete",
+            cause: { _, _ in "its metadata log is incomplete after damage or a replaced disk" },
+            effect: "it does not vote until it has copied the metadata from the active controller",
+            remedy: "start the other controllers, and check the disk"),
+    ]
+
+    private static let network = [
+        GaugeCheck(
+            name: "fencing-deferred",
+            summary: "a controller that has lost contact with most brokers",
+            metric: "martlet_fencing_deferred_brokers", isClusterWide: true,
+            cause: { count, _ in
+                "the controller has lost contact with most brokers, and delays the fencing of "
+                    + Formatting.count(count, "broker")
+            },
+            effect: "if these brokers are down, their partitions get new leaders late",
+            remedy: "check the network and the load of the active controller"),
+        GaugeCheck(
+            name: "metadata-stalled", summary: "a broker that is fenced for outdated metadata",
+            metric: "martlet_metadata_stalled_brokers", isClusterWide: true,
+            cause: { count, _ in
+                "the metadata of \(Formatting.count(count, "broker")) does not advance, although "
+                    + "heartbeats arrive"
+            },
+            effect: "these brokers stay fenced until they catch up",
+            remedy: "check their metadata disks, and the MTU of the path to the controller"),
+        GaugeCheck(
+            name: "slow-senders", summary: "requests that wait for memory that slow clients hold",
+            metric: "martlet_memory_blocked_connections",
+            cause: { count, _ in
+                "slow senders block \(Formatting.count(count, "connection")) at martlet.memory.max"
+            },
+            effect: "large requests are delayed",
+            remedy: "find the clients in the broker's log, or raise martlet.memory.max"),
+    ]
+}

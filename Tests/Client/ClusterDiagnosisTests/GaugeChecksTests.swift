@@ -1,0 +1,39 @@
+import KafkaWire
+import Testing
+
+@testable import ClusterDiagnosis
+
+/// Tests the findings for conditions that nodes report in their metrics.
+@Suite struct GaugeChecksTests {
+    static let plants = GaugeCheck.all.map { check in
+        DoctorChecksTests.Plant(check.name) {
+            $0.brokers[0].metrics = NodeMetrics("\(check.metric) 2\n", queried: 0...0)
+        }
+    }
+
+    @Test func reportsOnlyTheSeriesAboveZero() {
+        var snapshot = DoctorChecksTests.healthy
+        let text = """
+            martlet_log_directory_full{logDirectory="/a"} 0
+            martlet_log_directory_full{logDirectory="/b"} 1
+            martlet_withdrawn_replicas{reason="disk-full"} 3
+            martlet_damaged_replicas NaN
+            """
+        snapshot.brokers[1].metrics = NodeMetrics(text, queried: 0...0)
+        #expect(snapshot.brokers[1].metrics?.cleanerAge == nil)
+        #expect(
+            DoctorReport(snapshot).findings.map { "\($1.subject): \($1.cause)" } == [
+                "broker 2: the disk of /b has reached martlet.disk.min.free.bytes",
+                "broker 2: the broker has withdrawn 3 replicas: disk-full",
+            ])
+    }
+
+    @Test(arguments: [true, false]) func suggestsAnElectionOnlyIfAllReplicasRun(allRun: Bool) throws
+    {
+        var snapshot = DoctorChecksTests.healthy
+        snapshot.now.partitions[TopicPartition(topic: "orders", partition: 0)]?.leader = nil
+        if !allRun { snapshot.brokers[2].reachability = .isOffline }
+        let finding = try #require(snapshot.leaderlessPartitions().first)
+        #expect(finding.remedy.contains("UNCLEAN") == allRun)
+    }
+}
