@@ -7,6 +7,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import readers
+from martlet_server import BINARY, free_port, wait_for
 
 MiB = 1 << 20
 
@@ -45,50 +46,117 @@ def produce_until_refused(server, topic, partitions, limit, timeout_ms=30_000):
     return stored, errors
 
 
+def create(target, topic, partitions=1, replicas=1):
+    admin = AdminClient({"bootstrap.servers": target.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic(topic, partitions, replicas)])[topic].result(30)
+
+
+def tool(target, *arguments):
+    done = subprocess.run(
+        [BINARY, *arguments, "--bootstrap-server", target.bootstrap], capture_output=True, text=True,
+        timeout=60)
+    return done.stdout + done.stderr
+
+
+def assert_readable(target, stored, partitions=1):
+    seen = {(one.partition, one.offset): one.value
+            for one in readers.with_confluent(target.bootstrap, "filling", partitions)}
+    assert stored and {at: seen.get(at) for at in stored} == stored
+
+
+def await_writes(target, partitions=1):
+    wait_for(
+        lambda: not produce_until_refused(target, "filling", partitions, 100_000, 5000)[1],
+        "writes to resume", 60)
+
+
 def test_a_full_disk_is_an_error_and_loses_nothing(new_server, small_disk, tmp_path):
     large = tmp_path / "large"
     server = new_server(
         log_dirs=f"{large},{small_disk}/data", metadata_log_dir=large,
-        log_segment_bytes=4 * MiB)
+        log_segment_bytes=4 * MiB, martlet_admin_listener=f"127.0.0.1:{free_port()}")
     server.start()
-    admin = AdminClient({"bootstrap.servers": server.bootstrap, "log_level": 0})
-    admin.create_topics([NewTopic("filling", 4, 1)])["filling"].result(30)
-    stored, errors = produce_until_refused(server, "filling", 4, 100 * MiB, timeout_ms=5000)
-    assert errors, "the disk never filled"
-    assert errors <= {
-        confluent_kafka.KafkaError.KAFKA_STORAGE_ERROR,
-        confluent_kafka.KafkaError.NOT_LEADER_FOR_PARTITION,
-        confluent_kafka.KafkaError.LEADER_NOT_AVAILABLE,
-        confluent_kafka.KafkaError._MSG_TIMED_OUT}, errors
-    # The other directory serves on.
-    admin.create_topics([NewTopic("elsewhere", 1, 1)])["elsewhere"].result(30)
-    served, refused = produce_until_refused(server, "elsewhere", 1, 1 * MiB)
+    create(server, "filling", 4)
+    stored, errors = produce_until_refused(server, "filling", 4, 100 * MiB)
+    assert errors == {confluent_kafka.KafkaError.KAFKA_STORAGE_ERROR}
+    # The first rejection may rest on an estimate that includes the other directory's records.
+    stored |= produce_until_refused(server, "filling", 4, 10 * MiB)[0]
+    assert "[disk-full]" in tool(server, "doctor")
+    assert_readable(server, stored, 4)
+    create(server, "elsewhere", 2)
+    served, refused = produce_until_refused(server, "elsewhere", 2, 1 * MiB)
     assert served and not refused
-    server.stop()
 
     subprocess.run(["mount", "-o", "remount,size=200m", str(small_disk)], check=True)
-    server.start()
-    seen = {(one.partition, one.offset): one.value
-            for one in readers.with_confluent(server.bootstrap, "filling", 4)}
-    assert {at: seen.get(at) for at in stored} == stored
-    more, refused = produce_until_refused(server, "filling", 4, 1 * MiB)
-    assert more and not refused
+    await_writes(server, 4)
     server.stop()
 
 
-def test_a_node_whose_only_disk_is_full_ends_with_a_reason(new_server, small_disk):
-    server = new_server(log_dirs=f"{small_disk}/data", log_segment_bytes=4 * MiB)
+@pytest.mark.slow
+@pytest.mark.parametrize("is_running", [True, False])
+def test_another_process_takes_the_last_byte(new_server, small_disk, is_running):
+    server = new_server(log_dirs=f"{small_disk}/data", martlet_disk_min_free_bytes=10 * MiB)
     server.start()
-    admin = AdminClient({"bootstrap.servers": server.bootstrap, "log_level": 0})
-    admin.create_topics([NewTopic("filling", 1, 1)])["filling"].result(30)
-    stored, errors = produce_until_refused(server, "filling", 1, 100 * MiB)
+    create(server, "filling")
+    stored, _ = produce_until_refused(server, "filling", 1, 1 * MiB)
+    reserve = small_disk / "data/martlet.reserve"
+
+    def has_reserve():
+        return reserve.exists() and reserve.stat().st_size == 10 * MiB // 4
+
+    wait_for(has_reserve, "the reserve file")
+    if not is_running:
+        server.process.kill()
+        server.process.wait()
+    with open(small_disk / "filler", "wb", buffering=0) as filler:
+        assert filler.write(bytes(24 * MiB)) < 24 * MiB
+    if not is_running:
+        server.start()
+    more, errors = produce_until_refused(server, "filling", 1, 10 * MiB)
+    assert errors == {confluent_kafka.KafkaError.KAFKA_STORAGE_ERROR}
+    create(server, "other")
+    assert_readable(server, stored | more)
+    (small_disk / "filler").unlink()
+    await_writes(server)
+    wait_for(has_reserve, "a new reserve file")
+    server.stop()
+
+
+@pytest.mark.slow
+def test_one_topic_fills_every_disk_of_a_cluster(new_cluster):
+    cluster = new_cluster(gray=True, log_segment_bytes=1 * MiB, min_insync_replicas=2)
+    for node in cluster.nodes:
+        node.faults.limit_disk(6 * MiB)
+    cluster.start()
+    create(cluster, "filling", replicas=3)
+    stored = {}
+
+    def is_full():
+        stored.update(produce_until_refused(cluster, "filling", 1, 8 * MiB, 3000)[0])
+        return sum("the disk is full" in node.tail(1000) for node in cluster.nodes) >= 2
+
+    wait_for(is_full, "full disks", 60)
+    assert_readable(cluster, stored)
+    assert "Completed" in tool(
+        cluster, "configs", "--alter", "--entity-type", "topics", "--entity-name", "filling",
+        "--add-config", "retention.bytes=1000000")
+    await_writes(cluster)
+    cluster.healed()
+    assert all(node.process.poll() is None for node in cluster.nodes)
+
+
+@pytest.mark.slow
+def test_without_a_limit_a_full_disk_stops_the_node(new_server, small_disk):
+    server = new_server(
+        log_dirs=f"{small_disk}/data", log_segment_bytes=4 * MiB, martlet_disk_min_free_bytes=0)
+    server.start()
+    create(server, "filling")
+    stored, errors = produce_until_refused(server, "filling", 1, 100 * MiB, timeout_ms=5000)
     assert errors, "the disk never filled"
     assert server.process.wait(30) == 1, server.tail()
     assert "shutting down the node after a fatal error" in server.tail() and f"{small_disk}/data" in server.tail()
 
     subprocess.run(["mount", "-o", "remount,size=200m", str(small_disk)], check=True)
     server.start()
-    seen = {(one.partition, one.offset): one.value
-            for one in readers.with_confluent(server.bootstrap, "filling", 1)}
-    assert {at: seen.get(at) for at in stored} == stored
+    assert_readable(server, stored)
     server.stop()

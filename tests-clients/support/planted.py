@@ -219,12 +219,12 @@ def wrong_clock(port, seconds):
 
 @contextlib.contextmanager
 def full_disk(folder):
-    """A file that leaves a twentieth of the disk free."""
+    """A file that leaves a twelfth of the disk free, which is above martlet.disk.min.free.bytes."""
     space = os.statvfs(folder)
     path = folder / "filler"
     with open(path, "wb") as file:
         os.posix_fallocate(
-            file.fileno(), 0, space.f_bavail * space.f_frsize - space.f_blocks * space.f_frsize // 20)
+            file.fileno(), 0, space.f_bavail * space.f_frsize - space.f_blocks * space.f_frsize // 12)
     yield
     path.unlink()
 

@@ -266,8 +266,14 @@ final class NodeShell: @unchecked Sendable {
             wake(effects.wakes, except: nil)
             for (directory, error) in effects.failures { directoryFailed(directory, error) }
             complete(job.ticket, result)
+            requestSpaceCheck()
             requestMoves()
         }
+    }
+
+    /// Requests the task that watches full directories, because background work may have found one.
+    private func requestSpaceCheck() {
+        if !view.directories.space.fullDirectories.isEmpty { maintenance.request(.diskSpace) }
     }
 
     /// Requests the task that advances replica moves between log directories, if it has work.
@@ -318,18 +324,20 @@ final class NodeShell: @unchecked Sendable {
         wake(outcome.wakes, except: nil)
         for (directory, error) in outcome.failures { directoryFailed(directory, error) }
         flush(outcome.flushes.map { ($0, .required) })
+        requestSpaceCheck()
         if !outcome.wakes.isEmpty || !outcome.flushes.isEmpty || !outcome.deletions.isEmpty {
             maintenance.request(.afterLogChange)
         }
         let isIdle =
             outcome.deletions.isEmpty && outcome.directories.isEmpty && outcome.moved.isEmpty
-            && outcome.proposals.isEmpty
+            && outcome.proposals.isEmpty && !outcome.affectsSpace
         guard !isIdle else { return }
         onController { controller in
             for cell in outcome.moved { controller.replicaMoved(cell) }
             controller.removeLater(outcome.deletions)
             controller.removeLater(directories: outcome.directories)
             controller.propose(outcome.proposals)
+            if outcome.affectsSpace { controller.spaceChecked() }
         }
     }
 

@@ -188,6 +188,7 @@ struct ProduceHandler {
         let replica = cell.enter()
         defer { cell.leave() }
         guard let epoch = replica.leaderEpoch else { throw .error(replica.unavailableError) }
+        guard loop.hasSpace(batches.byteCount, in: cell, for: .records) else { throw .diskFull }
         if acks == -1, replica.lacksReplicas {
             sometimes(.produceLacksReplicas)
             throw .error(
@@ -234,6 +235,11 @@ struct ProduceHandler {
         }
         switch failure {
         case .error(let error, let message): fail(error, message)
+        case .diskFull:
+            fail(
+                .kafkaStorageError,
+                "the disk of \(cell.topicPartition) on broker \(loop.view.settings.nodeID) is full "
+                    + "(martlet.disk.min.free.bytes); writes resume once space is freed")
         case .log(.kafka(let error, let message)): fail(error, message)
         case .log(.invalidRecords(let error, let records)):
             fail(error, "\(records.count) records in the batch failed validation", records)
@@ -290,5 +296,6 @@ struct ProduceHandler {
 /// Why a partition's batches were not appended.
 private enum ProduceFailure: Error {
     case error(KafkaError, String? = nil)
+    case diskFull
     indirect case log(AppendError)
 }

@@ -36,6 +36,8 @@ public final class BrokerLoop {
     var produceQueues = ProduceQueues()
     /// The work that validating produced batches may still take during the current event.
     var validationBudget = ValidationJob.inlineBudget
+    /// The bytes that this loop may append before it consults `DiskSpace` again.
+    var spaceAllowance = 0
     var markerOutbox = MarkerOutbox()
     var sharePersister = SharePersister()
     let fetchers = ReplicaFetchers()
@@ -175,6 +177,7 @@ public final class BrokerLoop {
     public func published(_ view: BrokerView) {
         self.view = view
         setOutdated(.isolated, view.settings.isIsolated)
+        view.directories.space.revoke(&spaceAllowance)
         quotas.viewChanged()
         followBlockedMetadata()
         emit(.wake(fetchSessions.viewChanged()))

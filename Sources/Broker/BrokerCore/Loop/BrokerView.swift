@@ -263,6 +263,8 @@ public protocol DirectoryAccess: AnyObject, Sendable {
     func forget(_ names: Set<TopicPartition>, in directory: String) throws(FileError)
     /// The replica moves between log directories.
     var moves: ReplicaMoves { get }
+    /// The free space of the directories.
+    var space: DiskSpace { get }
     /// Transfers a replica's cleaner checkpoint, and its share of the partition count, from the log
     /// directory `source` to `target`.
     func recordMove(_ partition: TopicPartition, from source: String, to target: String)

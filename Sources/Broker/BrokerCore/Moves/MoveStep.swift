@@ -72,6 +72,13 @@ struct MoveStep {
 
     private func copy() throws(Stop) -> Int? {
         let action = try locked { replica throws(LogMoveError) in try move.log.next(replica.log) }
+        let space = view.directories.space
+        guard action.bytes == 0 || space.permits(action.bytes, in: move.target, for: .move) else {
+            throw .target(
+                FileError(
+                    operation: "write", path: move.target, code: 28,
+                    message: "the copy would fill the disk (martlet.disk.min.free.bytes)"))
+        }
         switch action {
         case .truncate(let end), .restart(let end): try lowerRecoveryPoint(to: end)
         default: break

@@ -45,6 +45,7 @@ public final class NodeController {
     let logReporter: LogReporter
 
     private var counts = ControllerCounts()
+    private var fullDirectories: [String] = []
     /// When `sendDueRequest` last ran, in monotonic ms.
     private var lastRequestCheck = Int64.min
 
@@ -349,6 +350,20 @@ public final class NodeController {
     /// Replaces a damaged segment or snapshot of the metadata log.
     public func metadataDamaged(path: String, reason: String) {
         quorum.noteDamage(in: path, reason)
+        runUntilIdle()
+    }
+
+    /// Reacts to a check that found a directory full, or no longer full.
+    public func spaceChecked() {
+        removals.removeDueFiles()
+        let full = directories.space.fullDirectories
+        guard exchange(&fullDirectories, with: full) != full else { return }
+        for path in directories.all.map(\.path) {
+            context.wake(
+                environment.withdrawals.set(.diskFull, isOn: full.contains(path), in: path))
+        }
+        // A new view revokes the allowances of the event loops.
+        logs.publish()
         runUntilIdle()
     }
 

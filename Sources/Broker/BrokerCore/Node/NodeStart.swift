@@ -73,6 +73,8 @@ public enum NodeStart {
             directories: options.logDirectories, metadataDirectory: options.metadataDirectory,
             from: fileSystem)
         try ensemble.verify(nodeID: options.nodeID)
+        let space = DiskSpace(
+            (directories.online + (metadata?.online ?? [])).map(\.path), environment)
         if ensemble.clusterID == nil {
             guard options.isAlone else {
                 throw NodeError(
@@ -93,7 +95,7 @@ public enum NodeStart {
             environment.report(.directory(.offlineAtStart(path, reason: reason)))
         }
         let shared = NodeDirectories(
-            directories, metadata: metadata, fileSystem: fileSystem,
+            directories, metadata: metadata, fileSystem: fileSystem, space: space,
             random: SplitMix64(seed: random.next()), makeLock: environment.makeLock)
         return (shared, ensemble, replays)
     }

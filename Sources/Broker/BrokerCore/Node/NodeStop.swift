@@ -23,9 +23,9 @@ struct NodeStop {
         var failed: Set<String> = []
         recordFailures(of: maintenance.flushAll(), in: &failed)
         closeLogs(&failed)
-        recordFailures(of: maintenance.checkpoint(.recoveryPoint), in: &failed)
-        recordFailures(of: maintenance.checkpoint(.highWatermark), in: &failed)
-        recordFailures(of: maintenance.checkpoint(.logStartOffset), in: &failed)
+        for kind in [OffsetCheckpoint.Kind.recoveryPoint, .highWatermark, .logStartOffset] {
+            recordFailures(of: maintenance.checkpoint(kind, isFinal: true), in: &failed)
+        }
         do throws(LogError) {
             try quorum.close()
         } catch {

@@ -14,6 +14,9 @@ struct FetchedPartition {
     var isRequested: Bool { fetchedBy != nil }
     /// The number of consecutive errors.
     var failures = 0
+    /// Whether the last records did not fit on the disk. The partition is then fetched only to
+    /// follow the leader's log start offset.
+    var lacksSpace = false
     /// Until when an empty replica tries to skip the uploaded records (monotonic ns); `nil` before
     /// its first attempt.
     var skipDeadline: Int64?

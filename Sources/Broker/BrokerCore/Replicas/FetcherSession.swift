@@ -22,6 +22,8 @@ struct FetcherSession {
         let key: ReplicaKey
         let epoch: LeaderEpoch
         let position: PartitionReplica.FetchPosition
+        /// Whether to request as few records as possible.
+        var isProbe = false
     }
 
     /// Whether the next request names every partition.
@@ -65,7 +67,7 @@ struct FetcherSession {
                 fetchOffset: item.position.offset.rawValue,
                 lastFetchedEpoch: item.position.lastEpoch.rawValue,
                 logStartOffset: item.position.logStartOffset.rawValue,
-                partitionMaxBytes: settings.fetchMaxBytes)
+                partitionMaxBytes: item.isProbe ? 1 : settings.fetchMaxBytes)
             if request.topics.last?.topicID == item.key.topicID {
                 request.topics[request.topics.count - 1].partitions.append(partition)
             } else {

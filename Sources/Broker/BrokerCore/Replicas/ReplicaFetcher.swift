@@ -55,6 +55,9 @@ final class ReplicaFetcher: Resumable {
     /// local log instead, in ms.
     private static let skipTimeoutMs: Int64 = 5000
 
+    /// The interval at which a partition that lacks disk space is fetched, in ms.
+    private static let noSpacePauseMs: Int64 = 1000
+
     init(_ id: FetcherID) { self.id = id }
 
     /// The largest lag of any partition, in committed records.
@@ -219,7 +222,10 @@ final class ReplicaFetcher: Resumable {
                 gone.append(key)
                 continue
             }
-            items.append(.init(key: key, epoch: partition.epoch, position: position))
+            items.append(
+                .init(
+                    key: key, epoch: partition.epoch, position: position,
+                    isProbe: partition.lacksSpace))
             partitions[key]?.fetchedBy = requests
         }
         guard !items.isEmpty || partitions.values.contains(where: \.isRequested) else {
@@ -370,16 +376,26 @@ final class ReplicaFetcher: Resumable {
                 partition.skipDeadline ?? now.deadline(afterMs: Self.skipTimeoutMs)
             return rebuild(key, .empty, on: loop)
         }
+        let records = if case .inFrame(let range) = data.records { range } else { 0..<0 }
+        let fits =
+            records.isEmpty && !partition.lacksSpace
+            || loop.hasSpace(toReplicate: records.count, in: partition.cell)
+        if partition.lacksSpace == fits { partitions[key]?.lacksSpace = !fits }
         let reached: PartitionReplica.FetchPosition
         do {
-            reached = try append(data, body, to: partition, at: position, on: loop)
+            reached = try append(
+                data, body.extracting(fits ? records : 0..<0), to: partition, at: position, on: loop
+            )
         } catch {
             return pause(key, because: error.description, now: now, on: loop)
         }
         partitions[key]?.failures = 0
         let lag = data.highWatermark - reached.offset.rawValue
         if lag > 0 || !lags.isEmpty { lags[key] = lag > 0 ? lag : nil }
-        guard reached != position else { return }
+        guard fits else {
+            return backOff(key, until: now.deadline(afterMs: Self.noSpacePauseMs), on: loop)
+        }
+        guard reached != position || partition.lacksSpace else { return }
         if let pauseMs = partition.throttle(data, at: reached, now: now, on: loop) {
             backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
         } else {
@@ -389,7 +405,7 @@ final class ReplicaFetcher: Resumable {
 
     /// Appends the records and applies the leader's high watermark. Returns the new position.
     private func append(
-        _ data: FetchResponse.PartitionData, _ body: RawSpan, to partition: FetchedPartition,
+        _ data: FetchResponse.PartitionData, _ records: RawSpan, to partition: FetchedPartition,
         at position: PartitionReplica.FetchPosition, on loop: BrokerLoop
     ) throws(NodeError) -> PartitionReplica.FetchPosition {
         let replica = partition.cell.enter()
@@ -401,9 +417,9 @@ final class ReplicaFetcher: Resumable {
             throw NodeError("its role or log has changed")
         }
         do {
-            if case .inFrame(let range) = data.records, !range.isEmpty {
-                try replica.appendAsFollower(body.extracting(range), epoch: partition.epoch)
-                loop.traffic.countReplicated(bytes: range.count)
+            if !records.isEmpty {
+                try replica.appendAsFollower(records, epoch: partition.epoch)
+                loop.traffic.countReplicated(bytes: records.byteCount)
             }
             var wakes = try replica.learn(
                 highWatermark: Offset(data.highWatermark),

@@ -4,6 +4,7 @@ public enum DirectoryEvent: Sendable {
     case offlineAtStart(String, reason: String)
     case notClosed(String, reason: String)
     case fileDamaged(String)
+    case space(SpaceEvent)
     /// A file could not be opened for lack of a file descriptor; the operation is retried.
     case outOfDescriptors(reason: String)
     /// A replica's log ends below its checkpointed high watermark. `end` is `nil` if its directory
@@ -21,7 +22,8 @@ public enum DirectoryEvent: Sendable {
                 "directory-failed", .storage, .error,
                 "log directory \(path) failed and was taken offline: \(reason). Leadership moves "
                     + "to other replicas where they exist; restart the node after repairing or "
-                    + "replacing the disk", [("directory", path), ("reason", reason)])
+                    + "replacing the disk or, if it is full, freeing space",
+                [("directory", path), ("reason", reason)])
         case .offlineAtStart(let path, let reason):
             EventMessage(
                 "directory-offline", .storage, .error,
@@ -53,6 +55,7 @@ public enum DirectoryEvent: Sendable {
                 "kept the set-aside records of a moved replica in \(path); inspect and remove them "
                     + "with martlet set-aside", [("path", path)]
             ).unlimited
+        case .space(let event): event.message
         case .fileDamaged(let text): EventMessage("file-damaged", .storage, .warn, text)
         case .outOfDescriptors(let reason):
             EventMessage(

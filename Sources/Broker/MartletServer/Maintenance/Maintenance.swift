@@ -89,6 +89,12 @@ final class Maintenance: Sendable {
             Job(task: .cleaning, delay: cleaning, period: nil) { [self] in
                 .after(max(cleaning, cleaners.startRounds()))
             },
+            onRequest(.diskSpace, .seconds(1)) { [self] in
+                .blocking { [self] in
+                    shell.carryOut(current.checkSpace(now: clock.now))
+                    return !shell.view.directories.space.fullDirectories.isEmpty
+                }
+            },
             onRequest(.closedSegments, intervals.closedSegments) { [self] in
                 guard current.leavesSegmentsUnsynced else { return .done }
                 return once { $0.flushClosedSegments() }

@@ -32,9 +32,13 @@ struct MaintenanceTasks: OptionSet, Hashable, Sendable {
     static let retention = Self(rawValue: 1 << 12)
     /// Verifies the next part of the logs.
     static let scrubbing = Self(rawValue: 1 << 13)
+    /// Measures the free disk space.
+    static let diskSpace = Self(rawValue: 1 << 17)
 
     /// The tasks that may have work after a log has changed.
-    static let afterLogChange: Self = [.groupLag, .closedSegments, .highWatermarks, .heap]
+    static let afterLogChange: Self = [
+        .groupLag, .closedSegments, .highWatermarks, .diskSpace, .heap,
+    ]
     /// The tasks that may have work after a new view has been published.
     static let afterView: Self = [.afterLogChange, .views, .certificates, .cleaning, .scrubbing]
 }

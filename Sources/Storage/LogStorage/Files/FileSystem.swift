@@ -19,6 +19,8 @@ public struct FileError: Error, Sendable, Equatable {
     public var isNotFound: Bool { code == 2 }
     /// Whether the disk or the quota is full (ENOSPC, EDQUOT).
     public var isDiskFull: Bool { code == 28 || code == 122 }
+    /// Whether the call lacked space and was not a sync, whose failure may lose earlier writes.
+    package var isWriteWithoutSpace: Bool { isDiskFull && !operation.hasPrefix("sync") }
     /// Whether the process or the system has no free file descriptor (EMFILE, ENFILE). The disk is
     /// healthy, and the call can be retried.
     public var isOutOfDescriptors: Bool { code == 24 || code == 23 }

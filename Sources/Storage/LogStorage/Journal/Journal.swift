@@ -132,7 +132,7 @@ package final class Journal {
             return try file?.append(frame, mayGrow: mayGrow) ?? false
         } catch {
             if error.isOutOfDescriptors { return false }
-            guard error.isDiskFull, !error.operation.hasPrefix("sync") else { throw error }
+            guard error.isWriteWithoutSpace else { throw error }
             return false
         }
     }

@@ -49,6 +49,14 @@ public struct PendingDeletions: Sendable {
         return failure
     }
 
+    /// Makes the items in `directory` due at `now`.
+    package mutating func expedite(in directory: String, now: Int64) {
+        for index in items.indices where items[index].path.utf8.starts(with: "\(directory)/".utf8) {
+            items[index].due = min(items[index].due, now)
+        }
+        items.sort { $0.due < $1.due }
+    }
+
     /// Dequeues the items that are due by `now`, so that a thread can delete them without the
     /// owner's lock.
     public mutating func takeDue(_ now: Int64) -> PendingDeletions {

@@ -129,10 +129,13 @@ final class ReplicaDirectory: DirectoryAccess, @unchecked Sendable {
     private let fileSystem: MemoryFileSystem
     private(set) var checkpoints = 0
     let moves: ReplicaMoves
+    let space: DiskSpace
 
     init(_ table: PartitionTable, _ fileSystem: MemoryFileSystem) {
         self.table = table
         self.fileSystem = fileSystem
+        space = DiskSpace(
+            [], NodeEnvironment(fileSystem: fileSystem, makeLock: { TestLock() }, report: { _ in }))
         moves = ReplicaMoves(fileSystem: fileSystem, random: SplitMix64(seed: 1)) { TestLock() }
     }
 

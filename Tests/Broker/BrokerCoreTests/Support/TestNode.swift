@@ -357,6 +357,7 @@ final class TestNode {
         controller.removeLater(outcome.deletions)
         controller.removeLater(directories: outcome.directories)
         controller.propose(outcome.proposals)
+        if outcome.affectsSpace { controller.spaceChecked() }
         carryOut(controller.takeEffects())
     }
 

@@ -5,17 +5,17 @@ import LogStorage
 
 /// The node's log directories, shared by the controller and the I/O threads, behind a lock.
 public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
-    // Sendable: `directories`, `metadata`, `topics`, `isComplete`, `cleaned` and `checkpointed` are
-    // accessed only with `lock` held, and `highWatermarks` only with `checkpointLock`.
+    // Sendable: the variables are accessed only with `lock` held.
     private let lock: any PartitionLock
     /// Held while a checkpoint is written, so that the last one written includes the state of all
-    /// earlier ones.
-    private let checkpointLock: any PartitionLock
+    /// earlier ones. Each directory has its own, so that a hung disk does not block the others.
+    private let checkpointLocks: [String: any PartitionLock]
     private var directories: LogDirectories
     /// The metadata log's directory, if it is not one of the log directories.
     private var metadata: LogDirectories?
     private let fileSystem: any FileSystem
     public let moves: ReplicaMoves
+    public let space: DiskSpace
     /// The most recently published partitions of this node, used for the directories' checkpoints.
     private var topics: [KafkaUUID: TopicCells] = [:]
     /// Whether all partitions found on disk at startup have been opened. No checkpoint is written
@@ -32,14 +32,16 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
 
     init(
         _ directories: LogDirectories, metadata: LogDirectories?, fileSystem: any FileSystem,
-        random: SplitMix64, makeLock: () -> any PartitionLock
+        space: DiskSpace, random: SplitMix64, makeLock: () -> any PartitionLock
     ) {
         self.directories = directories
         self.metadata = metadata
+        self.space = space
+        for failed in directories.offline { space.remove(failed.directory) }
         self.fileSystem = fileSystem
         moves = ReplicaMoves(fileSystem: fileSystem, random: random, makeLock: makeLock)
         lock = makeLock()
-        checkpointLock = makeLock()
+        checkpointLocks = directories.all.reduce(into: [:]) { $0[$1.path] = makeLock() }
     }
 
     var online: [LogDirectory] { lock.locked { directories.online } }
@@ -48,15 +50,20 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         lock.locked { directories.directory(at: path)?.isOnline ?? false }
     }
 
+    /// Returns the candidate directories for a new replica, best first, and the full ones last.
     func choices(preferring id: KafkaUUID?) -> [LogDirectory] {
-        lock.locked { directories.choices(preferring: id) }
+        let (all, full) = (
+            lock.locked { directories.choices(preferring: id) }, space.fullDirectories
+        )
+        return all.filter { !full.contains($0.path) } + all.filter { full.contains($0.path) }
     }
     func countPartitions(_ change: Int, in path: String) {
         lock.locked { directories.countPartitions(change, in: path) }
     }
     func cordon(_ paths: Set<String>) { lock.locked { directories.cordon(paths) } }
     func fail(_ path: String, reason: String) -> Bool {
-        lock.locked { directories.fail(path, reason: reason) }
+        space.remove(path)
+        return lock.locked { directories.fail(path, reason: reason) }
     }
     func releaseLocks() {
         lock.locked {
@@ -130,8 +137,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     public func checkpoint(
         _ kind: OffsetCheckpoint.Kind, of directory: String
     ) throws(FileError) {
-        checkpointLock.enter()
-        defer { checkpointLock.leave() }
+        checkpointLocks[directory]?.enter()
+        defer { checkpointLocks[directory]?.leave() }
         guard lock.locked({ isComplete }) else { return }
         var entries = moves.offsets(kind, in: directory).map { ($0.key, $0.value) }
         for cell in cells(in: directory) {
@@ -139,20 +146,21 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
             if let recorded { entries.append((cell.topicPartition, recorded)) }
         }
         let file = OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem)
-        if kind == .highWatermark, let written = highWatermarks.removeValue(forKey: directory),
+        if kind == .highWatermark,
+            let written = lock.locked({ highWatermarks.removeValue(forKey: directory) }),
             // The order depends on hashing, but rarely changes.
             written.elementsEqual(entries, by: ==)
                 || Dictionary(written, uniquingKeysWith: { $1 })
                     == Dictionary(entries, uniquingKeysWith: { $1 }),
             try fileSystem.status(file.path) != nil
         {
-            highWatermarks[directory] = entries
+            lock.locked { highWatermarks[directory] = entries }
             return
         }
         let offsets = Dictionary(entries) { $1 }
         recordCheckpoint(Set(offsets.keys), in: directory)
         try file.write(offsets)
-        if kind == .highWatermark { highWatermarks[directory] = entries }
+        if kind == .highWatermark { lock.locked { highWatermarks[directory] = entries } }
     }
 
     /// Records partitions that may appear in the directory's checkpoints from now on.
@@ -163,12 +171,12 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     public func forget(
         _ names: Set<TopicPartition>, in directory: String
     ) throws(FileError) {
-        checkpointLock.enter()
-        defer { checkpointLock.leave() }
+        checkpointLocks[directory]?.enter()
+        defer { checkpointLocks[directory]?.leave() }
         let isNamed = lock.locked { !(checkpointed[directory]?.isDisjoint(with: names) ?? true) }
         guard isNamed else { return }
         sometimes(.checkpointForgets)
-        highWatermarks[directory] = nil
+        lock.locked { highWatermarks[directory] = nil }
         for kind in OffsetCheckpoint.Kind.allCases {
             try OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem).remove(names)
         }

@@ -205,9 +205,13 @@ final class ReplicaRemovals {
         pendingDeletions.add(path, due: due, isDirectory: isDirectory)
     }
 
-    /// Starts a job that deletes the files whose delay has passed.
+    /// Starts a job that deletes the files whose delay has passed, or whose directory is full.
     func removeDueFiles() {
-        let due = pendingDeletions.takeDue(context.clock().wallMs)
+        let now = context.clock().wallMs
+        for path in context.directories.space.fullDirectories {
+            pendingDeletions.expedite(in: path, now: now)
+        }
+        let due = pendingDeletions.takeDue(now)
         if !due.isEmpty { context.runInBackground(.removals(due)) }
     }
 

@@ -20,6 +20,8 @@ public final class NodeCleaner: @unchecked Sendable {
     private var schedule = CleaningSchedule()
     /// The number of repairs that each uncleanable log had when its cleaning started.
     private var repairCounts: [TopicPartition: Int] = [:]
+    /// When each log last lacked the space for a compaction, in milliseconds since 1970.
+    private var postponed: [TopicPartition: Int64] = [:]
     private var random: SplitMix64
     /// The cleaner's metrics. Read them only between rounds.
     public private(set) var report = CleanerReport()
@@ -27,6 +29,9 @@ public final class NodeCleaner: @unchecked Sendable {
     /// The maximum number of logs compacted per directory in one round; the rest wait for the next
     /// round.
     static let logsPerRound = 64
+    /// How long a log is not compacted after it lacked the space, in ms. Each attempt may make its
+    /// directory full for a moment.
+    static let noSpaceBackoffMs: Int64 = 300_000
 
     /// The state of a log cleaner run (round) that is in progress.
     private final class Round {
@@ -122,6 +127,7 @@ public final class NodeCleaner: @unchecked Sendable {
         resumeRepairedLogs(view)
         settings = CleanerSettings(configs, cleaners: share.count)
         report.begin(now: now, uncleanable: uncleanable(view))
+        postponed = postponed.filter { (0..<Self.noSpaceBackoffMs).contains(now - $0.value) }
         current = Round(view, now: now, expiryMs: expiryMs ?? now)
         return true
     }
@@ -179,6 +185,10 @@ public final class NodeCleaner: @unchecked Sendable {
         guard round.count < Self.logsPerRound,
             let (cell, range) = next(of: cells, round.view, round.expiryMs)
         else { return round.leaveDirectory() }
+        guard round.view.directories.space.permits(0, in: directory, for: .rewrite) else {
+            schedule.finish(cell.topicPartition)
+            return postpone(cell, round)
+        }
         // Advance the recovery point so that recovery need not read compacted data, although it
         // could. A log may have advanced since the previous log was compacted.
         if round.count == 0 || !PlantedBug.unexplainedGap.isPlanted {
@@ -244,6 +254,12 @@ public final class NodeCleaner: @unchecked Sendable {
         switch try cleaning.work.step() {
         case .again(let bytes):
             pace(bytes)
+            // The next step may write as much as this one has processed.
+            let directory = cleaning.cell.logDirectory
+            guard round.view.directories.space.permits(bytes, in: directory, for: .rewrite) else {
+                postpone(cleaning.cell, round)
+                throw .superseded
+            }
             return nil
         case .needsLock:
             outcome.wakes += try cleaning.cell.announceSwap(
@@ -256,6 +272,13 @@ public final class NodeCleaner: @unchecked Sendable {
             return nil
         case .done(let result): return result.endOffset
         }
+    }
+
+    private func postpone(_ cell: PartitionCell, _ round: Round) {
+        postponed[cell.topicPartition] = round.now
+        let reason =
+            "\(cell.logDirectory) lacks the space for a copy of a segment; free up disk space"
+        environment.report(.log(.compactionFailed(cell.topicPartition, reason: reason)))
     }
 
     private func failed(
@@ -295,6 +318,7 @@ public final class NodeCleaner: @unchecked Sendable {
     ) -> (PartitionCell, CleanableRange)? {
         var candidates: [CleaningSchedule.Candidate] = []
         for cell in cells where schedule.isIdle(cell.topicPartition) {
+            guard postponed[cell.topicPartition] == nil else { continue }
             do throws(LogError) {
                 let candidate = try cell.lookUp {
                     replica throws(LogError) -> CleaningSchedule.Candidate? in

@@ -32,6 +32,8 @@ public struct NodeMaintenance: Sendable {
         public var flushes: [PartitionCell] = []
         /// Replicas that have moved to another log directory.
         public var moved: [PartitionCell] = []
+        /// Whether the caller must call `NodeController.spaceChecked`, after `removeLater`.
+        public var affectsSpace = false
 
         public init() {}
     }
@@ -39,13 +41,21 @@ public struct NodeMaintenance: Sendable {
     /// Writes one of the checkpoints of every directory: high watermarks
     /// (`replica.high.watermark.checkpoint.interval.ms`), recovery points, below which recovery
     /// need not look (`log.flush.offset.checkpoint.interval.ms`), or log start offsets.
-    public func checkpoint(_ kind: OffsetCheckpoint.Kind) -> Outcome {
+    ///
+    /// - Parameter isFinal: whether the node is stopping. Otherwise a checkpoint that finds no
+    ///   space is left to the next round, because the previous one is still valid.
+    public func checkpoint(_ kind: OffsetCheckpoint.Kind, isFinal: Bool = false) -> Outcome {
         var outcome = kind == .logStartOffset ? flushManifests() : Outcome()
         for status in view.directories.statuses() where status.error == .none {
             do throws(FileError) {
                 try view.directories.checkpoint(kind, of: status.path)
             } catch {
-                outcome.failures.append((status.path, error))
+                if error.isWriteWithoutSpace, !isFinal {
+                    environment.report(
+                        .directory(.space(.checkpointSkipped(reason: error.description))))
+                } else {
+                    outcome.failures.append((status.path, error))
+                }
             }
         }
         return outcome
@@ -54,10 +64,26 @@ public struct NodeMaintenance: Sendable {
     /// Deletes the segments that are past retention (`log.retention.check.interval.ms`) and expires
     /// idle producers (`producer.id.expiration.ms`).
     public func applyRetention(now: ClockReading) -> Outcome {
+        applyRetention(to: view.allCells, now: now)
+    }
+
+    /// Updates which directories are full, and applies retention to those. It is due within a
+    /// second after an append, and every second while a directory is full.
+    public func checkSpace(now: ClockReading) -> Outcome {
+        let hasChanged = view.directories.space.check(now: now, environment)
+        let full = view.directories.space.fullDirectories
+        guard hasChanged || !full.isEmpty else { return Outcome() }
+        let cells = view.allCells.filter { full.contains($0.logDirectory) }
+        var outcome = applyRetention(to: cells, now: now)
+        outcome.affectsSpace = true
+        return outcome
+    }
+
+    private func applyRetention(to cells: [PartitionCell], now: ClockReading) -> Outcome {
         var outcome = Outcome()
         let own = view.expiryClock?.time(now, affectsPeers: false) ?? now.wallMs
         let shared = view.expiryClock?.time(now, affectsPeers: true) ?? own
-        for cell in view.allCells {
+        for cell in cells {
             let isFollowed = cell.locked { $0.leaderEpoch != nil && $0.replicas.count > 1 }
             applyRetention(to: cell, now: isFollowed ? shared : own, &outcome)
         }

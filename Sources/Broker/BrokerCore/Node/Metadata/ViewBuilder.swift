@@ -132,6 +132,7 @@ final class ViewBuilder {
 
     private func makeSettings(_ brokerEpoch: Int64) -> BrokerSettings {
         let configs = metadata.controller.brokerConfigs
+        context.directories.space.configure(minFreeBytes: configs.number(.martletDiskMinFreeBytes))
         func number(_ key: ConfigKey<Int64>) -> Int32 { Int32(clamping: configs.number(key)) }
         var settings = BrokerSettings(
             nodeID: context.options.nodeID, clusterID: metadata.controller.settings.clusterID,

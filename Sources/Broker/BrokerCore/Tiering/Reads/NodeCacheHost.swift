@@ -65,7 +65,7 @@ final class NodeCacheHost: CacheHost {
 
     func spaceProbe() -> @Sendable () -> Int64? {
         let file = latestFile
-        return { file.parent.flatMap { file.fileSystem.space(of: $0)?.usable } }
+        return { file.parent.flatMap { file.logDirectories.space.spareBytes(at: $0) } }
     }
 
     private var latestFile: CacheFile {
