@@ -290,6 +290,7 @@ def test_brokers_show_disks_and_take_settings(user, admin, tmp_path):
     expect(page.get_by_role("table", name="Brokers")).to_contain_text("free")
     expect(page.get_by_role("table", name="Metadata quorum")).to_contain_text("leader")
     expect(page.get_by_text("No reassignments in progress")).to_be_visible()
+    expect(page.get_by_text("No damage is known.")).to_be_visible()
     page.get_by_role("link", name="Cluster-wide configuration").click()
     page.get_by_role("heading", level=1, name="All brokers").wait_for()
     page = user.open("brokers/1", "Broker 1")

@@ -9,11 +9,12 @@ import { rebalance, rebalanceProgress } from './rebalance.js';
 import { at } from './router.js';
 import { bytes, count, counted, duration, unknown } from './format.js';
 
-/** Brokers and their disks, moves under way, and the metadata quorum. */
+/** Brokers and their disks, reassignments, repairs, and the metadata quorum. */
 export async function brokers(page) {
     page.title('Brokers');
     const nodes = h('section', null, loading('brokers'));
     const quorum = h('section', null, loading('the quorum'));
+    const repairs = h('section', null, loading('repairs'));
     const moves = list(page, {
         name: 'reassignments',
         find: 'Search topics',
@@ -77,13 +78,21 @@ export async function brokers(page) {
         h('h2', null, 'Reassignments'),
         run.element,
         moves.element,
+        h('h2', null, 'Damage and repairs'),
+        repairs,
         h('h2', null, 'Metadata quorum'),
         quorum,
     );
     const brokerPages = paged('brokers', brokerText, nodeTable);
     const quorumPages = paged('nodes', (row) => `${row.id} ${row.role}`, quorumTable);
     const hint = h('p', { class: 'hint' });
+    const repairPages = paged('repairs', (row) => `${row.topic} ${row.state}`, repairTable);
+    const scrubHint = h('p', { class: 'hint' });
     const refresh = () => {
+        part(page, repairs, ['repairs'], (found) => {
+            scrubHint.textContent = scrubText(found);
+            return [repairPages.show(found.rows), scrubHint];
+        });
         part(page, nodes, ['brokers'], ({ rows }) => [brokerPages.show(rows)]);
         part(page, quorum, ['quorum'], ({ rows, epoch }) => {
             hint.textContent = `Epoch ${epoch}, ${counted(rows.length, 'node')}.`;
@@ -190,6 +199,65 @@ function disk(row) {
         row.total !== null && ` ${bytes(row.usable)} free `,
         h('code', { class: 'rank2' }, row.path),
         row.isCordoned && h('span', { class: 'badge warn' }, 'cordoned'),
+    );
+}
+
+/** Summarizes the scrubbers, which determine how much the list of damage covers. */
+function scrubText({ scrubbers, unknown: silent }) {
+    if (!scrubbers.length) return 'No broker of this cluster verifies its logs.';
+    const running = scrubbers.filter((row) => row.remaining !== null);
+    const remaining = running.reduce((sum, row) => sum + row.remaining, 0);
+    const oldest = Math.min(...scrubbers.map((row) => row.verified ?? 0));
+    return [
+        oldest
+            ? `Last verified ${duration(Math.max(0, Date.now() - oldest))} ago.`
+            : 'Not all logs have been verified yet.',
+        running.length &&
+            `Scrubbing on ${counted(running.length, 'broker')}, ${bytes(remaining)} remaining.`,
+        silent.length && `No status from ${counted(silent.length, 'broker')}.`,
+    ]
+        .filter(Boolean)
+        .join(' ');
+}
+
+function repairTable(rows) {
+    if (!rows.length) return h('p', null, 'No damage is known.');
+    return h(
+        'div',
+        { class: 'result' },
+        h(
+            'table',
+            { class: 'plain', 'aria-label': 'Damage and repairs' },
+            head([['Partition'], ['Broker'], ['Offsets', 'rank2'], ['Repair']]),
+            h('tbody', null, rows.map(repairRow)),
+        ),
+    );
+}
+
+function repairRow(row) {
+    const name = `${row.topic} ${row.partition}`;
+    const isBlocked = row.state === 'blocked';
+    return h(
+        'tr',
+        null,
+        h('th', { scope: 'row' }, h('a', { href: at('topics', row.topic, 'partitions') }, name)),
+        h('td', null, row.broker),
+        h('td', { class: 'rank2' }, row.offsets || `segment ${row.segment}`),
+        h(
+            'td',
+            { class: 'repair' },
+            h('span', { class: isBlocked ? 'badge bad' : 'badge warn' }, row.state),
+            !isBlocked && [
+                h('progress', {
+                    max: row.bytesTotal || 1,
+                    value: row.bytesDone,
+                    'aria-label': `Repair of ${name} on broker ${row.broker}`,
+                }),
+                ` ${bytes(row.bytesDone)} of ${bytes(row.bytesTotal)}`,
+            ],
+            [row.reason, row.obstacle].map((text) => text && h('p', { class: 'hint' }, text)),
+            isBlocked && h('p', null, 'Next step: ', h('code', null, command('scrub status'))),
+        ),
     );
 }
 

@@ -9,6 +9,7 @@ extension ConsoleAPI {
     func addBrokerRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "brokers") { _ in try await brokers() }
         api.json(.get, "quorum") { _ in try await quorum() }
+        api.json(.get, "repairs") { _ in try await repairs() }
         api.json(.get, "reassignments") { try await reassignments($0) }
         api.json(.post, "reassignments") { try await reassign($0.body) }
         api.json(.post, "elections") { try await elect($0.body) }
@@ -71,6 +72,26 @@ extension ConsoleAPI {
         return .object([
             "epoch": .integer(quorum.leaderEpoch),
             "rows": .array(rows(quorum.voters, "voter") + rows(quorum.observers, "observer")),
+        ])
+    }
+
+    /// Lists the damaged segments with the progress of their repairs, and each broker's scrubber.
+    private func repairs() async throws -> JSONValue {
+        let nodes = try await snapshots.current().cluster.nodes
+        let found = await admin.scrubStatus(of: nodes.filter { !$0.isFenced }.map(\.id))
+        if found.statuses.isEmpty, let error = found.errors.values.first { throw error }
+        let statuses = found.statuses.sorted { $0.key < $1.key }
+        let scrubbers = statuses.map { broker, status -> JSONValue in
+            .object([
+                "broker": .integer(broker.rawValue), "verified": .integer(status.verifiedMs),
+                "remaining": .integer(status.remainingBytes),
+            ])
+        }
+        let rows = statuses.flatMap { broker, status in status.damage.map { $0.json(on: broker) } }
+        let unknown = nodes.map(\.id).filter { found.statuses[$0] == nil }
+        return .object([
+            "rows": .array(rows), "scrubbers": .array(scrubbers),
+            "unknown": .array(unknown.map { .integer($0.rawValue) }),
         ])
     }
 
