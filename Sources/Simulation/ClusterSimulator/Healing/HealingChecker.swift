@@ -78,7 +78,7 @@ final class HealingChecker: DamageRules {
         if world.scheduler.now < verifiedAt { return "a node still reports damage" }
         var copies: [Int64: ArraySlice<UInt8>] = [:]
         for node in brokers {
-            if replica(on: node)?.locked({ $0.log.knownDamage.isEmpty }) != true {
+            if replica(on: node)?.locked({ $0.log.hasDamage }) != false {
                 return "the replica on \(node.name) is not repaired"
             }
             let files = files(on: node)

@@ -20,6 +20,7 @@ final class NodePeers {
         self.answered = answered
         var settings = PeerSettings()
         settings.clientID = "broker-\(node.id)"
+        settings.clusterID = node.process?.view.settings.clusterID
         core = PeerConnections(
             settings: settings, random: SplitMix64(seed: node.world.random.next()))
     }

@@ -147,6 +147,7 @@ final class NodeProcess {
         carryOut(controller.takeEffects())
         for index in loops.indices { settle(index) }
         startMaintenance()
+        scrub(with: NodeScrubber(environment: environment, now: node.now))
     }
 
     private func after(us: ClosedRange<Int64>, _ action: @escaping () -> Void) {
@@ -419,6 +420,7 @@ final class NodeProcess {
         every(ms: 2300) { [self] round in betweenFlushes { round.checkpoint(.logStartOffset) } }
         let node = self.node
         every(ms: 1000) { [self] round in betweenFlushes { round.flushClosedSegments() } }
+        every(ms: 1000) { [self] round in betweenFlushes { round.checkSpace(now: node.now) } }
         let isBrief = world.options.damage != nil || world.options.healing != nil
         let retentionMs = isBrief ? DamagePlan.retentionCheckMs : 3100
         every(ms: tiering == nil ? retentionMs : TierPlan.retentionCheckMs) { [self] round in
@@ -459,6 +461,21 @@ final class NodeProcess {
         }
     }
 
+    /// Runs the scrubber a few steps at a time, interleaved with other work.
+    private func scrub(with scrubber: NodeScrubber) {
+        let waitMs = blockedTasks == nil ? min(scrubber.waitMs(view, now: node.now), 1000) : 1000
+        after(us: waitMs * 1000...waitMs * 1000 + 5000) { [self] in
+            for _ in 0...world.draw(0...7)
+            where blockedTasks == nil && scrubber.waitMs(view, now: node.now) == 0 {
+                node.run(generation) { [self] in
+                    let outcome = scrubber.step(view, now: node.now) { runController($0) }
+                    wake(outcome.wakes, except: nil)
+                }
+            }
+            scrub(with: scrubber)
+        }
+    }
+
     /// Whether any replica is moving to another log directory.
     var isMoving: Bool { mover.hasWork(view) }
 
@@ -492,6 +509,7 @@ final class NodeProcess {
             for cell in outcome.moved { controller.replicaMoved(cell) }
             controller.removeLater(outcome.deletions)
             controller.removeLater(directories: outcome.directories)
+            if outcome.affectsSpace { controller.spaceChecked() }
             controller.propose(outcome.proposals)
             controller.removeDueFiles()
         }
