@@ -156,13 +156,7 @@ struct LogComparison {
             first.isr = [leader]
         }
         if eligible != partition.eligibleLeaderReplicas { first.eligibleLeaderReplicas = eligible }
-        var corrected = partition
-        do throws(ReplayError) {
-            try corrected.apply(first)
-        } catch {
-            preconditionFailure("cannot apply a change of the ISR or ELR: \(error)")
-        }
-        var change = rules.changes(in: topic)(corrected)
+        var change = rules.changes(in: topic)(partition.applying(first))
         change.election = .compared(leader, isUnclean: !isProven && partition.isr != [leader])
         return [first.changesNothing ? nil : first, change.record()].compactMap { record in
             record.map { .partitionChangeRecord($0) }

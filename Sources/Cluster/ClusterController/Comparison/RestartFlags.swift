@@ -76,7 +76,7 @@ extension Controller {
         guard let previous = image.brokers[id] else { return [.crashed, .unchecked, .doubtful] }
         let lacksDirectory = held.contains {
             guard let directory = $0.directory(of: id) else { return false }
-            return !DirectoryID.isReserved(directory) && !request.logDirs.contains(directory)
+            return directory != DirectoryID.unassigned && !request.logDirs.contains(directory)
         }
         var flags = previous.restart.union(.unchecked)
         if !isClean || lacksDirectory { flags.insert(.crashed) }

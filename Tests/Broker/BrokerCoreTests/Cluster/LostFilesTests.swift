@@ -47,7 +47,8 @@ import Testing
             (request.electionType, request.topicPartitions) = (1, nil)
             _ = try cluster.ask(1, request)
         } else {
-            // Without an eligible replica, the last known leader is elected.
+            // Both replicas have lost the record, so neither is proven complete.
+            try cluster.disks[3]?.removeTree("/data/t-0")
             try cluster.disks[3]?.remove("/data/.kafka_cleanshutdown")
             try cluster.start(3)
         }

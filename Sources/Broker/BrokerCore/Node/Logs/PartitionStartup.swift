@@ -79,7 +79,10 @@ final class PartitionStartup {
 
     private func recordIfIntact(_ log: PartitionLog, _ plan: PlannedOpen) {
         let name = log.topicPartition
-        guard plan.topic[name.partition]?.isReplicated == true, log.setAside == nil,
+        guard plan.topic[name.partition]?.isReplicated == true else { return }
+        // A follower's high watermark lags, but a clean shutdown records the exact log end.
+        if log.logEndOffset < plan.load.recoveryPoint { hasLostRecords = true }
+        guard log.setAside == nil,
             log.logEndOffset >= max(plan.load.highWatermark, plan.load.recoveryPoint),
             !replaced.contains(name)
         else { return }
