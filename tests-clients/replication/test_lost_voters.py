@@ -1,4 +1,4 @@
-"""Two of three voters lose their disks, and the manual's procedure recovers the quorum."""
+"""Two of three voters lose their disks, and `metadata-quorum recover` brings the quorum back."""
 
 import base64
 import shutil
@@ -6,16 +6,20 @@ import subprocess
 
 import pytest
 
+import quorum_wire
 import readers
 from cluster import Cluster
 from martlet_server import BINARY, wait_for
-
-LOG = "data/__cluster_metadata-0"
 
 
 def produce(cluster: Cluster, value: str) -> None:
     command = [str(BINARY), "console-producer", "--bootstrap-server", cluster.bootstrap]
     subprocess.run([*command, "--topic", "t"], input=value, text=True, check=True, timeout=60)
+
+
+def recover(node, *flags) -> subprocess.CompletedProcess:
+    command = [str(BINARY), "metadata-quorum", "recover", "--config", node.config, *flags]
+    return subprocess.run(command, text=True, capture_output=True, timeout=60, check=False)
 
 
 def format_flags(cluster: Cluster) -> list[str]:
@@ -43,6 +47,7 @@ def test_the_quorum_is_recovered_from_one_log(new_cluster, dynamic):
         node.spawn()
     wait_for(lambda: cluster.brokers() == 1, "the broker")
     produce(cluster, "before")
+    assert "is in use by a running node" in recover(survivor).stderr
     for node in cluster.nodes:
         node.kill()
     for node in lost:
@@ -59,13 +64,52 @@ def test_the_quorum_is_recovered_from_one_log(new_cluster, dynamic):
 
     for node in cluster.nodes:
         node.kill()
-    (survivor.folder / LOG / "quorum-state").unlink()
-    for node in lost:
-        shutil.move(node.folder / LOG, node.folder / "replaced")
-        shutil.copytree(survivor.folder / LOG, node.folder / LOG)
+    for node in [survivor] if dynamic else cluster.nodes:
+        result = recover(node, "--use", survivor.folder / "data")
+        assert result.returncode == 0, result.stderr
     for node in cluster.nodes:
         node.spawn()
     wait_for(lambda: cluster.brokers() == 1, "the broker")
+    produce(cluster, "after")
+    records = readers.with_confluent(cluster.bootstrap, "t", 1, log_level=0)
+    assert [record.value for record in records] == [b"before", b"after"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_running_brokers_outlive_all_controllers(new_cluster, dynamic):
+    """Two controllers get new disks. The third returns with its old one after the recovery."""
+    cluster = new_cluster(roles=["controller"] * 3, dynamic=dynamic, default_replication_factor=2)
+    first, second, third = controllers = list(cluster.nodes)
+    for node in controllers:
+        node.format(*format_flags(cluster))
+        node.spawn()
+    brokers = [cluster.add(), cluster.add()]
+    produce(cluster, "before")
+    for node in controllers:
+        node.kill()
+    first.wipe()
+    second.wipe()
+    flags = []
+    for node in brokers:
+        flags += ["--from", shutil.copytree(node.folder / "data", node.folder / "copy")]
+    recover(first, *flags).check_returncode()
+    if not dynamic:
+        recover(second, "--from", first.folder / "data").check_returncode()
+    for node in controllers:
+        node.start()
+    for node in [third, *brokers]:
+        wait_for(lambda node=node: "joining a recovered quorum" in node.tail(200), "the snapshot")
+    for node in [second, third] if dynamic else []:
+        command = [str(BINARY), "metadata-quorum", "--bootstrap-server", cluster.bootstrap]
+        subprocess.run(
+            [*command, "--command-config", node.config, "add-controller"], check=True, timeout=60
+        )
+    first.kill()
+    wait_for(lambda: any(quorum_wire.voters(n.controller_port) for n in (second, third)), "a leader")
+    brokers[0].stop()
+    brokers[0].start()
+    cluster.healed()
     produce(cluster, "after")
     records = readers.with_confluent(cluster.bootstrap, "t", 1, log_level=0)
     assert [record.value for record in records] == [b"before", b"after"]

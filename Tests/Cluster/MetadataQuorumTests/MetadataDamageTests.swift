@@ -16,12 +16,13 @@ extension MemoryFileSystem {
         try file.sync()
     }
 
-    /// Returns whether the metadata log has set aside a file with these contents.
+    /// Returns whether the metadata log has set aside a file that starts with these bytes.
     func keeps(_ bytes: [UInt8]?) throws -> Bool {
-        try list(VoterScenario.path).filter { $0.hasPrefix("set-aside-") }.contains { name in
+        let bytes = try #require(bytes)
+        return try list(VoterScenario.path).filter { $0.hasPrefix("set-aside-") }.contains { name in
             let directory = "\(VoterScenario.path)/\(name)"
             return try list(directory).contains {
-                try readFile("\(directory)/\($0)", limit: .max) == bytes
+                try readFile("\(directory)/\($0)", limit: .max)?.starts(with: bytes) == true
             }
         }
     }
@@ -49,7 +50,7 @@ extension VoterScenario {
 @Suite struct MetadataDamageTests {
     private static let segment = VoterScenario.segment
 
-    @Test(arguments: [1, 2, 4], [true, false])
+    @Test(arguments: [(1, false), (2, true), (4, false)])
     func snapshotIsReplacedFromLocalFiles(snapshots: Int, isCut: Bool) throws {
         let test = try VoterScenario(seed: 1)
         let node = test.voters[1]

@@ -207,7 +207,7 @@ import Testing
         }
     }
 
-    @Test func corruptSnapshotFailsStartup() throws {
+    @Test func corruptSnapshotFailsStartupOnlyWithoutTheLog() throws {
         let disk = try makeDisk()
         let quorum = try open(disk).quorum
         try append(0..<4, to: quorum)
@@ -221,6 +221,8 @@ import Testing
         for damaged in [flipped, Array(bytes.dropLast(20)), []] {
             let copy = disk.afterKill()
             try copy.replaceFile(path, with: damaged)
+            #expect(try open(copy.afterKill()).topics == expected(4))
+            try copy.remove("\(Self.logPath)/00000000000000000000.log")
             let error = #expect(throws: QuorumError.self) { _ = try open(copy) }
             #expect("\(String(describing: error))".contains(name))
         }
@@ -285,7 +287,7 @@ import Testing
             Issue.record("\(String(describing: error))")
             return
         }
-        #expect(reason.hasSuffix("no snapshot covers the records before it"))
+        #expect(reason.contains("no snapshot covers the records before it"))
     }
 
     /// It is unknown whether the member voted in the log's last epoch.

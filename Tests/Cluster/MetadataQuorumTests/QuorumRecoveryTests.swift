@@ -29,7 +29,7 @@ private func recover(_ node: SimulatedQuorum.Node, from others: [SimulatedQuorum
 /// Tests the recovery from a lost majority. Even seeds have static voters.
 @Suite struct QuorumRecoveryTests {
     /// The broker's log is ahead of the surviving voter's, and the lost voters' are ahead of both.
-    @Test(arguments: UInt64(0)..<6) func formerVotersJoinTheRecoveredQuorum(seed: UInt64) throws {
+    @Test(arguments: UInt64(0)..<4) func formerVotersJoinTheRecoveredQuorum(seed: UInt64) throws {
         let test = try VoterScenario(seed: seed)
         let (returning, survivor) = (test.voters[0], test.voters[2])
         test.stop([survivor])

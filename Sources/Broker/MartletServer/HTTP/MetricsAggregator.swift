@@ -170,6 +170,11 @@ final class MetricsAggregator: @unchecked Sendable {
             view: view, loops: reports, controllers: controllers, quorumTraffic: quorumTraffic,
             cleaner: cleaner, groups: groups, scheme: scheme, now: now)
         metrics.listeners = listeners
-        return metrics.families()
+        let waitedMs = lock.withLock { requested[.controller].map { clock.monotonicMs - $0 } ?? 0 }
+        let blocked = MetricFamily(
+            MetricName("martlet_controller_thread_blocked_seconds"), .gauge,
+            "Seconds for which the controller thread has not responded to a request for its "
+                + "metrics, as when the disk of the metadata log hangs.", Int(waitedMs / 1000))
+        return metrics.families() + [blocked]
     }
 }

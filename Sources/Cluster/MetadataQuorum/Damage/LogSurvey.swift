@@ -32,6 +32,8 @@ struct LogSurvey {
     private(set) var damage: MetadataDamage?
     /// Whether a metadata record is known to be committed.
     private(set) var isBootstrapped = false
+    /// Whether `quorum-state` is missing or can be parsed.
+    private(set) var hasValidState = true
     /// The highest epoch that a synced record can have.
     private var maxEpoch = LeaderEpoch(.max)
 
@@ -49,9 +51,12 @@ struct LogSurvey {
         self.fileSystem = fileSystem
         names = try fileSystem.status(directory) == nil ? [] : fileSystem.list(directory)
         (committed, flushed) = try CommittedOffsetFile.read(in: directory, fileSystem)
-        // `ElectionState` reports an unreadable state.
-        if let state = try? QuorumState(in: directory, fileSystem), state.leaderEpoch > 0 {
-            maxEpoch = max(LeaderEpoch(state.leaderEpoch), flushed.epoch)
+        do throws(QuorumError) {
+            let epoch = try QuorumState(in: directory, fileSystem).leaderEpoch
+            if epoch > 0 { maxEpoch = max(LeaderEpoch(epoch), flushed.epoch) }
+        } catch {
+            if case .io(let cause) = error { throw cause }
+            hasValidState = false
         }
         for id in MetadataLogFiles.snapshots(among: names).reversed() where snapshot == nil {
             if let reason = try MetadataLogFiles.damage(inSnapshot: path(id.fileName), fileSystem) {

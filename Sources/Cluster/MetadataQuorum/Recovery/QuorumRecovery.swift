@@ -107,11 +107,8 @@ package struct QuorumRecovery {
         }
         try old.removeDerivedFiles()
         var obsolete = replaced + [CommittedOffsetFile.name, QuorumFormat.replacementFileName]
-        do throws(QuorumError) { _ = try QuorumState(in: old.directory, files) } catch {
-            // A readable state stays, because it may hold a vote in the recovered quorum.
-            if case .io(let cause) = error { throw cause }
-            obsolete.append(QuorumState.fileName)
-        }
+        // A valid state stays, because it may hold a vote in the recovered quorum.
+        if !old.hasValidState { obsolete.append(QuorumState.fileName) }
         for name in obsolete { try files.removeTree(old.path(name)) }
         try files.syncDirectory(old.directory)
         return kept?.path

@@ -356,7 +356,9 @@ final class NodeProcess {
             after(us: 10...20_000) { [self] in
                 whenNotFlushing { [self] in
                     let result = job.run()
-                    onController { $0.finished(result) }
+                    let finish = { [self] in onController { $0.finished(result) } }
+                    guard job.isMetadataProbe, node.stall.includesMetadata else { return finish() }
+                    node.afterSync(us: 0, generation, finish)
                 }
             }
         }
