@@ -217,6 +217,7 @@ ifndef ONLY
 	$(VENV)/bin/python bench/speed_comparison.py
 	$(VENV)/bin/python bench/share_comparison.py
 	$(VENV)/bin/python bench/change_capture.py
+	$(VENV)/bin/python bench/healing.py
 	$(MAKE) .build/minio
 	$(VENV)/bin/python bench/tiered_storage.py
 	$(PYTEST) -s -m timing
@@ -269,6 +270,7 @@ simulate-seeds: build-tests
 	$(call seeds,60,--tiers)
 	$(call seeds,12,--tiers --damage)
 	$(call seeds,48,--damage)
+	$(call seeds,48,--healing)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
@@ -295,6 +297,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --tiers --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --damage --jobs $(JOBS) --seeds 1...10000
+	.build/release/simulate --healing --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --tiers --damage --jobs $(JOBS) --seeds 1...10000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/clients/test_streams.py
