@@ -126,7 +126,9 @@ let swiftTargets: [Target] = [
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
     shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
-    shell("Client/TierQueries", ["KafkaProtocol", "KafkaWire", "MartletClient", "TierStatus"]),
+    shell(
+        "Client/TierQueries",
+        ["KafkaProtocol", "KafkaText", "KafkaWire", "MartletClient", "TierStatus"]),
     shell("Streams/DiskStates", ["CMartletLMDB", "StreamsCore"]),
     shell(
         "Streams/MartletStreams",
@@ -241,9 +243,9 @@ let swiftTargets: [Target] = [
     core(
         "Simulation/ClusterSimulator",
         [
-            "BrokerCore", "ClientCore", "ClusterController", "HeapModule", "KafkaConfig",
-            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication", "KafkaWire",
-            "LogStorage", "MetadataQuorum", "RemoteLog", "StreamsCore",
+            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "HeapModule",
+            "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
@@ -260,9 +262,9 @@ let swiftTargets: [Target] = [
         "Tools/AdminTools",
         [
             "BlockingAdmin", "ClusterController", "KafkaCoordinators", "KafkaProtocol",
-            "KafkaSecurity",
-            "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "PosixFiles", "Rebalancing",
-            "ShareStatus", "TierQueries", "ToolSupport",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MartletClient",
+            "MetadataQuorum", "PosixFiles", "Rebalancing", "ShareStatus", "TierQueries",
+            "ToolSupport",
         ]),
     shell(
         "Tools/ContainerImages",
@@ -536,7 +538,12 @@ let testTargets: [Target] = [
             "TestSupport",
         ]),
     tests("Gateway/MartletRegistry", ["KafkaText", "MartletRegistry", "SchemaLanguages"]),
-    tests("Simulation/ClusterSimulator", ["ClusterSimulator", "KafkaWire"], data: ["Transcripts"]),
+    tests(
+        "Simulation/ClusterSimulator",
+        [
+            "BrokerCore", "BrokerMetrics", "ClusterController", "ClusterSimulator", "KafkaProtocol",
+            "KafkaRecords", "KafkaWire", "MetadataQuorum",
+        ], data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
         [
@@ -547,8 +554,8 @@ let testTargets: [Target] = [
     tests(
         "Tools/AdminTools",
         [
-            "AdminTools", "KafkaProtocol", "KafkaText", "KafkaWire", "MartletClient", "Rebalancing",
-            "ToolSupport", "ToolTestSupport",
+            "AdminTools", "KafkaProtocol", "KafkaText", "KafkaWire", "LogStorage", "MartletClient",
+            "MetadataQuorum", "PosixFiles", "Rebalancing", "ToolSupport", "ToolTestSupport",
         ]),
     tests(
         "Tools/ContainerImages",
