@@ -50,7 +50,7 @@ public struct DamageCounts: Sendable {
 
     mutating func count(_ kind: DamageKind) { faults[kind, default: 0] += 1 }
     mutating func count(_ event: Event) { events[event, default: 0] += 1 }
-    mutating func count(_ fault: HealingFault) { healingFaults[fault, default: 0] += 1 }
+    mutating func count(fault: HealingFault) { healingFaults[fault, default: 0] += 1 }
 
     /// Adds the counts of another world.
     public mutating func add(_ other: DamageCounts) {

@@ -47,7 +47,7 @@ final class HealingScenario: Scenario {
     private func inject(_ faults: ArraySlice<HealingFault>) {
         guard let fault = faults.first else { return world.heal() }
         guard world.admitsFault() else { return inject(faults.dropFirst()) }
-        checker.counts.count(fault)
+        checker.counts.count(fault: fault)
         run((steps.steps(of: fault) + steps.recovery)[...]) { [self] in inject(faults.dropFirst()) }
     }
 
