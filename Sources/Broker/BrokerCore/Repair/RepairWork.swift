@@ -91,7 +91,11 @@ final class RepairWork: @unchecked Sendable {
         case .acceptedLoss: repair.acceptLoss()
         case .narrow, nil: break
         }
-        if isConfirmed, let full = checkSpace(repair, view) { return full }
+        if isConfirmed, let full = checkSpace(repair, view) {
+            // An unfinished copy must not keep the directory full.
+            try restart(in: scope)
+            return full
+        }
         let step = if let known = unapplied.take() { known } else { try repair.step() }
         switch step {
         case .again: return .again
@@ -103,8 +107,7 @@ final class RepairWork: @unchecked Sendable {
 
     private func checkSpace(_ repair: SegmentRepair, _ view: BrokerView) -> Outcome? {
         let bytes = min(repair.expectedBytes, SegmentRepair.stepBytes)
-        let status = view.directories.statuses().first { $0.path == cell.logDirectory }
-        if !(0..<Int64(bytes)).contains(status?.usableBytes ?? -1) {
+        if view.directories.space.permits(bytes, in: cell.logDirectory, for: .rewrite) {
             return nil
         }
         return .blocked("\(cell.logDirectory) has no space for a copy of the segment")

@@ -161,6 +161,18 @@ extension TestNode {
         #expect(topic.hasReported("kept in /data/t-0/set-aside-5", on: 2))
     }
 
+    @Test func repairWaitsForDiskSpace() throws {
+        let topic = try ReplicatedTopic(filledOn: [3, 2])
+        let node = topic.cluster[2]
+        try topic.flip(5, on: 2)
+        node.fileSystem.setSpace(of: "/data", total: 1 << 30, usable: 100)
+        node.view.directories.space.measure()
+        try topic.report(5, on: 2)
+        #expect(topic.repairs(2).first?.obstacle == "/data has no space for a copy of the segment")
+        node.fileSystem.setSpace(of: "/data", total: 1 << 30, usable: 1 << 29)
+        try topic.awaitHealed([2, 3], to: topic.contents(3))
+    }
+
     @Test func deletingTheTopicEndsItsRepair() throws {
         let topic = try ReplicatedTopic(filledOn: [2])
         try topic.flip(5, on: 2)
