@@ -196,6 +196,12 @@ groups:
         annotations:
           summary: "A sync in {{ $labels.logDirectory }} of {{ $labels.instance }} hangs"
           description: "The broker hands over its partitions where it can. Check the disk and the kernel log."
+      - alert: KafkaMetadataDiskStalled
+        expr: martlet_controller_thread_blocked_seconds > 10
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has applied no metadata for {{ $value | humanizeDuration }}"
+          description: "Check the disk of metadata.log.dir and the kernel log."
       - alert: KafkaReplicasWithdrawn
         expr: martlet_withdrawn_replicas > 0
         for: 1m

@@ -7,17 +7,18 @@ import Testing
 @Suite struct GaugeChecksTests {
     static let plants = GaugeCheck.all.map { check in
         DoctorChecksTests.Plant(check.name) {
-            $0.brokers[0].metrics = NodeMetrics("\(check.metric) 2\n", queried: 0...0)
+            $0.brokers[0].metrics = NodeMetrics("\(check.metric) 11\n", queried: 0...0)
         }
     }
 
-    @Test func reportsOnlyTheSeriesAboveZero() {
+    @Test func reportsOnlyTheSeriesAboveTheirThresholds() {
         var snapshot = DoctorChecksTests.healthy
         let text = """
             martlet_log_directory_full{logDirectory="/a"} 0
             martlet_log_directory_full{logDirectory="/b"} 1
             martlet_withdrawn_replicas{reason="disk-full"} 3
             martlet_damaged_replicas NaN
+            martlet_controller_thread_blocked_seconds 10
             """
         snapshot.brokers[1].metrics = NodeMetrics(text, queried: 0...0)
         #expect(snapshot.brokers[1].metrics?.cleanerAge == nil)

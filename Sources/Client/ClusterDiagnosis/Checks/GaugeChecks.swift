@@ -1,10 +1,12 @@
 import BlockingAdmin
 
-/// A condition that a node detects itself, and reports with a gauge above zero.
+/// A condition that a node detects itself, and reports with a gauge.
 struct GaugeCheck: Sendable {
     let name: String
     let summary: String
     let metric: String
+    /// The largest healthy value.
+    var threshold = 0.0
     /// The label whose value `cause` receives.
     var label = ""
     /// Whether the gauge describes the cluster instead of the node that reports it.
@@ -15,15 +17,17 @@ struct GaugeCheck: Sendable {
     /// The command to suggest, without connection options.
     var command: String?
 
-    /// The check that returns a finding for each series above zero.
+    /// The check that returns a finding for each series above the threshold.
     var check: Check {
         Check(name, summary, needs: .metrics) { snapshot in
             snapshot.reachableBrokers.flatMap { broker in
-                (broker.metrics?.conditions ?? []).filter { $0.name == metric }.map { sample in
+                let samples = broker.metrics?.conditions ?? []
+                return samples.filter { $0.name == metric && $0.value > threshold }.map { sample in
                     Finding(
                         subject: isClusterWide ? "cluster" : "broker \(broker.id)",
                         cause: cause(
-                            Int64(exactly: sample.value) ?? 1, sample.labels[label] ?? "?"),
+                            Int64(exactly: sample.value.rounded()) ?? 1, sample.labels[label] ?? "?"
+                        ),
                         effect: effect, remedy: remedy,
                         command: command.map { "\($0) \(snapshot.connection)" })
                 }
@@ -53,6 +57,12 @@ extension GaugeCheck {
             cause: { "a sync in \($1) has exceeded martlet.disk.stall.ms" },
             effect: "writes to the partitions that it cannot hand over time out",
             remedy: "check the disk and the kernel log; the replicas return once syncs are fast"),
+        GaugeCheck(
+            name: "metadata-disk", summary: "a node that is blocked on its metadata disk",
+            metric: "martlet_controller_thread_blocked_seconds", threshold: 10,
+            cause: { seconds, _ in "its controller thread has been blocked for \(seconds) s" },
+            effect: "it neither applies metadata nor votes",
+            remedy: "check the disk of metadata.log.dir and the kernel log"),
         GaugeCheck(
             name: "withdrawn-replicas", summary: "replicas that their broker took out of the ISR",
             metric: "martlet_withdrawn_replicas", label: "reason",
