@@ -54,7 +54,9 @@ final class StallDetector {
             let isRelapse = lastRecovery.map { now - $0 < Self.relapseMs } == true
             holdMs = isRelapse ? min(2 * holdMs, 2 * stallMs) : (stallMs + 1) / 2
             setStalled(true, .diskStalled(directory, ms: ageMs), on: loop)
-        } else if isStalled, !isProbing, !wasImpaired(within: holdMs, now: now) {
+        } else if isStalled, !isProbing, ageMs <= stallMs / 4,
+            !wasImpaired(within: holdMs, now: now)
+        {
             probe(on: loop, now: reading)
         }
     }
