@@ -10,6 +10,7 @@ from confluent_kafka import ConsumerGroupTopicPartitions
 from confluent_kafka.admin import AdminClient, OffsetSpec
 
 from martlet_server import ROOT, wait_for
+from share_queues import martlet
 
 GOLDEN = ROOT / "Tests/Golden"
 
@@ -108,4 +109,6 @@ def test_a_directory_of_apache_kafka_opens_in_place(kind, new_server, tmp_path):
                 compared += len(records["records"])
     assert compared > 3000
     check_groups(server.bootstrap, manifest["groups"])
+    [scrubbed] = json.loads(martlet(server, "scrub", "start", "--wait", "--json").stdout)["brokers"]
+    assert scrubbed["verifiedMs"] and scrubbed["findings"] == 0, server.tail()
     server.stop()
