@@ -81,7 +81,7 @@ def test_a_full_disk_is_an_error_and_loses_nothing(new_server, small_disk, tmp_p
     assert errors == {confluent_kafka.KafkaError.KAFKA_STORAGE_ERROR}
     # The first rejection may rest on an estimate that includes the other directory's records.
     stored |= produce_until_refused(server, "filling", 4, 10 * MiB)[0]
-    assert "[disk-full]" in tool(server, "doctor")
+    assert "[disk-full]" in tool(server, "doctor", "--seconds", "1")
     assert_readable(server, stored, 4)
     create(server, "elsewhere", 2)
     served, refused = produce_until_refused(server, "elsewhere", 2, 1 * MiB)

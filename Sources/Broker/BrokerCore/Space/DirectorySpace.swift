@@ -58,7 +58,9 @@ struct DirectorySpace {
         (total, usable) = space ?? (0, 0)
         writtenBefore = written
         limit = Self.limit(configured: configured, total: total)
-        if limit > 0, usable - wanted < limit { isFull = true }
+        // So close to the limit, writes to other disks would cause one rejection after another.
+        let margin = wanted > 0 ? wanted + limit / 8 : 0
+        if limit > 0, usable - margin < limit { isFull = true }
         if !isFull { wanted = 0 }
     }
 

@@ -53,6 +53,15 @@ extension PartitionLog {
         return plan.reasons
     }
 
+    /// Whether the active segment has records, all of which are below the log start offset.
+    package var isActiveSegmentDeleted: Bool { logStartOffset == logEndOffset && active.size > 0 }
+
+    /// Closes such a segment, so that retention deletes it without waiting for further appends.
+    package func rollDeletedSegment() throws(LogError) {
+        guard isActiveSegmentDeleted else { return }
+        try failingLog { () throws(FileError) in try rollSegment(at: logEndOffset, now: now) }
+    }
+
     /// Deletes the segments below the durable log start offset or, for a tiered log, applies local
     /// retention. Only changes directory entries.
     ///

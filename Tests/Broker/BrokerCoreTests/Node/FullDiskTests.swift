@@ -153,6 +153,15 @@ extension TestNode {
         try fill(node, partitions: 2)
     }
 
+    @Test func directoryThatRejectsBecauseOfAnotherDiskBecomesFull() {
+        for (room, isFull) in [(limit / 8 + 9, true), (limit / 8 + 10, false)] {
+            var space = DirectorySpace(path: "/a")
+            space.rejected(10)
+            space.measured((20 * limit, limit + room), configured: -1, written: 0)
+            #expect(space.isFull == isFull)
+        }
+    }
+
     @Test func otherDisksServeAndReceiveNewPartitions() throws {
         let node = try TestNode(directories: ["/a", "/b"])
         node.setFree(limit / 2, of: "/a")

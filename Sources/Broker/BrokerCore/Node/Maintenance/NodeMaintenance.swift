@@ -95,6 +95,7 @@ public struct NodeMaintenance: Sendable {
     /// - Parameter now: the time of `ExpiryClock`.
     package func applyRetention(to cell: PartitionCell, now: Int64, _ outcome: inout Outcome) {
         do throws(LogError) {
+            try rollDeletedSegmentIfFull(cell)
             if !environment.stores.isEmpty { try prepareLocalRetention(cell, now, &outcome) }
             // A tiered log that has rolled or advanced its start must be flushed to continue.
             guard try deleteSegments(of: cell, now, &outcome) else { return }
@@ -104,6 +105,18 @@ public struct NodeMaintenance: Sendable {
             if case .io(let cause) = error { outcome.failures.append((cell.logDirectory, cause)) }
             environment.report(.log(.retentionFailed(cell.topicPartition, reason: "\(error)")))
         }
+    }
+
+    /// Closes an active segment that has only deleted records, if no append can do so.
+    private func rollDeletedSegmentIfFull(_ cell: PartitionCell) throws(LogError) {
+        // A roll writes a snapshot and index entries, and fails the log if they do not fit.
+        guard cell.locked({ $0.log.isActiveSegmentDeleted }),
+            view.directories.space.fullDirectories.contains(cell.logDirectory),
+            environment.fileSystem.space(of: cell.logDirectory)?.usable ?? 0 >= 64 << 10
+        else { return }
+        let replica = cell.enter()
+        defer { cell.leave() }
+        if replica.currentEpoch != nil { try replica.log.rollDeletedSegment() }
     }
 
     /// Returns whether tiering is waiting for a flush of the log.
