@@ -50,6 +50,8 @@ final class RepairJob {
         loop.inBackground({ work.step(input, view, &$0) }) { [self] outcome, now in
             if case .rejected(let reason) = outcome, let source {
                 failures.append((source, .init(reason: reason, isDamage: true)))
+            } else if case .retry = input {
+                failures = []
             } else if input != nil {
                 (failures, status.obstacle) = ([], nil)
             }
@@ -105,7 +107,6 @@ final class RepairJob {
 
     /// Decides how to continue without `offsets`. Returns the pause in ms.
     private func allSourcesFailed(_ offsets: Range<Offset>) -> Int64 {
-        defer { failures = [] }
         let accepted =
             loop.view.controller.brokerConfigs.listIfSet(.martletRepairAcceptedLoss) ?? []
         let named = zip(status.ranges, status.lossNames).filter { accepted.contains($1) }.map(\.0)
@@ -119,6 +120,7 @@ final class RepairJob {
             input = .acceptedLoss
         }
         guard input == nil else { return 0 }
+        input = .retry
         let reasons = failures.map { "\($0.source): \($0.failure.reason)" }.joined(separator: "; ")
         return block(
             "cannot fetch offsets \(offsets.lowerBound) to \(offsets.upperBound - 1) "

@@ -10,6 +10,8 @@ final class RepairWork: @unchecked Sendable {
     enum Input: Sendable {
         case records([UInt8], isInSync: Bool)
         case acceptedLoss
+        /// All sources have failed, so the local file is tried again too.
+        case retry
         /// No source has the whole compacted part of the log, so only the damage is fetched.
         case narrow
     }
@@ -43,6 +45,9 @@ final class RepairWork: @unchecked Sendable {
     func step(_ input: Input?, _ view: BrokerView, _ effects: inout BackgroundEffects) -> Outcome {
         do throws(FileError) {
             if case .narrow = input { try restart(in: .narrow) }
+            if case .retry = input, try repair?.hasDamageChanged() == true {
+                try restart(in: .segment)
+            }
             if let repair, cell.locked({ $0.log.isCurrent(repair) }) {
                 return try advance(repair, input, view, &effects)
             }
@@ -89,7 +94,7 @@ final class RepairWork: @unchecked Sendable {
         case .records(let bytes, let isInSync):
             if let reason = repair.offer(bytes, isInSync: isInSync) { return .rejected(reason) }
         case .acceptedLoss: repair.acceptLoss()
-        case .narrow, nil: break
+        case .retry, .narrow, nil: break
         }
         if isConfirmed, let full = checkSpace(repair, view) {
             // An unfinished copy must not keep the directory full.

@@ -117,6 +117,16 @@ package final class SegmentRepair {
         return isWaiting ? request ?? .again : .again
     }
 
+    /// Returns whether damage reads differently now, as after a transient fault of the disk.
+    package func hasDamageChanged() throws(FileError) -> Bool {
+        defer { survey.file.release() }
+        for hole in survey.holes {
+            let found = try survey.file.batch(at: hole.positions.lowerBound)
+            if found?.header != hole.header { return true }
+        }
+        return false
+    }
+
     private func verify() throws(FileError) -> Step {
         guard try survey.advance(by: Self.stepBytes) else { return .again }
         isVerified = true

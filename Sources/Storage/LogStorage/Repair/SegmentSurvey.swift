@@ -86,7 +86,7 @@ struct SegmentSurvey {
     struct Hole {
         var offsets: Range<Offset>
         var positions: Range<Int>
-        /// The header at the first position, if it can be parsed.
+        /// The header of the batch at the first position, if its CRC is correct.
         var header: RecordBatchHeader?
     }
 
@@ -132,7 +132,7 @@ struct SegmentSurvey {
     }
 
     private mutating func skip(to next: (position: Int, offset: Offset)) throws(FileError) {
-        let header = try file.header(at: position)
+        let header = try file.batch(at: position)?.header
         holes.append(
             Hole(
                 offsets: order.next..<next.offset, positions: position..<next.position,

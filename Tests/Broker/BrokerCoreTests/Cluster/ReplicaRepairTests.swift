@@ -173,6 +173,16 @@ extension TestNode {
         try topic.awaitHealed([2, 3], to: topic.contents(3))
     }
 
+    @Test func blockedRepairsEndOnceACopyIsReadableAgain() throws {
+        let topic = try ReplicatedTopic(filledOn: [3, 2])
+        let expected = try topic.contents(2)
+        for node: Int32 in [2, 3] { try topic.flip(5, on: node) }
+        for node: Int32 in [2, 3] { try topic.report(5, on: node) }
+        try topic.cluster.run { topic.repairs(2).first?.state == .blocked }
+        try topic.flip(5, on: 2)
+        try topic.awaitHealed([2, 3], to: expected)
+    }
+
     @Test func deletingTheTopicEndsItsRepair() throws {
         let topic = try ReplicatedTopic(filledOn: [2])
         try topic.flip(5, on: 2)
