@@ -73,6 +73,7 @@ import Testing
         try brokers.sendHeartbeats([10])
         brokers.node.run(ms: 7500, step: 250)
         #expect(brokers.fenced.isEmpty)
+        try brokers.sendHeartbeats([10])
         brokers.node.run(ms: 250, step: 250)
         #expect(brokers.fenced == [11])
     }
