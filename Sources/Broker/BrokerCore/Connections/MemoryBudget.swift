@@ -64,8 +64,9 @@ public struct MemoryBudget {
     /// When the favoured connection's turn started.
     private var turnStart: Int64 = 0
     private var isBlocked = false
-    /// The frames being received, and whether each started while the budget was blocked.
-    private var frames: [ConnectionID: (frame: Frame, isNew: Bool)] = [:]
+    /// The frames being received, whether each started while the budget was blocked, and when it
+    /// last made progress.
+    private var frames: [ConnectionID: (frame: Frame, isNew: Bool, progressed: Int64)] = [:]
     /// The overtaking connections, with the sizes of their frames and the times of their admission.
     private var overtaking: [ConnectionID: (size: Int, since: Int64)] = [:]
 
@@ -90,6 +91,7 @@ public struct MemoryBudget {
         total += bytes - before
         if connection == favoured { lastProgress = now }
         let hasOvertaken = track(bytes > Self.smallBytes ? frame : nil, of: connection)
+        frames[connection]?.progressed = now
         guard total >= limit else { return resumeAll() }
         // A connection may fill the memory that it already holds.
         let isReadable = bytes == before || overtaking[connection] != nil
@@ -108,7 +110,7 @@ public struct MemoryBudget {
     /// Records a connection's current frame. Returns whether an overtaking frame has ended.
     private mutating func track(_ frame: Frame?, of connection: ConnectionID) -> Bool {
         guard frame?.number != frames[connection]?.frame.number else { return false }
-        frames[connection] = frame.map { ($0, isBlocked) }
+        frames[connection] = frame.map { ($0, isBlocked, 0) }
         return overtaking.removeValue(forKey: connection) != nil
     }
 
@@ -134,7 +136,7 @@ public struct MemoryBudget {
     }
 
     /// Lets frames overtake a slow connection, and returns orders to close the connections that
-    /// have delayed others for `stallTimeoutMs`: the favoured one if it has made no progress, and
+    /// have delayed others for `stallTimeoutMs`: those that are read but make no progress, and
     /// those that are still overtaking. Call this periodically while memory is exhausted.
     public mutating func check(now: Int64) -> [Order] {
         guard let favoured else { return [] }
@@ -147,7 +149,13 @@ public struct MemoryBudget {
         }
         guard now - lastProgress > timeout else { return orders }
         lastProgress = now
-        return orders + [.close(favoured)]
+        // Close all stalled senders together, so that a request does not wait for each in turn.
+        let stalled = frames.filter { id, entry in
+            !paused.isEmpty && !paused.contains(id) && overtaking[id] == nil
+                && now - entry.progressed > timeout
+        }
+        let closed = Set(stalled.keys).union([favoured])
+        return orders + closed.sorted { $0.rawValue < $1.rawValue }.map(Order.close)
     }
 
     /// The paused connections that may overtake, in order of priority: fast senders, and frames
@@ -156,7 +164,7 @@ public struct MemoryBudget {
         guard isBlocked, let favoured else { return [] }
         let slowBytes = frames[favoured]?.frame.size ?? .max
         let found: [(id: ConnectionID, frame: Frame)] = paused.compactMap { id in
-            guard let (frame, isNew) = frames[id] else { return nil }
+            guard let (frame, isNew, _) = frames[id] else { return nil }
             return frame.isFromFastSender || isNew || frame.size <= slowBytes / 2
                 ? (id, frame) : nil
         }

@@ -32,6 +32,14 @@ import Testing
         #expect(budget.blockedCount == 1)
     }
 
+    @Test mutating func stalledSendersAreClosedTogether() {
+        budget = MemoryBudget(limit: 4 << 17)
+        #expect((1...5).flatMap { receive($0) } == [.pause(ConnectionID(5))])
+        now = 6_000_000_000
+        #expect(receive(2, upTo: 80_000) == [])
+        #expect(budget.check(now: now) == [1, 3, 4].map { .close(ConnectionID($0)) })
+    }
+
     @Test mutating func fastSendersAndSmallerRequestsOvertake() {
         #expect(receive(3, of: Self.size / 2) == [.pause(ConnectionID(3))])
         #expect(receive(4, isFast: true) == [.pause(ConnectionID(4))])
