@@ -1,9 +1,12 @@
 """Damage to one broker's files is repaired, and never reaches the intact replicas."""
 
 import os
+import re
 import struct
 import subprocess
 
+import pytest
+from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
@@ -107,7 +110,10 @@ def test_followers_set_aside_the_records_that_their_leader_has_lost(new_cluster)
     fill(cluster, ["short"])
     stop_brokers(cluster)
     os.truncate(segments(cluster.node(1), "short")[-1], BATCH_BYTES)
-    # Without its checkpoint, a follower does not know that the records were committed.
+    # Without checkpoints, the leader does not notice its loss, and a follower does not know that
+    # the records were committed.
+    for name in ("replication-offset-checkpoint", "recovery-point-offset-checkpoint"):
+        (cluster.node(1).folder / "data" / name).unlink()
     (cluster.node(3).folder / "data/replication-offset-checkpoint").unlink()
     for node in cluster.nodes[:3]:
         node.start(120)
@@ -116,3 +122,38 @@ def test_followers_set_aside_the_records_that_their_leader_has_lost(new_cluster)
         assert batches(follower, "short") == 10
         assert batches(follower, "short", "set-aside-10/*.log") == 2
         assert "truncated short-0 from offset 12 to 10" in follower.tail(1000)
+
+
+@pytest.mark.slow
+def test_a_scrub_heals_bad_blocks_in_one_segment_of_every_replica(new_cluster):
+    cluster = new_cluster(roles=list(ROLES), martlet_scrub_bytes_per_second=1 << 30,
+                          transaction_state_log_num_partitions=1)
+    cluster.start(120)
+    settings = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
+    admin = AdminClient(settings)
+    configs = {"segment.bytes": str(10 << 20), "min.insync.replicas": "2"}
+    admin.create_topics([NewTopic("t", 1, 3, config=configs)])["t"].result(60)
+    producer = Producer({**settings, "transactional.id": "t", "batch.size": 50_000})
+    producer.init_transactions(60)
+    for number in range(8):
+        producer.begin_transaction()
+        for _ in range(300):
+            producer.produce("t", os.urandom(10_000))
+        assert producer.flush(60) == 0
+        (producer.abort_transaction if number % 2 else producer.commit_transaction)(60)
+    brokers = cluster.nodes[:3]
+    originals = {}
+    for number, node in enumerate(brokers):
+        log, index = segments(node, "t")[0], segments(node, "t", "*.txnindex")[1]
+        originals |= {path: path.read_bytes() for path in (log, index)}
+        for megabyte in (number, 8 - number):
+            overwrite(log, megabyte << 20, bytes(4096))
+        os.truncate(index, 0)
+
+    command = [BINARY, "scrub", "start", "--bootstrap-server", cluster.bootstrap]
+    subprocess.run(command, capture_output=True, timeout=120, check=True)
+    for node in brokers:
+        wait_for(lambda n=node: n.tail(1000).count("repaired the segment") == 2, "repairs", 60)
+        assert sum(map(int, re.findall(r"fetched (\d+) bytes", node.tail(1000)))) < 500_000
+    assert [path for path, data in originals.items() if path.read_bytes() != data] == []
+    wait_for(lambda: in_sync(cluster, "t") == [1, 2, 3], "all replicas", 120)

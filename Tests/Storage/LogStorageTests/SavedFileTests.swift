@@ -83,12 +83,13 @@ enum SavedForm: String, CaseIterable {
     func unreadableEpochCheckpointIsNotTreatedAsEmpty(text: String, line: String) throws {
         let files = try TestLog.fileSystem()
         let path = TestLog.directory + "/" + LeaderEpochCache.fileName
+        let log = try TestLog.open(files)
+        try log.append(testBatch([TestRecord("k", "v")]), epoch: 3)
+        try log.close()
         try files.put(path, text)
-        let error = #expect(throws: LogError.self) { try TestLog.open(files, clean: true) }
-        guard case .corrupt(let reason) = error else {
-            Issue.record("\(String(describing: error))")
-            return
-        }
+        let again = try TestLog.open(files, clean: true)
+        #expect(again.latestEpoch == LeaderEpoch(3))
+        let reason = try #require(again.ignoredFiles.first)
         #expect(reason.hasPrefix(path) && reason.contains(line))
     }
 

@@ -22,11 +22,9 @@ extension SegmentLoader {
         else { return }
         let path = SmallFile.path(directory, LeaderEpochCache.fileName)
         if mayHaveRemoteHead, let first = segments.first, first.baseOffset > logStartOffset {
-            guard let epochFault else { return }
+            guard epochFault != nil else { return }
             throw .damage(
-                in: path,
-                "\(epochFault). The epochs of remote records cannot be rebuilt; copy the file from "
-                    + "an in-sync replica, or move the partition's directory away")
+                in: path, "the file is corrupt, and the epochs of remote records are unknown")
         }
         if epochFault == nil {
             let last = try segments.last { $0.size > 0 }?.header(at: 0)

@@ -78,7 +78,7 @@ extension PartitionLog {
             log.damage.restore(from: names, in: directory)
             return log
         } catch {
-            throw .io(error)
+            throw error.isDamage ? .corrupt("\(error.path): \(error.message)") : .io(error)
         }
     }
 

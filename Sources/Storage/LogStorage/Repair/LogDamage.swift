@@ -69,8 +69,9 @@ package struct LogDamage {
     /// Records that a repair has replaced segments.
     mutating func countRepair() { repairCount += 1 }
 
-    /// Drops the ranges whose offsets new records will take. Their segments are verified again.
+    /// Drops the findings and ranges whose offsets new records will take.
     mutating func truncated(to end: Offset) {
+        for finding in findings where finding.segment >= end { remove(finding.segment) }
         for index in findings.indices { findings[index].ranges.removeAll { $0.upperBound > end } }
     }
 

@@ -32,9 +32,9 @@ extension PartitionLog {
     package func planRepair(of segment: Offset, isWide: Bool = false) throws(FileError)
         -> SegmentRepair?
     {
-        guard failure == nil, damage[segment] != nil else { return nil }
+        guard failure == nil else { return nil }
         let index = segmentIndex(of: segment)
-        guard segments[index].baseOffset == segment,
+        guard damage[segment] != nil, segments[index].baseOffset == segment,
             order(ofSegment: index).end > max(segment, logStartOffset)
         else {
             try dismissDamage(of: segment)

@@ -183,6 +183,19 @@ extension TestNode {
         try topic.awaitHealed([2, 3], to: expected)
     }
 
+    @Test(arguments: [[2], [3, 2]] as [[Int32]])
+    func logThatCannotBeOpenedIsReplacedUnlessItIsTheLast(replicas: [Int32]) throws {
+        let topic = try ReplicatedTopic(filledOn: replicas)
+        let (cluster, expected) = (topic.cluster, try topic.contents(2))
+        cluster.kill(2)
+        try cluster.disks[2]?.replaceFile("/data/t-0/partition.metadata", with: [1, 2])
+        try cluster.start(2)
+        try cluster.run { cluster[2].serves || cluster[2].failure != nil }
+        if replicas.count > 1 { try topic.awaitHealed(replicas, to: expected) }
+        let strays = try cluster[2].fileSystem.list("/data").count { $0.hasSuffix("-stray") }
+        #expect(try strays == replicas.count - 1 && topic.contents(2) == expected)
+    }
+
     @Test func deletingTheTopicEndsItsRepair() throws {
         let topic = try ReplicatedTopic(filledOn: [2])
         try topic.flip(5, on: 2)

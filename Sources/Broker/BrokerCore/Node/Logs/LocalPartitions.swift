@@ -121,6 +121,8 @@ final class LocalPartitions {
                 "belongs to a deleted topic with the same name, or has records but no topic ID")
         case .created(let plan, let log): reconciler.adopt(log, plan)
         case .discarded(let plan): removals.finishDiscard(plan)
+        case .failed(.open(let plan), .corrupt(let reason)) where startup.hasOtherCopy(plan):
+            startup.replace(plan, because: reason)
         case .failed(let step, let error):
             failures.takeOffline(step.directory, reason: "\(step.directory)/\(step.name): \(error)")
             if case .create(let plan) = step { reconciler.retry(plan) }

@@ -77,6 +77,21 @@ final class PartitionStartup {
         context.directories.countPartitions(1, in: plan.directory)
     }
 
+    /// Returns whether another broker is known to have all committed records of a log.
+    func hasOtherCopy(_ plan: PlannedOpen) -> Bool {
+        let number = plan.load.name.topicPartition.partition
+        guard let partition = metadata.image.topics[plan.topic.id]?[number] else { return false }
+        return (partition.isr + partition.eligibleLeaderReplicas).contains { $0 != context.nodeID }
+    }
+
+    /// Keeps a log that cannot be opened as a stray, so that the replica is copied again.
+    func replace(_ plan: PlannedOpen, because reason: String) {
+        hasLostRecords = true
+        removals.setAsideStray(
+            plan.load, in: plan.directory,
+            "is damaged, and is copied again from its leader: \(reason)")
+    }
+
     private func recordIfIntact(_ log: PartitionLog, _ plan: PlannedOpen) {
         let name = log.topicPartition
         guard plan.topic[name.partition]?.isReplicated == true else { return }
