@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaSecurity
 import KafkaWire
 import LogStorage
 import MetadataQuorum
@@ -13,7 +14,9 @@ private final class ScrubbedNode {
     static let segment = "/data/b-0/00000000000000000000.log"
 
     init(_ configs: [String: String] = [:], valueBytes: Int = 10) throws {
-        node = try TestNode { $0.snapshotBytes = 300 }
+        var access = Authorizer.Settings()
+        access.allowsWithoutRules = true
+        node = try TestNode(authorization: access) { $0.snapshotBytes = 300 }
         scrubber = NodeScrubber(environment: node.controller.environment, now: node.clock.now)
         let client = node.connect()
         for topic in ["a", "b"] {
@@ -145,6 +148,38 @@ private final class ScrubbedNode {
         try #require(values.count == 2)
         #expect(values[0].contains(#""requestFindings":1"#))
         #expect(values[1].contains(#""offsets":"0-0","state":"blocked""#))
+        // An ACL for another user hides first the topic, and then the cluster.
+        for (type, name, entries) in [(Int8(2), "b", 1), (4, "kafka-cluster", 0)] {
+            let rules = CreateAclsRequest(creations: [
+                .init(
+                    resourceType: type, resourceName: name, resourcePatternType: 3,
+                    principal: "User:bob", host: "*", operation: 2, permissionType: 3)
+            ])
+            _ = try test.node.connect().call(rules)
+            #expect(try test.node.connect().call(request).results[0].configs.count == entries)
+        }
+    }
+
+    @Test func aSegmentThatIsRepairedMeanwhileIsNotReported() throws {
+        let test = try ScrubbedNode(["request": "1:b"], valueBytes: 100_000)
+        let cell = try #require(test.node.view.topic(named: "b")?[0])
+        try test.flip(ScrubbedNode.segment, at: 400_000)
+        try test.run { $0.totals.bytes > 0 }
+        // The scrubber keeps reading the damaged file, whereas the repair finds an intact one.
+        let files = test.node.fileSystem
+        var bytes = try #require(try files.readFile(ScrubbedNode.segment, limit: 1 << 20))
+        bytes[400_000] ^= 1
+        try files.replaceFile(ScrubbedNode.segment, with: bytes)
+        var outcome = NodeMaintenance.Outcome()
+        outcome.wakes = cell.locked { replica in
+            replica.log.closeIdleFiles()
+            return test.node.view.damage?.suspect(
+                replica.log, at: .zero, reason: "", rewrites: true) ?? []
+        }
+        test.node.carryOut(outcome)
+        test.node.run(ms: 2000)
+        try test.run { !$0.isRequestPending }
+        #expect(test.status.totals.findings == 0 && test.status.totals.bytes > 800_000)
     }
 
     @Test(arguments: [false, true]) func handsMetadataDamageToTheQuorum(snapshot: Bool) throws {
