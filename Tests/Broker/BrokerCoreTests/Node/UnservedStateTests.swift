@@ -88,8 +88,8 @@ import Testing
             as [([UInt8]?, [UInt8])])
     func unknownMetadataRecordStopsTheStart(key: [UInt8]?, value: [UInt8]) throws {
         let node = try TestNode()
-        let end = node.controller.committedEnd
         node.stop()
+        let end = node.controller.committedEnd
         var builder = RecordBatchBuilder(
             .init(baseOffset: end, partitionLeaderEpoch: LeaderEpoch(1), isControl: key != nil))
         builder.append(timestamp: VirtualClock.startMs, key: key, value: value)
