@@ -19,7 +19,8 @@ def cluster(new_cluster):
     """Brokers 1 and 2, and a controller that outlives them."""
     cluster = new_cluster(
         roles=["broker", "broker", "broker,controller"], min_insync_replicas=1,
-        unclean_leader_election_interval_ms=1000)
+        unclean_leader_election_interval_ms=1000, broker_session_timeout_ms=3000,
+        broker_heartbeat_interval_ms=300)
     cluster.start()
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
     wanted = NewTopic(TOPIC, num_partitions=1, replica_assignment=[[1, 2]])

@@ -12,7 +12,7 @@ import Testing
     private let segment = "/00000000000000000000.log"
 
     /// Stops both replicas cleanly, and restarts the last leader without its record.
-    private func coldStart(hasDirectory: Bool) throws -> TestCluster {
+    private func coldStart(hasDirectory: Bool, hasWatermark: Bool = true) throws -> TestCluster {
         let cluster = try TestCluster.withRecord()
         for id: Int32 in [3, 2] {
             cluster[id].leave()
@@ -25,6 +25,7 @@ import Testing
         } else {
             try cluster.disks[2]?.removeTree("/data/t-0")
         }
+        if !hasWatermark { try cluster.disks[2]?.remove("/data/replication-offset-checkpoint") }
         try cluster.start(2)
         try cluster.runUntilServing()
         return cluster
@@ -38,6 +39,13 @@ import Testing
         try cluster.run { cluster.recordPartition?.isr.count == 2 }
         #expect(try cluster[3].connect().fetch("t").map(\.text) == ["kept"])
         #expect(!cluster[1].reports.all.contains { $0.contains("unclean") })
+    }
+
+    @Test func recoveryPointRevealsALoss() throws {
+        let cluster = try coldStart(hasDirectory: true, hasWatermark: false)
+        #expect(cluster.recordPartition?.leader == -1)
+        try cluster.start(3)
+        try cluster.run { cluster.recordPartition?.leader == 3 }
     }
 
     @Test(arguments: [true, false]) func uncleanElectionIsLogged(isRequested: Bool) throws {
