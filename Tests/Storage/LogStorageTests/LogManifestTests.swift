@@ -84,6 +84,13 @@ import Testing
         #expect(manifest?.bytes == expected && skipped.count == 2)
     }
 
+    @Test func missingSegmentThatWasTheOnlyOneIsNotCompaction() throws {
+        let closed = try ClosedLog(compacted: true)
+        try LogManifest(denseFrom: Offset(24)).write(in: TestLog.directory, closed.files)
+        try closed.remove(0)
+        #expect(try closed.firstError(in: closed.open()) == 0)
+    }
+
     @Test func copyStandsInForAMissingManifest() throws {
         let closed = try ClosedLog(compacted: true)
         try closed.files.remove(Self.path)

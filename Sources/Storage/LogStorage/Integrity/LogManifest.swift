@@ -50,7 +50,7 @@ package struct LogManifest: Equatable, Sendable {
     /// Returns the listed segments that are missing from `found` or are shorter there. The loss of
     /// the last segments leaves no gap, so it is not included.
     func lostSegments(among found: [LogSegment]) -> [Segment] {
-        guard !segments.isEmpty, let last = found.last else { return [] }
+        guard let last = found.last else { return [] }
         var expected = segments
         if let swap, found.filter({ swap.contains($0.baseOffset) }).map(\.size) == [swap.size] {
             expected = expected.filter { !swap.contains($0.base) } + [swap]
@@ -61,6 +61,8 @@ package struct LogManifest: Equatable, Sendable {
             let next = found.first(where: { $0.baseOffset > base })
         {
             expected.append(Segment(base: base, end: next.baseOffset, size: 1))
+        } else if expected.isEmpty, found[0].baseOffset > logStartOffset {
+            expected.append(Segment(base: logStartOffset, end: found[0].baseOffset, size: 1))
         }
         return expected.filter { $0.end <= last.baseOffset && sizes[$0.base, default: 0] < $0.size }
     }
