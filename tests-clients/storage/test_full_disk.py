@@ -160,3 +160,22 @@ def test_without_a_limit_a_full_disk_stops_the_node(new_server, small_disk):
     server.start()
     assert_readable(server, stored)
     server.stop()
+
+
+@pytest.mark.slow
+def test_a_leader_that_fills_up_does_not_stop_writes(new_cluster):
+    cluster = new_cluster(gray=True, min_insync_replicas=2, martlet_disk_min_free_bytes=2 * MiB)
+    cluster.nodes[0].faults.limit_disk(5 * MiB)
+    cluster.start()
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic("filling", 1, replica_assignment=[[1, 2, 3]])])["filling"].result(30)
+    producer = confluent_kafka.Producer(
+        {"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True, "log_level": 0})
+    values = [b"%08d" % number + b"." * 10_000 for number in range(800)]
+    for value in values:
+        producer.produce("filling", value)
+    assert producer.flush(60) == 0
+    assert [one.value for one in readers.with_confluent(cluster.bootstrap, "filling", 1)] == values
+    assert cluster.leader("filling") != 1
+    cluster.nodes[0].faults.end()
+    cluster.healed()
