@@ -1,4 +1,5 @@
 import BrokerCore
+import KafkaProtocol
 import MetadataQuorum
 import Testing
 
@@ -18,12 +19,12 @@ import Testing
         try cluster.run(withinMs: 10_000) { voters.contains { $0 != hung && leads($0) } }
         cluster.run(ms: 3000)
         for name in ["t", "u"] {
-            try cluster.create(name, [[4]], configs: ["min.insync.replicas": "1"])
+            let request = CreateTopicsRequest(
+                topics: [.init(name: name, numPartitions: 1, replicationFactor: 1)], timeoutMs: 1000
+            )
+            #expect(try cluster.call(request, version: 7, to: 4)?.topics[0].errorCode == 0)
         }
         cluster[hung].stall.end()
-        try cluster.run(withinMs: 10_000) {
-            cluster[hung].process?.controller.committedEnd
-                == cluster[4].process?.controller.committedEnd
-        }
+        try cluster.runUntilHealthy()
     }
 }
