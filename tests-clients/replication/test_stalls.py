@@ -1,0 +1,135 @@
+"""Writes continue while a disk hangs or a leader is unreachable, and the broker returns by itself."""
+
+import time
+import urllib.error
+import urllib.request
+
+import pytest
+from confluent_kafka import Producer
+from confluent_kafka.admin import AdminClient, NewTopic
+
+import readers
+import wire
+from martlet_server import free_port, wait_for
+
+RING = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
+
+
+def get(node, path):
+    try:
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.http}{path}", timeout=30) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read().decode()
+
+
+def scrape(node):
+    lines = [line for line in get(node, "/metrics")[1].splitlines() if line and line[0] != "#"]
+    return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines)}
+
+
+class Writer:
+    """Starts the cluster, and writes numbered records to each partition of a new topic."""
+
+    def __init__(self, cluster, assignment, directories=("data",), timeout_ms=60_000):
+        for node in cluster.nodes:
+            node.http = free_port()
+            paths = ",".join(str(node.folder / name) for name in directories)
+            node.write_config({"martlet.admin.listener": f"127.0.0.1:{node.http}", "log.dirs": paths})
+        cluster.start(60)
+        self.cluster, self.partitions, self.written = cluster, len(assignment), []
+        settings = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
+        admin = AdminClient(settings)
+        topic = NewTopic("t", self.partitions, replica_assignment=assignment)
+        admin.create_topics([topic])["t"].result(60)
+        settings |= {"enable.idempotence": True, "socket.timeout.ms": timeout_ms}
+        self.producer = Producer(settings)
+        self.write()
+
+    def write(self):
+        """Returns the seconds until all partitions have acknowledged a record."""
+        started, errors = time.monotonic(), []
+        for partition in range(self.partitions):
+            self.written.append(b"%d" % len(self.written))
+            self.producer.produce(
+                "t", self.written[-1], partition=partition, on_delivery=lambda e, _: errors.append(e)
+            )
+        assert self.producer.flush(60) == 0 and not any(errors), self.cluster.tails()
+        return time.monotonic() - started
+
+    def check_recovery(self):
+        for node in self.cluster.nodes:
+            node.faults.end()
+        self.cluster.healed()
+        wait_for(lambda: all(get(one, "/ready")[0] == 200 for one in self.cluster.nodes), "/ready")
+        self.write()
+        records = readers.with_confluent(self.cluster.bootstrap, "t", self.partitions, log_level=0)
+        assert sorted(record.value for record in records) == sorted(self.written)
+
+
+def test_syncs_are_timed(new_cluster):
+    cluster = new_cluster(1)
+    Writer(cluster, [[1]])
+    node, count = cluster.node(1), "kafka_log_logflushstats_logflushrateandtimems_count"
+    age = f'martlet_log_sync_age_seconds{{logDirectory="{node.folder / "data"}"}}'
+    wait_for(lambda: scrape(node)[count] > 0 and scrape(node)[age] == 0, "a completed sync")
+
+
+@pytest.mark.slow
+def test_only_the_replicas_of_the_hung_directory_withdraw(new_cluster):
+    cluster = new_cluster(gray=True, martlet_disk_stall_ms=4000)
+    writer = Writer(cluster, [RING[0]] * 2 + [RING[1]] * 2, ("data", "data2"))
+    victim = cluster.node(2)
+    hung = {("t", int(path.name[2:])) for path in (victim.folder / "data2").glob("t-*")}
+    assert len(hung) == 2
+    victim.faults.hang_disk("/data2")
+    writer.write()
+    writer.write()
+    wait_for(lambda: wire.lagging_partitions(victim.port) == hung, "the withdrawal")
+    assert get(victim, "/ready") == (503, '{"status":"disk-stalled"}\n')
+    metrics = scrape(victim)
+    label = f'{{logDirectory="{victim.folder / "data2"}"}}'
+    assert metrics["martlet_log_sync_age_seconds" + label] >= 4
+    assert metrics["martlet_log_directory_stalled" + label] == 1
+    assert metrics['martlet_withdrawn_replicas{reason="disk-stalled"}'] == 2
+    assert "data2 has stalled" in victim.output.read_text()
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("layout", ["broker", "voter", "active", "two-directories"])
+def test_writes_resume_within_15_seconds_of_a_hung_disk(new_cluster, layout):
+    roles = ["broker,controller", "broker", "broker"] if layout == "broker" else None
+    cluster = new_cluster(gray=True, roles=roles)
+    writer = Writer(cluster, RING * 2, ("data", "more") if layout == "two-directories" else ("data",))
+    active = wait_for(cluster.controller, "a controller")
+    victim = cluster.node(active if layout == "active" else active % 3 + 1)
+    victim.faults.hang_disk("/data")
+    seconds = writer.write() + writer.write()
+    assert seconds < 15, cluster.tails()
+    wait_for(lambda: get(victim, "/ready")[0] == 503, "/ready to fail")
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_an_unreachable_leader_hands_over(new_cluster):
+    cluster = new_cluster(gray=True, proxied=True)
+    writer = Writer(cluster, RING)
+    victim, *followers = cluster.nodes
+    for node in followers:
+        node.faults.drop(victim.broker_proxy)
+    assert writer.write() + writer.write() < 15, cluster.tails()
+    assert cluster.leader("t") == 2
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_a_broker_whose_writes_hang_is_fenced(new_cluster):
+    """Its event loop cannot respond or close connections, so the client needs its own timeout."""
+    cluster = new_cluster(gray=True, num_network_threads=1)
+    writer = Writer(cluster, RING, timeout_ms=10_000)
+    victim = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
+    victim.faults.hang_disk("/data", writes=True)
+    writer.write()
+    assert f"fenced broker {victim.number}" in cluster.tails()
+    writer.check_recovery()
