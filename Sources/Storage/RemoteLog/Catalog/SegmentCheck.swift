@@ -38,9 +38,8 @@ package struct SegmentCheck: Sendable {
                     StoreError(
                         error.kind,
                         "the local segment with base offset \(offsets.lowerBound) is unreadable at "
-                            + "byte \(next.position): \(error); make another replica the leader, "
-                            + "so that its copy is uploaded, or accept the loss by deleting the "
-                            + "records before offset \(offsets.upperBound)"))
+                            + "byte \(next.position): \(error); martlet scrub status shows its "
+                            + "repair"))
             }
         }
         return .success(next)

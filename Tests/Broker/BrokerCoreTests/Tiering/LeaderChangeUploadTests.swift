@@ -48,7 +48,7 @@ import Testing
     }
 
     /// The CRC covers byte 30, but not byte 0, which is part of the base offset.
-    @Test(arguments: [0, 30]) func corruptSegmentIsUploadedFromAnotherReplica(byte: Int) throws {
+    @Test(arguments: [0, 30]) func corruptSegmentIsRepairedAndUploaded(byte: Int) throws {
         try produce(0..<1)
         let path = "/data/t-0/00000000000000000000.log"
         let file = try topic.cluster[2].fileSystem.open(path, .readWrite)
@@ -56,11 +56,7 @@ import Testing
         // Bytes have no padding.
         try unsafe file.write(damaged.span.bytes, at: byte)
         try produce(1..<7)
-        try topic.cluster.run { topic.hasReported("base offset 0 is unreadable at byte 0", on: 2) }
-        try topic.run(ms: 2000)
-        #expect(try topic.log(3).localStartOffset == .zero)
-        topic.cluster.kill(2)
-        try topic.awaitSync(of: [3])
+        try topic.cluster.run { topic.hasReported("repaired the segment of t-0", on: 2) }
         try awaitLocalStart(6, on: 3)
         #expect(try topic.values(0..<7) == (0..<7).map { "7:\($0)" })
     }

@@ -146,6 +146,14 @@ final class SegmentUpload {
             check.advanced()
         } then: { [self] (result: Result<SegmentCheck, StoreError>) in
             guard isWanted, isCurrent(files) else { return then(.outdated) }
+            if case .failure(let error) = result, error.kind == .corrupt {
+                let (context, base) = (services.context, local.offsets.lowerBound)
+                context.effects.outcome.wakes += cell.locked {
+                    let reason = "\($0.log.directory): the segment at offset \(base) is unreadable"
+                    return context.view.damage?.suspect(
+                        $0.log, at: base, reason: reason, rewrites: false) ?? []
+                }
+            }
             result.continuing(orFail: then) { next in verify(files, next, then: then) }
         }
     }
