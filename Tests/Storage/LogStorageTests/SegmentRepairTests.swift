@@ -239,6 +239,71 @@ private struct Repairer {
         #expect(try files.readFile(epochFile, limit: 99) == original)
     }
 
+    /// Returns a log in which one producer aborts offsets 0 to 8, and commits 10 to 18.
+    private func abortThenCommit() throws -> MemoryFileSystem {
+        var config = TestLog.config
+        config.segmentBytes = 300
+        return try disk(config) { log in
+            var producer = TestProducer(id: 1, isTransactional: true)
+            for commit in [false, true] {
+                for _ in 0..<9 {
+                    try log.append(testBatch([TestRecord("k", "v")], by: producer))
+                    producer.sequence += 1
+                }
+                try log.append(testMarker(commit: commit, of: producer), origin: .coordinator)
+            }
+        }
+    }
+
+    @Test(arguments: [[8], [4, 8]] as [[Int64]])
+    func removedSnapshotDoesNotExposeAbortedRecords(removed: [Int64]) throws {
+        let files = try abortThenCommit()
+        let log = try TestLog.open(files, clean: true)
+        var repairer = Repairer(log, from: try TestLog.open(files.afterKill(), clean: true))
+        for base in removed {
+            for kind in SegmentFileKind.allCases { try files.removeTree(TestLog.path(base, kind)) }
+            log.suspect(at: Offset(base), reason: "removed", rewrites: true)
+        }
+        if removed.count > 1 { #expect(throws: FileError.self) { try repairer.write(Offset(8)) } }
+        try repairer.repairFindings()
+        #expect(try log.committedRecords().map(\.offset.rawValue) == Array(10...18))
+    }
+
+    @Test func acceptedLossRestoresAnAbortMarker() throws {
+        let files = try abortThenCommit()
+        try files.open(TestLog.path(8, .log), .readWrite).truncate(to: 9)
+        var repairer = Repairer(try TestLog.open(files, clean: true), from: nil)
+        try repairer.repairFindings()
+        // This rebuilds the transaction index from the batches alone, as a new follower does.
+        try repairer.repairAll(rewrites: true)
+        #expect(try repairer.log.committedRecords().map(\.offset.rawValue) == Array(12...18))
+    }
+
+    @Test func outdatedEpochCheckpointDoesNotRejectIdenticalBatches() throws {
+        let files = try disk { log in
+            for epoch in 1...Int32(9) {
+                try log.append(testBatch([TestRecord("k", "v")]), epoch: epoch)
+            }
+        }
+        let source = try TestLog.open(files.afterKill(), clean: true)
+        try files.replaceFile(epochFile, with: Array("0\n1\n1 0\n".utf8))
+        var repairer = Repairer(try TestLog.open(files, clean: true), from: source)
+        try repairer.repairAll()
+        #expect(try bytes(repairer.log) == bytes(source))
+        #expect(repairer.log.epochs.cache == source.epochs.cache)
+    }
+
+    @Test(arguments: [5, 74] as [Int32]) func readAheadStopsNearABadSector(code: Int32) throws {
+        let closed = try ClosedLog()
+        var file = DamagedFile(try closed.open().segments[1], closed.config)
+        closed.files.fail(.init(operation: "read", code: code))
+        let first = try file.batch(at: 0)
+        // A batch that was read ahead would not show this change.
+        try closed.flip(1, bit: (batchBytes + 100) * 8)
+        let second = try file.batch(at: batchBytes)
+        #expect(first != nil && second == nil)
+    }
+
     @Test(arguments: [1, 5]) func acceptedLossKeepsTheOtherRecordsAndTheFile(segment: Int) throws {
         let closed = try ClosedLog()
         try closed.flip(segment, bit: (3 * batchBytes + 100) * 8)

@@ -60,6 +60,12 @@ final class RepairWork: @unchecked Sendable {
             if cell.locked({ $0.log.failure == error && !$0.log.isRetired }) {
                 effects.failures.append((cell.logDirectory, error))
             }
+            if error.isLostData {
+                // The repair may depend on an earlier segment whose damage is not known yet.
+                cell.locked {
+                    $0.log.suspect(file: error.path, reason: error.message, rewrites: false)
+                }
+            }
             // The first error is reported, and the next attempt removes any files that remain.
             try? restart(in: scope)
             return .blocked(error.description)
@@ -94,12 +100,15 @@ final class RepairWork: @unchecked Sendable {
         case .records(let bytes, let isInSync):
             if let reason = repair.offer(bytes, isInSync: isInSync) { return .rejected(reason) }
         case .acceptedLoss: repair.acceptLoss()
-        case .retry, .narrow, nil: break
+        case .retry: repair.isOnlyReplica = view.partition(ReplicaKey(cell))?.replicas.count == 1
+        case .narrow, nil: break
         }
-        if isConfirmed, let full = checkSpace(repair, view) {
+        let bytes = min(repair.expectedBytes, SegmentRepair.stepBytes)
+        if isConfirmed, !view.directories.space.permits(bytes, in: cell.logDirectory, for: .rewrite)
+        {
             // An unfinished copy must not keep the directory full.
             try restart(in: scope)
-            return full
+            return noSpace
         }
         let step = if let known = unapplied.take() { known } else { try repair.step() }
         switch step {
@@ -110,12 +119,17 @@ final class RepairWork: @unchecked Sendable {
         }
     }
 
+    private var noSpace: Outcome {
+        .blocked("\(cell.logDirectory) has no space for a copy of the segment")
+    }
+
+    /// Rejects a copy that cannot be completed, because each attempt would fill the directory.
     private func checkSpace(_ repair: SegmentRepair, _ view: BrokerView) -> Outcome? {
-        let bytes = min(repair.expectedBytes, SegmentRepair.stepBytes)
-        if view.directories.space.permits(bytes, in: cell.logDirectory, for: .rewrite) {
-            return nil
-        }
-        return .blocked("\(cell.logDirectory) has no space for a copy of the segment")
+        // Missing segments take no space if their loss is accepted.
+        let limit = repair.isWide ? .max : cell.locked { $0.log.config.segmentBytes }
+        let bytes = min(repair.expectedBytes, limit)
+        return view.directories.space.fits(bytes, in: cell.logDirectory, for: .rewrite)
+            ? nil : noSpace
     }
 
     private func confirm(

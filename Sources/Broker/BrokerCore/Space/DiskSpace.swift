@@ -88,6 +88,16 @@ public final class DiskSpace: @unchecked Sendable {
         return lock.locked { take(Int64(bytes), in: path, for: use) }
     }
 
+    /// Returns whether a write would fit, without counting it. Blocks.
+    func fits(_ bytes: Int, in path: String, for use: SpaceUse) -> Bool {
+        measure()
+        return lock.locked {
+            directories.allSatisfy {
+                $0.path != path || bytes <= $0.room(for: use, written: written)
+            }
+        }
+    }
+
     /// Returns the free bytes at `path` that a cache may take without making a directory on the
     /// same file system full; `nil` if unknown. Blocks.
     func spareBytes(at path: String) -> Int64? {

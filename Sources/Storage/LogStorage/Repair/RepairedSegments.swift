@@ -18,6 +18,8 @@ final class RepairedSegments {
     private var producers = ProducerTable(endOffset: .zero)
     /// Whether `producers` may lack the start or the end of a transaction.
     private var hasMissedBatches = false
+    /// Why the producers that precede the first batch are unknown.
+    private var producerFault: FileError?
     private var aborted: [AbortedTransaction] = []
     private var pending: [UInt8] = []
     private let fileSystem: any FileSystem
@@ -33,14 +35,15 @@ final class RepairedSegments {
         maxSegmentBytes = max(log.config.segmentBytes, original.size)
     }
 
-    /// Loads the producers that precede the first batch; `nil` if they cannot be determined.
-    func loadProducers(from source: SnapshotSource?) throws(FileError) {
+    /// Loads the producers that precede the first batch, unless earlier damage hides them.
+    func loadProducers(from source: SnapshotSource) throws(FileError) {
         do throws(FileError) {
-            guard let bytes = try source?.read(), let states = try? ProducerSnapshot.decode(bytes)
-            else { return missBatches() }
+            let bytes = try source.read()
+            guard let states = try? ProducerSnapshot.decode(bytes) else { return missBatches() }
             for state in states { producers.store(state) }
         } catch {
-            guard error.isLostData else { throw error }
+            guard error.isLostData || error.isDamage else { throw error }
+            producerFault = error
             missBatches()
         }
     }
@@ -64,9 +67,46 @@ final class RepairedSegments {
             next = header.nextOffset
         }
         guard header.hasProducerID else { return }
+        // An index entry that starts too late would expose aborted records. Bytes have no padding.
+        if let producerFault, header.isControl,
+            (try? unsafe TransactionEnd(bytes.span.bytes, at: 0, header))?.isAbort == true
+        {
+            throw producerFault
+        }
         // Bytes have no padding.
         aborted += unsafe ProducerReplay.take(header, bytes.span.bytes, at: 0, &producers)
         producers.forgetEnded(below: next)
+    }
+
+    /// Adds the batches that stand for lost offsets.
+    ///
+    /// The abort markers that `old` lists are written again. Without one, consumers and the cleaner
+    /// would also drop the producer's later transactions.
+    func replaceLost(_ range: Range<Offset>, old: TransactionIndex, _ history: LeaderEpochCache)
+        throws(FileError)
+    {
+        missBatches()
+        for index in 0..<old.count {
+            let entry = try old.entry(index)
+            guard range.contains(entry.lastOffset), entry.lastOffset >= next else { continue }
+            let state = producers[entry.producerID] ?? ProducerState(producerID: entry.producerID)
+            let marker = TransactionMarker(
+                isCommit: false, coordinatorEpoch: max(0, state.coordinatorEpoch))
+            // Only compression can fail, and a marker has none.
+            let bytes = try? marker.batch(
+                producerID: entry.producerID, producerEpoch: max(0, state.producerEpoch),
+                timestamp: max(0, state.lastTimestamp), baseOffset: entry.lastOffset,
+                partitionLeaderEpoch: history.epoch(of: entry.lastOffset))
+            if let bytes, let batch = VerifiedBatch(bytes) { try append(batch) }
+        }
+        guard next < range.upperBound else { return }
+        // As in compaction, an empty batch lets readers advance even if no record follows.
+        let last = range.upperBound - 1
+        let header = RecordBatchHeader(
+            baseOffset: last, partitionLeaderEpoch: history.epoch(of: last))
+        if let empty = VerifiedBatch(RecordBatchBuilder.emptyBatch(like: header)) {
+            try append(empty)
+        }
     }
 
     private func makeRoom(for header: RecordBatchHeader) throws(FileError) {

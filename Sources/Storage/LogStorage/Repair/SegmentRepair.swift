@@ -36,6 +36,9 @@ package final class SegmentRepair {
     package private(set) var ranges: [Range<Offset>] = []
     /// The ranges whose loss was accepted.
     package private(set) var lost: [Range<Offset>] = []
+    /// Whether no other replica can settle a conflict between a batch's leader epoch and the log's
+    /// history. The batch then takes the epoch of the history.
+    package var isOnlyReplica = false
     let output: RepairedSegments
     private(set) var survey: SegmentSurvey
 
@@ -50,7 +53,7 @@ package final class SegmentRepair {
     private let epochs: LeaderEpochCache
     private let denseFrom: Offset
     private let isCompacted: Bool
-    private let producers: SnapshotSource?
+    private let producers: SnapshotSource
     private let oldAborts: TransactionIndex
 
     /// The caller holds the log's lock.
@@ -67,10 +70,10 @@ package final class SegmentRepair {
         isSealed = log.isSealed(upTo: end)
         expectedBytes = log.currentManifest.segments.filter { (base..<end).contains($0.base) }
             .reduce(0) { $0 + $1.size }
-        let followsDamage = log.damage.findings.contains { $0.segment < base }
-        producers =
-            followsDamage && !log.snapshots.offsets.contains(base)
-            ? nil : log.snapshotSource(at: base)
+        var source = log.snapshotSource(at: base)
+        source.skipsLostFiles = true
+        source.followsDamage = log.damage.findings.contains { $0.segment < base }
+        producers = source
         oldAborts = TransactionIndex(
             file: try log.segments[isWide ? 0 : index]
                 .detachedIndex(.transactionIndex, entrySize: TransactionIndex.entrySize))
@@ -94,7 +97,8 @@ package final class SegmentRepair {
         guard isVerified else { return try verify() }
         if !hasStarted {
             // A repair without a source must not take disk space.
-            if fetched == nil, let request { return request }
+            let mayKeepBatch = isOnlyReplica && wanted?.header.map(epochs.matches) == false
+            if fetched == nil, lost.isEmpty, !mayKeepBatch, let request { return request }
             try output.loadProducers(from: producers)
             hasStarted = true
         }
@@ -158,11 +162,10 @@ package final class SegmentRepair {
         if let found = fetched.take() {
             for batch in found.batches { try append(batch) }
             next = found.end
-        } else if let batch = try survey.file.batch(at: position), epochs.matches(batch.header),
-            position > hole.positions.lowerBound, batch.header.baseOffset == next,
-            batch.header.nextOffset <= end
-        {
-            // The sizes of the fetched batches have located one that verification could not find.
+        } else if lost.last == hole.offsets {
+            try output.replaceLost(hole.offsets, old: oldAborts, epochs)
+            next = end
+        } else if let batch = try localBatch(in: hole) {
             try append(batch)
             next = batch.header.nextOffset
         } else {
@@ -171,6 +174,28 @@ package final class SegmentRepair {
         if PlantedBug.partialRepair.isPlanted { end = next }
         holes[holes.startIndex].offsets = next..<end
         return true
+    }
+
+    /// Returns the batch at the read position, if it can continue the first hole.
+    private func localBatch(in hole: SegmentSurvey.Hole) throws(FileError) -> VerifiedBatch? {
+        let batch = try survey.file.batch(at: position)
+        holes[holes.startIndex].header = batch?.header
+        guard let batch, batch.header.baseOffset == hole.offsets.lowerBound,
+            batch.header.nextOffset <= hole.offsets.upperBound
+        else { return nil }
+        // The sizes of the fetched batches may locate one that verification could not find.
+        if epochs.matches(batch.header) {
+            return position > hole.positions.lowerBound ? batch : nil
+        }
+        guard isOnlyReplica else { return nil }
+        let epoch = max(
+            epochs.epoch(of: batch.header.lastOffset), output.epochs.last?.epoch ?? .none)
+        var bytes = batch.bytes
+        var span = bytes.mutableSpan
+        // Bytes have no padding.
+        var raw = unsafe span.mutableBytes
+        RecordBatchHeader.setPartitionLeaderEpoch(epoch, in: &raw)
+        return VerifiedBatch(bytes)
     }
 
     // MARK: Sources
@@ -240,13 +265,6 @@ package final class SegmentRepair {
     package func acceptLoss() {
         guard let range = wanted?.offsets else { return }
         lost.append(range)
-        output.missBatches()
-        // As in compaction, an empty batch lets readers advance even if no record follows.
-        let last = range.upperBound - 1
-        let header = RecordBatchHeader(
-            baseOffset: last, partitionLeaderEpoch: epochs.epoch(of: last))
-        let empty = VerifiedBatch(RecordBatchBuilder.emptyBatch(like: header))
-        fetched = (empty.map { [$0] } ?? [], range.upperBound)
     }
 
     /// Deletes the files that were not installed.

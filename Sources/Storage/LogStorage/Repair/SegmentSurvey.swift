@@ -27,6 +27,8 @@ struct DamagedFile {
     private let fileSystem: any FileSystem
     private var window: [UInt8] = []
     private var windowStart = 0
+    /// The last window that could not be read. A disk may take seconds for each such attempt.
+    private var unreadable = 0..<0
     private static let windowBytes = 1 << 20
     /// A damaged length must not make the node load most of a segment.
     private let maxBatchBytes: Int
@@ -61,20 +63,22 @@ struct DamagedFile {
         if position >= windowStart, position + count <= windowStart + window.count { return }
         (window, windowStart) = ([], position)
         // A bad sector fails every read that includes it.
-        for wanted in [max(count, min(Self.windowBytes, size - position)), count] {
+        let ahead = unreadable.contains(position) ? 0 : min(Self.windowBytes, size - position)
+        for wanted in ahead > count ? [ahead, count] : [count] {
             do throws(FileError) {
                 window = try fileSystem.open(path, .read).readBytes(at: position, count: wanted)
                 return
             } catch {
                 guard error.isLostData else { throw error }
+                if wanted > count { unreadable = position..<position + wanted }
             }
         }
     }
 }
 
 extension FileError {
-    /// Whether a read failed because the file is missing or has a bad sector (EIO).
-    var isLostData: Bool { isNotFound || code == 5 }
+    /// Whether a read failed because the file is missing or has a bad sector (EIO or EBADMSG).
+    package var isLostData: Bool { isNotFound || code == 5 || code == 74 }
 }
 
 /// Finds the damaged ranges of one segment, without the log's lock.

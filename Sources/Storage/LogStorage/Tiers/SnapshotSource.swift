@@ -15,6 +15,10 @@ package struct SnapshotSource: Sendable {
     fileprivate let snapshots: [Offset]
     /// The segments below `offset`.
     fileprivate let segments: [CleanerSegment]
+    /// Whether a snapshot file that is missing or unreadable is treated like a corrupt one.
+    var skipsLostFiles = false
+    /// Whether one of `segments` is damaged, so that the snapshot cannot be rebuilt.
+    var followsDamage = false
 
     /// Returns the contents of the `.snapshot` file. Blocks.
     ///
@@ -23,15 +27,16 @@ package struct SnapshotSource: Sendable {
     package func read() throws(FileError) -> [UInt8] {
         var table = ProducerTable(endOffset: .zero)
         for candidate in snapshots.reversed() {
-            let name = SegmentFileName(baseOffset: candidate, kind: .producerSnapshot)
-            let file = try fileSystem.open(SmallFile.path(directory, name.text), .read)
-            let size = min(try file.size, ProducerSnapshot.sizeLimit)
-            let bytes = try file.readBytes(at: 0, count: size)
-            guard let states = try? ProducerSnapshot.decode(bytes) else { continue }
+            guard let bytes = try readFile(candidate),
+                let states = try? ProducerSnapshot.decode(bytes)
+            else { continue }
             if candidate == offset { return bytes }
             for state in states { table.store(state) }
             table.endOffset = candidate
             break
+        }
+        if followsDamage {
+            throw .damage(in: directory, "the segments below offset \(offset) need a repair first")
         }
         let start = table.endOffset
         let first = segments.lastIndex { $0.baseOffset <= start } ?? 0
@@ -44,6 +49,16 @@ package struct SnapshotSource: Sendable {
             table.forgetEnded(below: offset)
         }
         return ProducerSnapshot.encode(table.sorted)
+    }
+
+    private func readFile(_ snapshot: Offset) throws(FileError) -> [UInt8]? {
+        do throws(FileError) {
+            let file = try fileSystem.open(SnapshotFiles.path(snapshot, in: directory), .read)
+            return try file.readBytes(at: 0, count: min(try file.size, ProducerSnapshot.sizeLimit))
+        } catch {
+            guard skipsLostFiles, error.isLostData else { throw error }
+            return nil
+        }
     }
 }
 

@@ -15,7 +15,8 @@ extension ReplicatedTopic {
     fileprivate init(filledOn replicas: [Int32], configs: [String: String] = [:]) throws {
         let bucket = MemoryStore()
         try self.init(
-            replicas: replicas, configs: configs.merging(["internal.segment.bytes": "300"]) { $1 }
+            replicas: replicas,
+            configs: configs.merging(["internal.segment.bytes": "300"]) { own, _ in own }
         ) { TestStores(own: bucket) }
         for sequence in 0..<Int32(10) { try produce(sequence) }
         try run(ms: 600)
@@ -159,6 +160,28 @@ extension TestNode {
         try topic.cluster.run { replicas.allSatisfy { topic.repairs($0).isEmpty } }
         #expect(try topic.fetch(from: 4).values == ["7:4", "7:6", "7:7"])
         #expect(topic.hasReported("kept in /data/t-0/set-aside-5", on: 2))
+    }
+
+    @Test func onlyReplicaKeepsABatchWithAWrongEpoch() throws {
+        let topic = try ReplicatedTopic(filledOn: [2])
+        let expected = try topic.contents(2)
+        try topic.flip(5, byte: 15, on: 2)
+        try topic.report(5, on: 2)
+        try topic.awaitHealed([2], to: expected)
+    }
+
+    @Test func copyThatCannotFitIsNotStarted() throws {
+        let topic = try ReplicatedTopic(
+            filledOn: [2], configs: ["internal.segment.bytes": "9000000"])
+        let node = topic.cluster[2]
+        let value = String(repeating: "x", count: 1_000_000)
+        for _ in 0..<8 { _ = try node.connect().produce([value], to: "t", acks: 1) }
+        try topic.set("martlet.disk.min.free.bytes", to: "1000000", on: 2)
+        try topic.run(ms: 600)
+        node.fileSystem.setSpace(of: "/data", total: 1 << 30, usable: 6 << 20)
+        try topic.flip(1, on: 2)
+        try topic.report(1, on: 2)
+        #expect(topic.repairs(2).first?.obstacle == "/data has no space for a copy of the segment")
     }
 
     @Test func repairWaitsForDiskSpace() throws {
