@@ -257,6 +257,7 @@ def test_nothing_acknowledged_is_lost_doubled_or_reordered(new_cluster, java, re
     for program in (*(load.program for load in writers), *(program for _, program in followers)):
         request.addfinalizer(program.close)
     faults = Faults(cluster, chance, authority, loads)
+    faults.await_writes()
     for number in range(ROUNDS):
         fault = getattr(faults, FAULTS[number % len(FAULTS)]) if FAULTS else chance.choice(faults.all())
         begun = time.monotonic()

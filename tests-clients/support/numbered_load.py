@@ -161,7 +161,7 @@ def check(server, loads, followed=()):
     assert [load.left for load in loads] == [0] * len(loads), "records that were not taken within 60 s"
     for load in loads:
         stored = {one.offset: one.value for one in seen if one.partition == load.partition}
-        assert load.acknowledged_count() == load.count
+        assert len(load.acknowledged) + len(load.without_offset) == load.count
         told = load.acknowledged | {
             offset: value for offset, value in stored.items() if value in load.without_offset}
         differing = [
