@@ -266,6 +266,22 @@ private struct Outage {
         #expect(try outage.leader() == 2)
     }
 
+    @Test(arguments: [true, false])
+    func successorOfARemovedLeaderIsCleanIfItCaughtUp(hasCaughtUp: Bool) throws {
+        var outage = try Outage(features: [], isUnclean: true, fenced: [3, 2])
+        let move = AlterPartitionReassignmentsRequest(topics: [
+            .init(name: "t", partitions: [.init(partitionIndex: 0, replicas: [4])])
+        ])
+        try outage.cluster.apply(outage.cluster.controller.alterPartitionReassignments(move))
+        let topic = try #require(outage.cluster.image.topics["t"])
+        let rules = ElectionRules(outage.cluster.controller, excluding: hasCaughtUp ? [] : [1])
+        var change = rules.changes(in: topic)(try outage.cluster.partition("t"))
+        change.isr = hasCaughtUp ? [1, 4] : []
+        try outage.cluster.append([.partitionChangeRecord(try #require(change.record()))])
+        #expect(try outage.cluster.partition("t").leader == 4)
+        #expect(outage.cluster.delta.uncleanElections == (hasCaughtUp ? 0 : 1))
+    }
+
     @Test(arguments: [true, false], [true, false])
     func uncleanElectionPicksTheMostComplete(byConfig: Bool, hasELR: Bool) throws {
         var outage = try Outage(minISR: 1, hasELR: hasELR, isUnclean: byConfig)

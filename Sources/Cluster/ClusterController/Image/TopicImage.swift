@@ -60,7 +60,11 @@ struct PartitionTransition {
     var changesReplicas: Bool { old?.lists.hasSameReplicas(as: new.lists) != true }
 
     /// Whether a leader was elected that is not known to have all committed records.
-    var isUncleanElection: Bool { old?.isUncleanElection(of: new.leader) == true }
+    var isUncleanElection: Bool {
+        guard let old, old.isUncleanElection(of: new.leader) else { return false }
+        // A leader that is being removed can add its successor to the ISR in the same record.
+        return new.isRecovering || !old.lists.removing.contains(old.leader)
+    }
 }
 
 /// The numbers of partitions that may need an election.
