@@ -129,6 +129,37 @@ extension VoterScenario {
         test.expectAllHave(["old", "new", "last"])
     }
 
+    /// The bit is in a key of the file, or in the topic id.
+    @Test(arguments: [("quorum-state", -6), ("partition.metadata", 0), ("partition.metadata", -1)])
+    func smallFilesAreReplaced(name: String, position: Int) throws {
+        let test = try VoterScenario(seed: 1)
+        let path = "\(VoterScenario.path)/\(name)"
+        for node in [test.voters[0], test.broker] {
+            let end = node.member?.endOffset
+            test.stop([node])
+            try node.disk.flip(path, at: position)
+            let damaged = try node.disk.readFile(path, limit: .max)
+            try test.quorum.start(node)
+            #expect(node.member?.endOffset == end && node.member?.measures().damageCount == 1)
+            #expect(try node.disk.keeps(damaged))
+            try test.expectHealed()
+        }
+    }
+
+    @Test(arguments: UInt64(0)..<2) func voterWithAnUnknownVoteAbstains(seed: UInt64) throws {
+        let test = try VoterScenario(seed: seed)
+        let (leader, node) = (test.voters[0], test.voters[1])
+        test.stop([leader, node])
+        try node.disk.replaceFile(VoterScenario.path + "/quorum-state", with: [])
+        try test.quorum.start(node)
+        test.stop([node])
+        try test.quorum.start(node)
+        try test.quorum.run(ms: 8000)
+        #expect(test.quorum.leader == nil)
+        try test.quorum.start(leader)
+        try test.expectHealed()
+    }
+
     @Test func leaderResignsWithoutItsUncommittedRecords() throws {
         let test = try VoterScenario(seed: 0)
         let member = try #require(test.voters[0].member)
@@ -210,6 +241,10 @@ extension VoterScenario {
             let text = "00000000000000001234 0764201115\n" + rest
             try disk.replaceFile("/log/committed-offset", with: Array(text.utf8))
             #expect(try CommittedOffsetFile.read(in: "/log", disk) == (Offset(1234), flushed))
+            // Earlier releases read the first 32 bytes.
+            try CommittedOffsetFile(in: "/log", disk).write()
+            let written = try disk.readFile("/log/committed-offset", limit: .max)
+            #expect(written?.starts(with: text.utf8) == true)
         }
     }
 }

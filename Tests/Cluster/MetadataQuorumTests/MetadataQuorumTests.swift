@@ -228,15 +228,19 @@ import Testing
         }
     }
 
-    @Test func reportsCorruptQuorumState() throws {
+    @Test func soleVoterReplacesDamagedQuorumState() throws {
         let disk = try makeDisk()
         _ = try open(disk)
-        for text in ["", "{}", "garbage", "{\"leaderEpoch\":1,\"data_version\":7}"] {
+        for text in ["", "{}", "garbage"] {
             let copy = disk.afterKill()
             try copy.replaceFile("\(Self.logPath)/quorum-state", with: Array(text.utf8))
-            let error = #expect(throws: QuorumError.self) { _ = try open(copy) }
-            #expect("\(String(describing: error))".contains("quorum-state"))
+            let quorum = try open(copy).quorum
+            #expect(quorum.isActiveLeader && quorum.epoch == LeaderEpoch(2))
         }
+        let newer = "{\"leaderEpoch\":1,\"data_version\":7}"
+        try disk.replaceFile("\(Self.logPath)/quorum-state", with: Array(newer.utf8))
+        let error = #expect(throws: QuorumError.self) { _ = try open(disk) }
+        #expect("\(String(describing: error))".contains("quorum-state"))
     }
 
     /// A torn tail is truncated, and the data before it is kept.

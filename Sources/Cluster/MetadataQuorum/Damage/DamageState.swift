@@ -48,6 +48,19 @@ extension QuorumReplica {
         }
     }
 
+    /// Sets aside a damaged `quorum-state`. The member may have voted in any epoch, so it abstains
+    /// until it has caught up with a leader, unless it is the only voter.
+    func setAsideElectionState() throws(QuorumError) {
+        if settings.mayVote, !isVoter || voters.count > 1 { try log.setReplacement(true) }
+        noteDamage(in: "\(directory)/\(QuorumState.fileName)", "it cannot be parsed")
+        try onDisk { () throws(FileError) in
+            let kept = try KeptFiles(in: directory, at: endOffset, log.fileSystem)
+            try kept.move(QuorumState.fileName)
+            emit(.report(.repaired(end: endOffset, kept: kept.path)))
+        }
+        damage.repaired()
+    }
+
     /// Reports the damage that was found when the log was opened.
     func reportStartupDamage() {
         if let (found, kept) = log.startupRepair {

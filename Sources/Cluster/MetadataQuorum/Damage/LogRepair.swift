@@ -69,6 +69,7 @@ extension LogSurvey {
     func repair() throws(FileError) -> String {
         let kept = try KeptFiles(in: directory, at: end.offset, fileSystem)
         try removeDerivedFiles()
+        if !hasValidTopicID { try kept.move(PartitionMetadataFile.fileName) }
         var remaining: [SegmentFileName] = []
         for part in parts {
             let old = part.segment.text

@@ -34,6 +34,8 @@ struct LogSurvey {
     private(set) var isBootstrapped = false
     /// Whether `quorum-state` is missing or can be parsed.
     private(set) var hasValidState = true
+    /// Whether `partition.metadata` is missing or names the metadata topic.
+    private(set) var hasValidTopicID = true
     /// The highest epoch that a synced record can have.
     private var maxEpoch = LeaderEpoch(.max)
 
@@ -67,6 +69,19 @@ struct LogSurvey {
             }
         }
         try scanSegments()
+        try checkTopicID()
+    }
+
+    private mutating func checkTopicID() throws(FileError) {
+        do throws(LogError) {
+            let id = try PartitionMetadataFile.read(directory, fileSystem)
+            if id == nil || id == .metadataTopic { return }
+        } catch {
+            if case .io(let cause) = error { throw cause }
+        }
+        hasValidTopicID = false
+        let path = path(PartitionMetadataFile.fileName)
+        damage = damage ?? MetadataDamage(path: path, reason: "it lacks the metadata topic's id")
     }
 
     func path(_ name: String) -> String { "\(directory)/\(name)" }

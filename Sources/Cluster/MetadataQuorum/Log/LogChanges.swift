@@ -30,6 +30,7 @@ extension QuorumReplica {
         {
             throw .lostRecords(directory, end: endOffset, committed: log.committed.offset)
         }
+        if election.wasDamaged { try setAsideElectionState() }
         if log.lastEpoch > epoch {
             // The log has a newer epoch than `quorum-state`. Move to that epoch, in which this
             // member's vote is unknown.

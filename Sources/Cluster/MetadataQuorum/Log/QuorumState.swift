@@ -43,22 +43,29 @@ public struct QuorumState: Equatable, Sendable {
     /// Reads the state from a metadata log directory. If the file is missing, creates the initial
     /// state.
     init(in directory: String, _ fileSystem: any FileSystem) throws(QuorumError) {
-        let path = "\(directory)/\(Self.fileName)"
+        guard let state = try Self.read(in: directory, fileSystem) else {
+            throw .corrupt("\(directory)/\(Self.fileName)", "cannot parse the quorum state")
+        }
+        self = state
+    }
+
+    /// Like `init(in:_:)`, but returns `nil` for a damaged file. A newer format is not damage.
+    static func read(
+        in directory: String, _ fileSystem: any FileSystem
+    ) throws(QuorumError) -> QuorumState? {
+        let path = "\(directory)/\(fileName)"
         let bytes: [UInt8]?
         do throws(FileError) {
             bytes = try fileSystem.readFile(path, limit: 1 << 20)
         } catch {
             throw .io(error)
         }
-        guard let bytes else {
-            self.init()
-            return
-        }
+        guard let bytes else { return QuorumState() }
         let text = String(fileBytes: bytes)
-        guard let state = QuorumState(text: text) else {
-            throw .corrupt(path, "cannot parse the quorum state: \(text.prefix(80))")
+        if let version = number("data_version", in: text), version > 1 {
+            throw .corrupt(path, "data_version \(version) is not supported")
         }
-        self = state
+        return QuorumState(text: text)
     }
 
     /// Makes the state durable.

@@ -11,6 +11,8 @@ struct ElectionState {
     private let fileSystem: any FileSystem
     /// The contents of `quorum-state`.
     private(set) var stored: QuorumState
+    /// Whether the file was damaged at startup, so that the last epoch and vote are unknown.
+    let wasDamaged: Bool
     /// The endpoint of the epoch's leader, once known.
     private(set) var leaderEndpoint: QuorumEndpoint?
 
@@ -18,7 +20,8 @@ struct ElectionState {
     init(in directory: String, _ fileSystem: any FileSystem) throws(QuorumError) {
         self.directory = directory
         self.fileSystem = fileSystem
-        stored = try QuorumState(in: directory, fileSystem)
+        let state = try QuorumState.read(in: directory, fileSystem)
+        (stored, wasDamaged) = (state ?? QuorumState(), state == nil)
     }
 
     /// Enters `epoch`, or stays in it, without a reachable leader.
