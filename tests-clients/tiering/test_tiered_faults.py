@@ -132,6 +132,34 @@ def test_a_rollback_waits_for_the_operator(new_server, new_cluster, tmp_path, re
     assert "with abandoned segments" in run("remote-storage", "describe", *nodes[0].command()[2:]).stdout
 
 
+@pytest.mark.parametrize("is_outdated", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_a_recovery_from_outdated_metadata_is_a_rollback(new_cluster, tmp_path, is_outdated):
+    """The outdated metadata has a retention limit that would delete most of the records."""
+    cluster = new_cluster(size=1, min_insync_replicas=1, **tiered.in_directory(tmp_path / "store"))
+    node = cluster.node(1)
+    fill(cluster)
+    tiered.configure(cluster, TOPIC, {"retention.bytes": 80_000})
+    node.pause()
+    backup = shutil.copytree(node.folder / "data", tmp_path / "backup")
+    node.resume()
+    tiered.configure(cluster, TOPIC, {"retention.bytes": -1})
+    tiered.write(cluster, TOPIC, range(60, 180))
+    await_tiered(cluster, 180)
+    node.stop()
+    source = backup if is_outdated else node.folder / "data"
+    run("metadata-quorum", "recover", "--config", str(node.config), "--use", str(source)).check_returncode()
+
+    node.start(60)
+    if is_outdated:
+        wait_for(lambda: REMEDY in node.tail(200) or any(tiered.offsets(node, TOPIC, EARLIEST)), "a verdict", 120)
+        assert tiered.offsets(node, TOPIC, EARLIEST) == [0]
+        tiered.configure(cluster, TOPIC, {"retention.bytes": -1})
+        claim(node, "--after-rollback")
+    tiered.write(cluster, TOPIC, range(180, 240))
+    await_tiered(cluster, 240)
+    tiered.check(cluster, TOPIC, range(240))
+
+
 def test_a_copy_of_a_running_node_leaves_its_store_alone(new_server, tmp_path):
     settings = tiered.in_directory(tmp_path / "store")
     node = new_server(**settings)

@@ -1,10 +1,12 @@
 import ClusterController
 import Foundation
+import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MartletClient
 import MetadataQuorum
+import RemoteLog
 import ToolSupport
 
 /// `martlet metadata-quorum recover`: rebuilds a stopped controller's metadata log from the most
@@ -159,11 +161,23 @@ struct RecoverCommand {
             })
     }
 
+    /// Returns the records that close the remote store's term where the source ends (ADR 52). The
+    /// recovered offsets would otherwise hide that the store has seen later metadata.
+    private func closingTerm(of image: MetadataImage, at end: Offset) -> [MetadataRecord] {
+        let configs = image.configs[.allBrokers]
+        guard let owner = configs[OwnerConfig.key].flatMap({ OwnerConfig($0) }) else { return [] }
+        var history = HistoryConfig.stored(configs[HistoryConfig.key], of: owner.token)
+        guard history.closed == nil else { return [] }
+        history.closed = end.rawValue..<end.rawValue.saturatingSum(1)
+        return [history.record]
+    }
+
     private func recover(_ target: SurvivingLog, from source: SurvivingLog, isDryRun: Bool) throws {
         let recovery = try QuorumRecovery(from: source, among: logs.map(\.log))
         let (id, voter) = (recovery.id, try voter(after: source))
         var image = MetadataImage.empty
         try image.replay(source.contents.records)
+        try image.replay(closingTerm(of: image, at: source.end.offset))
         let contents = try recovery.contents(of: image.snapshotRecords(), voter: voter)
         let snapshot = try contents.encoded(epoch: id.epoch, now: contents.lastTimestamp) {
             image.metadataVersion.version(of: $0)
