@@ -261,10 +261,10 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/AdminTools",
         [
-            "BlockingAdmin", "ClusterController", "KafkaCoordinators", "KafkaProtocol",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MartletClient",
-            "MetadataQuorum", "PosixFiles", "Rebalancing", "ShareStatus", "TierQueries",
-            "ToolSupport",
+            "BlockingAdmin", "ClusterController", "KafkaConfig", "KafkaCoordinators",
+            "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "MartletClient", "MetadataQuorum", "PosixFiles", "Rebalancing", "RemoteLog",
+            "ShareStatus", "TierQueries", "ToolSupport",
         ]),
     shell(
         "Tools/ContainerImages",
