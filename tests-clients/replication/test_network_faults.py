@@ -27,7 +27,7 @@ def test_nodes_recover_once_swapped_addresses_are_corrected(new_cluster):
     first, second = cluster.nodes[:2]
 
     def swap():
-        for one, other in zip(first.proxies, second.proxies):
+        for one, other in zip(first.proxies, second.proxies, strict=True):
             one.target, other.target = other.target, one.target
 
     cluster.start()
