@@ -93,6 +93,9 @@ def test_only_the_replicas_of_the_hung_directory_withdraw(new_cluster):
     assert metrics["martlet_log_directory_stalled" + label] == 1
     assert metrics['martlet_withdrawn_replicas{reason="disk-stalled"}'] == 2
     assert "data2 has stalled" in victim.output.read_text()
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic("new", 2, 3)])["new"].result(60)
+    wait_for(lambda: len(list(victim.folder.glob("data/new-*"))) == 2, "replicas on the healthy disk")
     writer.check_recovery()
 
 
@@ -121,6 +124,21 @@ def test_an_unreachable_leader_hands_over(new_cluster):
     assert writer.write() + writer.write() < 15, cluster.tails()
     assert cluster.leader("t") == 2
     writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_a_fenced_leader_does_not_withdraw_after_the_network_heals(new_cluster):
+    cluster = new_cluster(gray=True, proxied=True)
+    writer = Writer(cluster, RING)
+    victim = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
+    for node in set(cluster.nodes) - {victim}:
+        node.faults.refuse(*victim.proxies)
+        victim.faults.refuse(*node.proxies)
+    writer.written.append(b"unreplicated")
+    writer.producer.produce("t", writer.written[-1], partition=victim.number - 1)
+    time.sleep(12)  # The victim decides to withdraw, which nothing shows until a controller agrees.
+    writer.check_recovery()
+    assert "withdrew" not in victim.output.read_text()
 
 
 @pytest.mark.slow

@@ -71,6 +71,8 @@ extension PartitionReplica {
             waiters.replicas.insert(ticket)
             return nil
         }
+        // A follower has not fetched yet. The next append starts the wait for it (ADR 58).
+        if highWatermark == end { waiters.replicas.insert(ticket) }
         return members.map { ($0.lastCaughtUp ?? now).saturatingSum(maxLagMs) }.min()
     }
 }

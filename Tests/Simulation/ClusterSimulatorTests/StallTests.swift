@@ -66,6 +66,8 @@ import Testing
 
     @Test func leaderStaysWhenTheDisksOfItsFollowersHang() throws {
         let cluster = try ring(["min.insync.replicas": "1", "martlet.disk.stall.ms": "0"])
+        // The followers keep fetching these partitions.
+        try cluster.create("idle", Array(repeating: [1, 2, 3], count: 4))
         for id: Int32 in 2...3 { cluster[id].stall.hang(includesMetadata: false) }
         try cluster.run(withinMs: 35_000) { try cluster.produce("t") == 0 }
         #expect(cluster.partition("t")?.leaderEpoch == 0)
@@ -95,6 +97,28 @@ import Testing
         #expect(cluster.partition("t")?.isr == [2, 3])
         cluster.world.network.heal()
         try cluster.runUntilRestored()
+    }
+
+    @Test(arguments: ["1", "2"])
+    func failureOfAllLinksBetweenBrokersMovesNoLeader(minimum: String) throws {
+        let cluster = try ring(["min.insync.replicas": minimum])
+        for from: Int32 in 1...3 {
+            for to: Int32 in 1...3 where to != from { cluster.dropRequests(from: from, to: to) }
+        }
+        for _ in 0..<15 { _ = try cluster.writesAll() }
+        cluster.run(ms: 10_000)
+        #expect(cluster.partitions.map(\.isr) == [[1], [2], [3]])
+        #expect(cluster.partitions.map(\.leaderEpoch) == [0, 0, 0])
+        cluster.world.network.heal()
+        try cluster.runUntilRestored()
+    }
+
+    @Test func leaderThatWasNeverReachedHandsOver() throws {
+        let cluster = try ScriptedCluster()
+        for id: Int32 in 2...3 { cluster.dropRequests(from: id) }
+        try cluster.create("t", [[1, 2, 3]])
+        cluster.run(ms: 2000)
+        try cluster.run(withinMs: 14_000) { try cluster.produce("t") == 0 }
     }
 
     @Test func leaderThatLosesItsFollowersOneByOneHandsOverToTheLast() throws {
@@ -142,9 +166,9 @@ extension ScriptedCluster {
         try (0..<3).map { try produce("t", $0) } == [0, 0, 0]
     }
 
-    /// Drops the traffic of a node's connections to broker 1.
-    fileprivate func dropRequests(from id: Int32) {
-        world.network.setRule(.drop, from: id, to: 1, port: NodeProcess.brokerPort)
+    /// Drops the traffic of a node's connections to a broker.
+    fileprivate func dropRequests(from id: Int32, to broker: Int32 = 1) {
+        world.network.setRule(.drop, from: id, to: broker, port: NodeProcess.brokerPort)
     }
 
     fileprivate func runUntilRestored(at location: SourceLocation = #_sourceLocation) throws {

@@ -237,7 +237,9 @@ final class ReplicaFetcher: Resumable {
         var request = session.request(
             items, gone: gone, node: settings.nodeID, settings.replication)
         clockReports.add(to: &request)
-        if items.isEmpty, request.rackID.isEmpty, let waitMs = settings.replication.quietWaitMs,
+        // A leader that waits for an omitted partition would take a quiet poll for a broken link.
+        if items.isEmpty, unsynced.isEmpty, request.rackID.isEmpty,
+            let waitMs = settings.replication.quietWaitMs,
             loop.view.image.supportsLongPolls(broker: id.leader.rawValue)
         {
             request.offerQuietPoll(waitMs: waitMs)

@@ -6,20 +6,32 @@ import KafkaWire
 /// When this broker last received a Fetch request from each other broker, in monotonic ms. Any
 /// thread may use it.
 final class FollowerContacts: @unchecked Sendable {
-    // Sendable: `times` is accessed only with `lock` held.
+    // Sendable: the variables are accessed only with `lock` held.
     private let lock: any PartitionLock
     private var times: [Int32: Int64] = [:]
+    private var silence: Int64?
 
     init(lock: any PartitionLock) { self.lock = lock }
 
     /// Records a request from a registered broker.
     func record(_ broker: BrokerID, in view: BrokerView, now: Int64) {
         lock.locked {
+            silence = nil
             if times.updateValue(now, forKey: broker.rawValue) == nil,
                 view.image.brokers[broker.rawValue] == nil
             {
                 times[broker.rawValue] = nil
             }
+        }
+    }
+
+    /// When a waiting leader last found all brokers silent; `nil` if a request has arrived since.
+    var lastSilence: Int64? { lock.locked { silence } }
+
+    /// Sets `lastSilence` unless a request has arrived since `start`. Returns whether it changed.
+    func recordSilence(since start: Int64, now: Int64) -> Bool {
+        lock.locked {
+            times.values.allSatisfy { $0 < start } && exchange(&silence, with: now) != now
         }
     }
 
@@ -88,6 +100,11 @@ struct FollowerSilence {
         }
         // Checks are aligned to whole seconds, so rounding removes their jitter.
         silentMs += min((now / 1000 - previous / 1000) * 1000, Self.stepMs)
+        if silentMs >= limitMs / 2,
+            view.withdrawals.contacts.recordSilence(since: now - limitMs / 2, now: now)
+        {
+            loop.emit(.wake([WithdrawalDriver.ticket]))
+        }
         if silentMs >= limitMs {
             loop.emit(.wake(view.withdrawals.set(.unreachable, isOn: true, for: key)))
         }

@@ -38,10 +38,20 @@ final class WithdrawalDriver: Resumable {
         let isBusy = checkSyncs(on: loop, now: now)
         checkUnreachable(on: loop, now: now.monotonicMs)
         let reasons = loop.view.withdrawals.reasons
-        let impaired = detectors.filter { $0.value.isImpaired(now: now.monotonicMs) }.keys
-        requests.send(
-            reasons, impaired: Set(impaired).union(reasons.directories.keys), on: loop, now: now)
-        if isBusy || !reasons.isEmpty { start(on: loop, now: now) }
+        var impaired = Set(detectors.filter { $0.value.isImpaired(now: now.monotonicMs) }.keys)
+        impaired.formUnion(reasons.directories.keys)
+        if isCutOff(loop.view, now: now.monotonicMs) {
+            impaired.formUnion(loop.view.directoryIDs.keys)
+        }
+        requests.send(reasons, impaired: impaired, on: loop, now: now)
+        if isBusy || !reasons.isEmpty || !impaired.isEmpty { start(on: loop, now: now) }
+    }
+
+    /// Returns whether no broker reaches this one. It must then replace no other leader, whose
+    /// unreplicated records would be lost without any gain.
+    private func isCutOff(_ view: BrokerView, now: Int64) -> Bool {
+        guard let last = view.withdrawals.contacts.lastSilence else { return false }
+        return !unreachableSince.isEmpty || now - last < 2 * FollowerSilence.stepMs
     }
 
     /// Returns whether another check is needed.

@@ -65,12 +65,16 @@ extension Controller {
 
     /// Returns the change that withdraws a replica, or `nil` if it is withdrawn already.
     ///
-    /// - Throws: NOT_ENOUGH_REPLICAS if the partition needs the replica.
+    /// - Throws: NOT_ENOUGH_REPLICAS if the partition needs the replica, or
+    ///   NOT_LEADER_OR_FOLLOWER if an unreachable replica has already left the ISR.
     func withdraw(
         _ broker: Int32, from partition: PartitionImage, of topic: TopicImage,
         _ reason: WithdrawalReason, _ rules: ElectionRules, _ isHealthy: HealthCheck
     ) throws(DecisionFailure) -> PartitionChangeRecord? {
         if partition.isWithdrawn(broker) { return nil }
+        guard reason != .unreachable || partition.lists.isr.contains(broker) else {
+            throw .init(.notLeaderOrFollower)
+        }
         let others = partition.isr.filter { $0 != broker }
         let healthy = others.filter { other in
             rules.mayLead(other, partition)

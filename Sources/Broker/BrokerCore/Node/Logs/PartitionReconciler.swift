@@ -80,12 +80,24 @@ final class PartitionReconciler {
             for partition in partitions {
                 let isNew = known?[partition]?.hasReplica(on: context.nodeID) != true
                 update(partition, of: topic, isNew: isNew)
+                if known?[partition]?.leader == context.nodeID {
+                    cancelHandover(partition, of: topic)
+                }
             }
         }
         for resource in delta.sortedConfigs { applyConfig(resource) }
         applyTieringChanges(delta, since: before)
         coordinators.recordTopicChanges(
             delta, from: before, to: metadata.image, version: metadata.lastOffset.rawValue)
+    }
+
+    /// Cancels the withdrawal of an unreachable leader that was replaced in another way.
+    private func cancelHandover(_ partition: Int32, of topic: TopicImage) {
+        guard let image = topic[partition], image.leader != context.nodeID,
+            !image.isWithdrawn(context.nodeID)
+        else { return }
+        let key = ReplicaKey(topicID: topic.id, partition: partition)
+        context.wake(context.environment.withdrawals.set(.unreachable, isOn: false, for: key))
     }
 
     private func applyConfig(_ resource: ConfigResource) {
@@ -148,7 +160,12 @@ final class PartitionReconciler {
         let preferred = context.directories.moves.takePreference(for: name)
             .flatMap { path in context.directories.online.first { $0.path == path }?.id }
         let wanted = preferred ?? image.directory(of: context.nodeID)
-        guard let directory = context.directories.choices(preferring: wanted).first else { return }
+        let choices = context.directories.choices(preferring: wanted)
+        // A creation on a hung disk would block this thread, and so get the broker fenced.
+        let avoided = context.environment.syncs.slowDirectories.union(
+            context.directories.space.fullDirectories)
+        guard let directory = choices.first(where: { !avoided.contains($0.path) }) ?? choices.first
+        else { return }
         context.directories.countPartitions(1, in: directory.path)
         logs.enqueue(
             .create(
