@@ -8,8 +8,10 @@ import pytest
 
 import quorum_wire
 import readers
+import tiered
 from cluster import Cluster
 from martlet_server import BINARY, wait_for
+from share_queues import create_topic
 
 
 def produce(cluster: Cluster, value: str) -> None:
@@ -109,6 +111,35 @@ def test_running_brokers_outlive_all_controllers(new_cluster, dynamic):
     wait_for(lambda: any(quorum_wire.voters(n.controller_port) for n in (second, third)), "a leader")
     brokers[0].stop()
     brokers[0].start()
+    cluster.healed()
+    produce(cluster, "after")
+    records = readers.with_confluent(cluster.bootstrap, "t", 1, log_level=0)
+    assert [record.value for record in records] == [b"before", b"after"]
+
+
+@pytest.mark.slow
+def test_a_running_broker_outlives_a_recovery_from_a_backup(new_cluster, tmp_path):
+    """The backup lacks a topic and the broker's current registration."""
+    cluster = new_cluster(
+        roles=["controller", "broker", "broker"],
+        default_replication_factor=2,
+        broker_session_timeout_ms=4000,
+        broker_heartbeat_interval_ms=500,
+    )
+    cluster.start(60)
+    controller, broker, _ = cluster.nodes
+    produce(cluster, "before")
+    backup = shutil.copytree(controller.folder / "data", tmp_path / "backup")
+    broker.stop()
+    broker.start()
+    cluster.healed()
+    create_topic(cluster, "later", 1, 2, {})
+    tiered.write(cluster, "later", range(1))
+    controller.kill()
+    recover(controller, "--use", backup).check_returncode()
+    controller.start()
+    wait_for(lambda: list(broker.folder.glob("data/later-0.*-stray/*.log")), "the stray", 60)
+    wait_for(lambda: "fenced broker 2" in controller.tail(50), "the old session to end", 60)
     cluster.healed()
     produce(cluster, "after")
     records = readers.with_confluent(cluster.bootstrap, "t", 1, log_level=0)

@@ -216,13 +216,15 @@ final class BrokerLifecycle {
         nextAttempt = now
     }
 
-    /// Whether the metadata contains a later registration from another process.
+    /// Whether the metadata has replaced this registration with that of another process.
     ///
     /// The registration of a dead process can arrive after its successor's; that process never
     /// makes contact again. If the process is alive, it has the same `node.id`.
     private var isReplaced: Bool {
         guard let own = metadata.ownRegistration else { return false }
-        return own.epoch > epoch && own.incarnationID != incarnationID
+        // A quorum recovery can bring back an earlier registration.
+        let isUndone = stage == .serving && own.epoch < epoch
+        return (own.epoch > epoch || isUndone) && own.incarnationID != incarnationID
     }
 
     /// Registers again, which succeeds once the other process's session has expired. The node fails
