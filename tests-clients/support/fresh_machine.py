@@ -13,7 +13,8 @@ FULL_PATH = os.environ["PATH"]
 # On every Debian system, although no essential package contains a file of that name.
 REQUIRED = ["awk", "mount", "umount", "which"]
 # From scripts/install-clients and the Makefile's LIBRARIES.
-INSTALLED = ["curl", "ip", "jar", "java", "javac", "kcat", "keytool", "openssl", "python3", "xz"]
+INSTALLED = ["as", "curl", "gcc", "ip", "jar", "java", "javac", "kcat", "keytool", "ld", "openssl",
+             "python3", "xz"]
 
 
 def essential_programs() -> set[str]:
