@@ -1,8 +1,11 @@
 """Writes continue while a disk hangs or a leader is unreachable, and the broker returns by itself."""
 
+import pathlib
+import socket
 import time
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Producer
@@ -31,7 +34,7 @@ def scrape(node):
 class Writer:
     """Starts the cluster, and writes numbered records to each partition of a new topic."""
 
-    def __init__(self, cluster, assignment, directories=("data",), timeout_ms=60_000):
+    def __init__(self, cluster, assignment, directories=("data",)):
         for node in cluster.nodes:
             node.http = free_port()
             paths = ",".join(str(node.folder / name) for name in directories)
@@ -42,7 +45,7 @@ class Writer:
         admin = AdminClient(settings)
         topic = NewTopic("t", self.partitions, replica_assignment=assignment)
         admin.create_topics([topic])["t"].result(60)
-        settings |= {"enable.idempotence": True, "socket.timeout.ms": timeout_ms}
+        settings |= {"enable.idempotence": True}
         self.producer = Producer(settings)
         self.write()
 
@@ -142,12 +145,79 @@ def test_a_fenced_leader_does_not_withdraw_after_the_network_heals(new_cluster):
 
 
 @pytest.mark.slow
-def test_a_broker_whose_writes_hang_is_fenced(new_cluster):
-    """Its event loop cannot respond or close connections, so the client needs its own timeout."""
-    cluster = new_cluster(gray=True, num_network_threads=1)
-    writer = Writer(cluster, RING, timeout_ms=10_000)
-    victim = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
-    victim.faults.hang_disk("/data", writes=True)
-    writer.write()
-    assert f"fenced broker {victim.number}" in cluster.tails()
+@pytest.mark.parametrize("role, loops, part, settings", [
+    ("voter", 1, "/data", {}),
+    ("voter", 8, "/data/t-", {}),
+    ("voter", 3, "/data", {"martlet_durability": "replicated"}),
+    ("active", 1, "/data", {}),
+    ("active", 8, "/data", {}),
+    ("active", 8, "/data/t-", {"martlet_durability": "replicated"}),
+])
+def test_writes_resume_within_15_seconds_of_blocked_loops(new_cluster, role, loops, part, settings):
+    cluster = new_cluster(gray=True, num_network_threads=loops, **settings)
+    writer = Writer(cluster, RING)
+    active = wait_for(cluster.controller, "a controller")
+    victim = cluster.node(active if role == "active" else active % 3 + 1)
+    victim.faults.hang_disk(part, writes=True)
+    seconds = writer.write() + writer.write()
+    print(f"writes resumed after {seconds:.1f} s")
+    assert seconds < 15, cluster.tails()
+    wait_for(lambda: "has stalled" in victim.output.read_text(), "the event")
+    assert get(victim, "/ready") == (503, '{"status":"disk-stalled"}\n')
     writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_nothing_moves_if_the_writes_of_all_brokers_hang(new_cluster):
+    cluster = new_cluster(
+        4, gray=True, roles=["broker"] * 3 + ["controller"], broker_session_timeout_ms=60_000)
+    writer, brokers = Writer(cluster, RING), cluster.nodes[:3]
+    with socket.create_connection(("127.0.0.1", brokers[0].port), timeout=2) as client:
+        for node in brokers:
+            node.faults.hang_disk("/data/t-", writes=True)
+        with ThreadPoolExecutor() as pool:
+            write = pool.submit(writer.write)
+            wait_for(lambda: all(get(one, "/ready")[0] == 503 for one in brokers), "stalls", 30, 0.2)
+            with pytest.raises(TimeoutError):
+                client.recv(1)
+            for node in brokers:
+                node.faults.end()
+            write.result()
+    assert [cluster.leader("t", partition) for partition in range(3)] == [1, 2, 3]
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_a_pause_during_a_write_is_not_a_blocked_loop(new_cluster):
+    cluster = new_cluster(gray=True, martlet_durability="replicated")
+    writer, victim = Writer(cluster, RING), cluster.node(1)
+    victim.faults.hang_disk("/data/t-", writes=True)
+    with ThreadPoolExecutor() as pool:
+        write = pool.submit(writer.write)
+        time.sleep(3.5)
+        victim.pause()
+        time.sleep(11)
+        victim.resume()
+        time.sleep(1)
+        victim.faults.end()
+        write.result()
+    writer.check_recovery()
+    assert "has stalled" not in victim.output.read_text()
+
+
+@pytest.mark.slow
+def test_the_watchdog_of_an_idle_node_sleeps(new_cluster):
+    def switches(node):
+        """Returns the counters of the accepting thread, which runs the checks."""
+        threads = pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+        [thread] = [one for one in threads if (one / "comm").read_text() == "NIO-ELT-2-#1\n"]
+        return [line for line in (thread / "status").read_text().splitlines() if "switches" in line]
+
+    def is_quiet():
+        before = [switches(node) for node in cluster.nodes]
+        time.sleep(7)
+        return before == [switches(node) for node in cluster.nodes]
+
+    cluster = new_cluster()
+    Writer(cluster, RING)
+    wait_for(is_quiet, "two periods without a check")

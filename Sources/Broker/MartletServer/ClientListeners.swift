@@ -20,6 +20,8 @@ final class ClientListeners: @unchecked Sendable {
     private let acceptor: Acceptor
     private let bindings: [Binding]
     private let condition = ConditionLock(value: false)
+    /// Has its own lock, because `open` holds `condition` while it waits for the accepting thread.
+    private let bound = NIOLockedValueBox<[SocketAddress]>([])
     private var state: State
     private var actions: [@Sendable () -> Void] = []
 
@@ -61,6 +63,7 @@ final class ClientListeners: @unchecked Sendable {
             throw error
         }
         withExtendedLifetime(ports) { state = .open(channels) }
+        bound.withLockedValue { $0 = channels.compactMap(\.localAddress) }
         let due = actions
         actions = []
         condition.unlock(withValue: true)
@@ -75,6 +78,9 @@ final class ClientListeners: @unchecked Sendable {
         if case .open = state { return true }
         return false
     }
+
+    /// The addresses on which clients can connect.
+    var addresses: [SocketAddress] { bound.withLockedValue { $0 } }
 
     /// Runs `action` once clients can connect, or immediately if they already can.
     func whenOpen(_ action: @escaping @Sendable () -> Void) {
@@ -100,6 +106,7 @@ final class ClientListeners: @unchecked Sendable {
     /// Stops accepting clients.
     func close(_ reason: String = "the node is shutting down") throws {
         condition.lock()
+        bound.withLockedValue { $0 = [] }
         let last = state
         state = .closed(reason)
         condition.unlock(withValue: true)

@@ -17,6 +17,7 @@ final class LoopShell: @unchecked Sendable {
     // mutable state that is not synchronized.
     let eventLoop: any EventLoop
     let log: EventLog
+    let progress = LoopProgress()
     private let core: BrokerLoop
     private unowned let node: NodeShell
     private let clock: Clock
@@ -72,11 +73,13 @@ final class LoopShell: @unchecked Sendable {
             drain()
         }
         eventLoop.requestScheduling(sliceNs: Self.sliceNs, log: log)
+        eventLoop.execute { [progress] in progress.identifyThread() }
     }
 
     /// Prepares the core for an event, and returns the current time. The caller must `drain`.
     private func beginEvent() -> ClockReading {
         let now = clock.now
+        progress.beginEvent(now: now.monotonicNs)
         if now.monotonicNs >= cpuTimes.nextDue {
             cpuTimes.add(Clock.threadTime, now: now.monotonicNs)
             core.ageMetrics(now: now.monotonicNs)
@@ -187,7 +190,7 @@ final class LoopShell: @unchecked Sendable {
             if !delivery.wakes.isEmpty { core.woken(delivery.wakes, now: now) }
             drain()
             for (ticket, result) in delivery.completions {
-                core.completed(ticket, with: result, now: clock.now)
+                core.completed(ticket, with: result, now: beginEvent())
                 drain()
             }
         }
@@ -297,9 +300,11 @@ final class LoopShell: @unchecked Sendable {
 
     /// Executes all effects, flushes the queued responses and schedules the timer.
     func drain() {
+        if progress.eventStart == 0 { progress.beginEvent(now: clock.monotonicNs) }
         carryOut()
         guard !isDraining else { return }
         flush()
+        progress.endEvent()
         scheduleTimer()
         guard core.appendMark != appendMark else { return }
         appendMark = core.appendMark

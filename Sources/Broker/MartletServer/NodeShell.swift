@@ -36,6 +36,9 @@ final class NodeShell: @unchecked Sendable {
     private var tiering: TieringThread?
     /// The controller's connections to other nodes, which the first event loop serves.
     private(set) var controllerPeers: PeerShell?
+    private var peerSettings = PeerSettings()
+    /// `nil` on a node that has no quorum settings, or is not a broker.
+    private var watchdog: LoopWatchdog?
     let maintenance: MaintenanceThread
     /// `nil` on a node without TLS.
     let certificateChecks: CertificateChecks?
@@ -89,6 +92,7 @@ final class NodeShell: @unchecked Sendable {
         peers.clientID = "broker-\(view.settings.nodeID.rawValue)"
         peers.clusterID = view.settings.clusterID
         peers.misrouted = { [misrouted, log] in misrouted.record(node: $0, at: $1, in: log) }
+        peerSettings = peers
         var limits = limits
         limits.loopCount = Int32(eventLoops.count)
         self.limits = limits
@@ -112,6 +116,14 @@ final class NodeShell: @unchecked Sendable {
             peerResponded(outcome)
             onController { $0.peerResponded(id, outcome) }
         }
+    }
+
+    /// Watches the event loops from `eventLoop`, which is not one of them.
+    func watchLoops(from eventLoop: any EventLoop, _ clients: ClientListeners) throws {
+        let peers = PeerShell(
+            eventLoop: eventLoop, clock: clock, settings: peerSettings,
+            certificates: security.certificates)
+        watchdog = try LoopWatchdog(self, on: eventLoop, peers: peers, clients: clients, log: log)
     }
 
     /// Starts the flush threads, the controller's thread and, if there are stores, the tiering
@@ -160,6 +172,7 @@ final class NodeShell: @unchecked Sendable {
     /// thread.
     func stop(_ last: @escaping @Sendable (NodeController) -> Void) {
         logins.stop()
+        watchdog?.stop()
         for flusher in flushers.values { flusher.stop() }
         let done = ConditionLock(value: false)
         controllerThread?.submit { controller in
@@ -355,6 +368,7 @@ final class NodeShell: @unchecked Sendable {
         if let view = effects.view { publish(view) }
         if effects.serves, isSecured { startAcceptingClients() }
         deliver(effects)
+        watchdog?.postpone()
         for load in effects.loads { submit(load) }
         for job in effects.jobs { submit(job) }
         if let reason = effects.failure { nodeFailed(reason) }
@@ -401,7 +415,10 @@ final class NodeShell: @unchecked Sendable {
         case .unchanged: return true
         case .changed(let logins):
             for loop in loops { loop.use(logins) }
-            whileLoopsRun { controllerPeers?.use(logins) }
+            whileLoopsRun {
+                controllerPeers?.use(logins)
+                watchdog?.peers.use(logins)
+            }
             return true
         case .failed(let error):
             nodeFailed(error.description)

@@ -129,6 +129,9 @@ public final class Server: Sendable {
             })
         shell.prepare(Array(group.makeIterator()), configuration.limits)
         acceptor.open(shell)
+        if options.isBroker, options.quorum != nil {
+            try shell.watchLoops(from: acceptGroup.next(), clients)
+        }
         // Start monitoring first, so that metrics are available as soon as the node serves.
         let monitoring = Monitoring(
             configuration, shell, clients, security.certificates, denials, pool, group.next(), log,

@@ -102,7 +102,7 @@ package final class SyncMonitor: @unchecked Sendable {
 
 extension BrokerView {
     /// `martlet.disk.stall.ms`; `.max` if it is disabled.
-    var stallMs: Int64 {
+    package var stallMs: Int64 {
         let value = controller.brokerConfigs.number(.martletDiskStallMs)
         return value > 0 ? value : .max
     }

@@ -6,7 +6,7 @@ import KafkaWire
 /// are running or a fault lasts.
 ///
 /// It runs on the first event loop, because the controller thread and the maintenance thread may be
-/// blocked on a hung disk. If that loop is blocked too, heartbeats stop and the broker is fenced.
+/// blocked on a hung disk. If that loop is blocked too, `BlockedBroker` takes over.
 final class WithdrawalDriver: Resumable {
     /// Starts the driver when it is woken. No other waiter has this number.
     static let ticket = WaitTicket(loop: 0, request: 0)

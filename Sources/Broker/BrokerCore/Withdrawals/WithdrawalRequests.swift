@@ -12,7 +12,7 @@ import KafkaWire
 final class WithdrawalRequests {
     private static let timeoutMs: Int64 = 4000
     /// The longest pause before rejected withdrawals are requested again, in ms.
-    private static let maxPauseMs: Int64 = 5000
+    static let maxPauseMs: Int64 = 5000
 
     private var inFlight: Set<BrokerID> = []
     /// Whether no controller has accepted the last request.
@@ -82,7 +82,7 @@ final class WithdrawalRequests {
     }
 
     /// Lists the replicas that are not withdrawn yet, unless they are alone in the ISR.
-    private static func entries(
+    static func entries(
         _ candidates: [(PartitionCell, WithdrawalReason)], _ view: BrokerView
     )
         -> [AssignReplicasToDirsRequest.DirectoryData]
