@@ -5,6 +5,7 @@
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 // `struct sched_attr`, which glibc declares only since 2.41.
@@ -29,4 +30,11 @@ int mt_schedule_thread(int steps, uint64_t slice_ns) {
         .slice_ns = slice_ns,
     };
     return syscall(SYS_sched_setattr, 0, &wanted, 0) == 0 ? 0 : errno;
+}
+
+int mt_create_timer(void) { return timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC); }
+
+int mt_set_timer(int descriptor, int64_t ms) {
+    struct itimerspec deadline = {.it_value = {ms / 1000, ms % 1000 * 1000000}};
+    return timerfd_settime(descriptor, 0, &deadline, 0);
 }

@@ -10,4 +10,10 @@
 // unchanged. Returns 0 or an errno value.
 int mt_schedule_thread(int steps, uint64_t slice_ns);
 
+// Returns the descriptor of a new monotonic timer, or -1 and sets errno.
+int mt_create_timer(void);
+
+// Makes a timer's descriptor readable after `ms` milliseconds. Returns 0, or -1 and sets errno.
+int mt_set_timer(int descriptor, int64_t ms);
+
 #endif
