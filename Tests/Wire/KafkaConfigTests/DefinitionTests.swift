@@ -24,7 +24,7 @@ import Testing
     @Test func countsAreThoseOfApacheKafka() {
         #expect(TopicConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 37)
         #expect(TopicConfigs.all.filter { !$0.isInternal }.count == 36)
-        let own = BrokerConfigs.martlet.count + BrokerConfigs.remoteStore.count
+        let own = (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.remoteStore).count
         #expect(BrokerConfigs.all.count == 381 + own)
         #expect(GroupConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 27)
     }
@@ -34,7 +34,7 @@ import Testing
             !$0.isReadOnly && !$0.name.hasPrefix("martlet.")
         }
         #expect(dynamic.map(\.name).sorted() == KafkaKeys.dynamic)
-        let perBroker = BrokerConfigs.all.filter { $0.scope == .perBroker }
+        let perBroker = dynamic.filter { $0.scope == .perBroker }
         #expect(perBroker.map(\.name).sorted() == KafkaKeys.perBroker)
         #expect(TopicConfigs.all.allSatisfy { $0.scope == .resource })
     }

@@ -8,8 +8,8 @@ import Testing
 
 /// Tests coordinator logs that fail to load, completely or in part.
 @Suite struct CoordinatorLoadTests {
-    /// Reloads a shard's log. Returns whether it loaded, and the reported messages.
-    private func load(_ cell: ShardCell<GroupMachine>) -> (isLoaded: Bool, reports: [String]) {
+    /// Reloads a shard's log. Returns whether that produced a task, and the reported messages.
+    private func load(_ cell: ShardCell<GroupMachine>) -> (hasTask: Bool, reports: [String]) {
         let reports = Reports()
         let work = cell.loading(LeaderEpoch(99), report: { reports.add($0.words.text) }) {
             GroupMachine(random: SplitMix64(seed: 1))
@@ -31,7 +31,7 @@ import Testing
             return
         }
         let reported = load(cell)
-        #expect(reported.isLoaded && reported.reports.count == 1)
+        #expect(reported.hasTask && reported.reports.count == 1)
         #expect(
             reported.reports.first?.contains("skipped 1 unreadable records while loading") == true)
         let next = try node.restarted()
@@ -45,8 +45,13 @@ import Testing
         let cell = try #require(node.view.groupShard(of: "g-1"))
         node.fileSystem.fail(.init(operation: "read", suffix: ".log", isPermanent: true))
         let reported = load(cell)
-        #expect(!reported.isLoaded)
         #expect(reported.reports.first?.contains("cannot load coordinator state") == true)
+        _ = cell.deactivate()
+        node.controller.reloadCoordinator(cell.partition)
+        node.runControllerTimers()
+        let late = try node.connect().call(TestClient.commitRequest(4, group: "g-1"), version: 9)
+        let error = KafkaError(rawValue: late.topics[0].partitions[0].errorCode)
+        #expect(error == .coordinatorLoadInProgress)
         node.fileSystem.fail(nil)
         #expect(load(cell) == (true, []))
     }

@@ -252,7 +252,7 @@ import Testing
         try test.kill()
         test.run(seconds: 6)
         #expect(try test.uploaded == 0..<(damage == "removed" ? 1 : 2))
-        #expect(test.hasReported("by deleting the records before offset 3"))
+        #expect(test.hasReported("martlet scrub status shows its repair"))
         try test.deleteRecords(before: 3)
         test.run(seconds: 6)
         #expect(try test.uploaded == 3..<4)
