@@ -21,7 +21,7 @@ final class RepairJob {
     private var input: RepairWork.Input?
     /// The source of the last records. It is tried first, so that they come from one history.
     private var source: RepairSource?
-    /// The sources that have failed to supply the needed offset.
+    /// The sources that have failed to supply the needed offset, or the whole compacted part.
     private var failures: [(source: RepairSource, failure: RepairSource.Failure)] = []
     private var attempts = 0
     private var fetchedBytes = 0
@@ -53,7 +53,8 @@ final class RepairJob {
             } else if case .retry = input {
                 failures = []
             } else if input != nil {
-                (failures, status.obstacle) = ([], nil)
+                status.obstacle = nil
+                if work.repair?.isWide != true { failures = [] }
             }
             updateStatus()
             switch outcome {
@@ -87,6 +88,10 @@ final class RepairJob {
             .filter { source in !failures.contains { $0.source == source } }
         guard let next = untried.first(where: { $0 == source }) ?? untried.first else {
             return then(allSourcesFailed(offsets), now)
+        }
+        if let repair = work.repair, repair.isWide, next != source, offsets != repair.offsets {
+            (input, source) = (.otherSource, next)
+            return then(0, now)
         }
         let wasInSync = next.isInSync(cell, loop.view)
         let maxBytes = max(1, min(Int32(clamping: bytes), settings.fetchMaxBytes))

@@ -14,6 +14,8 @@ final class RepairWork: @unchecked Sendable {
         case retry
         /// No source has the whole compacted part of the log, so only the damage is fetched.
         case narrow
+        /// The source of the compacted part has failed, so another one must supply all of it.
+        case otherSource
     }
 
     /// The result of a step.
@@ -45,6 +47,7 @@ final class RepairWork: @unchecked Sendable {
     func step(_ input: Input?, _ view: BrokerView, _ effects: inout BackgroundEffects) -> Outcome {
         do throws(FileError) {
             if case .narrow = input { try restart(in: .narrow) }
+            if case .otherSource = input { try restart(in: scope) }
             if case .retry = input, try repair?.hasDamageChanged() == true {
                 try restart(in: .segment)
             }
@@ -101,7 +104,7 @@ final class RepairWork: @unchecked Sendable {
             if let reason = repair.offer(bytes, isInSync: isInSync) { return .rejected(reason) }
         case .acceptedLoss: repair.acceptLoss()
         case .retry: repair.isOnlyReplica = view.partition(ReplicaKey(cell))?.replicas.count == 1
-        case .narrow, nil: break
+        case .narrow, .otherSource, nil: break
         }
         let bytes = min(repair.expectedBytes, SegmentRepair.stepBytes)
         if isConfirmed, !view.directories.space.permits(bytes, in: cell.logDirectory, for: .rewrite)

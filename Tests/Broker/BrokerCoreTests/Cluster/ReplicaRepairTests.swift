@@ -90,6 +90,31 @@ extension TestNode {
         try topic.awaitHealed([1, 2, 3], to: expected)
     }
 
+    /// One source may have dropped the tombstone of a record that the other still has.
+    @Test func compactedPartComesFromOneSource() throws {
+        let configs = ["cleanup.policy": "compact", "internal.segment.bytes": "300"]
+        let topic = try ReplicatedTopic(replicas: [3, 1, 2], configs: configs) {
+            TestStores(own: MemoryStore())
+        }
+        let (cluster, now) = (topic.cluster, topic.cluster[3].clock.now.wallMs)
+        for key in "kakbkckdke" {
+            let batch = try TestRecords.batch([(key: "\(key)", value: "vv")], timestamp: now)
+            _ = try cluster.ask(3, TestClient.produceRequest(batch, to: "t"), version: 12)
+        }
+        try topic.run(ms: 600)
+        for node in [cluster[1], cluster[2]] {
+            let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
+            node.carryOut(cleaner.round(node.view, now: node.clock.now.wallMs))
+        }
+        let compacted = try topic.contents(1)
+        #expect(try compacted.count < topic.contents(3).count)
+        try topic.flip(5, on: 3)
+        try topic.flip(0, on: 2)
+        try topic.report(0, on: 2)
+        try cluster.run { topic.repairs(2).isEmpty }
+        #expect(try topic.contents(2) == compacted)
+    }
+
     @Test func followerWithoutProgressRevealsDamage() throws {
         let topic = try ReplicatedTopic(filledOn: [2, 3])
         try topic.flip(9, on: 2)
