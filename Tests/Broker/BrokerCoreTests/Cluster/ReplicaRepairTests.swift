@@ -244,6 +244,16 @@ extension TestNode {
         #expect(try strays == replicas.count - 1 && topic.contents(2) == expected)
     }
 
+    @Test func logWhoseLastBatchHasAFutureEpochIsReplaced() throws {
+        let topic = try ReplicatedTopic(filledOn: [3, 2])
+        try topic.flip(9, byte: 13, on: 2)
+        topic.cluster.kill(2)
+        try topic.cluster.start(2)
+        try topic.cluster.run { topic.cluster[2].serves }
+        try topic.awaitHealed([2, 3], to: topic.contents(3))
+        #expect(try topic.cluster[2].fileSystem.list("/data").count { $0.hasSuffix("-stray") } == 1)
+    }
+
     @Test func deletingTheTopicEndsItsRepair() throws {
         let topic = try ReplicatedTopic(filledOn: [2])
         try topic.flip(5, on: 2)

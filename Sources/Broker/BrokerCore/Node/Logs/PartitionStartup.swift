@@ -57,6 +57,7 @@ final class PartitionStartup {
     func adopt(_ opened: OpenedPartition, _ plan: PlannedOpen) {
         logs.table.damage.opened(opened.log)
         guard context.directories.isOnline(plan.directory) else { return }
+        if let reason = unknownEpoch(of: opened.log, plan) { return replace(plan, because: reason) }
         if opened.log.logEndOffset < plan.load.highWatermark {
             reportIncomplete(
                 opened.log.topicPartition, in: plan.directory, end: opened.log.logEndOffset,
@@ -84,7 +85,20 @@ final class PartitionStartup {
         return (partition.isr + partition.eligibleLeaderReplicas).contains { $0 != context.nodeID }
     }
 
-    /// Keeps a log that cannot be opened as a stray, so that the replica is copied again.
+    /// Describes a leader epoch that the partition has not reached, if the replica can be replaced.
+    /// No checksum covers a batch's epoch. The metadata may be outdated instead, so a replica that
+    /// can still be elected is never replaced.
+    private func unknownEpoch(of log: PartitionLog, _ plan: PlannedOpen) -> String? {
+        guard let partition = metadata.image.topics[plan.topic.id]?[log.topicPartition.partition],
+            log.latestEpoch.rawValue > partition.leaderEpoch, !log.config.isReadOnly,
+            hasOtherCopy(plan),
+            !(partition.isr + partition.eligibleLeaderReplicas).contains(context.nodeID)
+        else { return nil }
+        return "it has leader epoch \(log.latestEpoch), but the partition has only reached "
+            + "\(partition.leaderEpoch)"
+    }
+
+    /// Keeps a log that cannot be used as a stray, so that the replica is copied again.
     func replace(_ plan: PlannedOpen, because reason: String) {
         hasLostRecords = true
         removals.setAsideStray(
