@@ -221,6 +221,10 @@ final class ClusterChecker {
         guard world.nodes.count > 1 else { return nil }
         for node in world.nodes where !world.isDamaged(node.id) {
             guard let process = node.process else { return "\(node.name) is down" }
+            // The metadata may still show the registration of its previous process.
+            if world.options.topology.brokers.contains(node.id), !process.serves {
+                return "\(node.name) does not serve clients"
+            }
             let known = process.controller.committedEnd.rawValue - 1
             if known < newest.offset {
                 return "\(node.name) has metadata up to offset \(known), but the newest is "

@@ -40,7 +40,7 @@ final class NodeProcess {
         })
     private var isLeaving = false
     /// Whether the broker has caught up and opened its partitions.
-    private var serves = false
+    private(set) var serves = false
 
     private var world: SimulatedWorld { node.world }
 
