@@ -55,7 +55,8 @@ extension ActiveController {
     ///
     /// A new process does not listen until it has registered, so it cannot respond to probes.
     func suspect(_ known: BrokerRegistration, replacedBy request: BrokerRegistrationRequest) {
-        guard sessions.isInherited(known.id) || suspects.deferred[known.id] != nil else { return }
+        let isDeferred = suspects.deferred[known.id] != nil || sessions.extended.contains(known.id)
+        guard sessions.isInherited(known.id) || isDeferred else { return }
         let endpoints = request.listeners.map {
             Endpoint(
                 listener: $0.name, host: $0.host, port: $0.port,

@@ -80,6 +80,16 @@ import Testing
         #expect(brokers.fenced == [10, 11])
     }
 
+    @Test func restartEndsAnExtendedSession() throws {
+        try brokers.run(ms: 10_000, alive: [12])
+        var request = BrokerRegistrationRequest(broker: 11, of: brokers.node)
+        request.incarnationID = KafkaUUID(high: 9, low: 9)
+        brokers.reconnect([11])
+        try brokers.clients[11]?.send(request, version: 4)
+        try brokers.run(ms: 50, alive: [12], failing: [11])
+        #expect(brokers.fenced == [11])
+    }
+
     /// A minority is starved: its heartbeats arrive 6 to 40 s apart. Broker 10 is hung.
     @Test func starvedBrokersGetSevenSessions() throws {
         let many = try ScriptedBrokers(count: 20)
