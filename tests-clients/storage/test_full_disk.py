@@ -79,10 +79,19 @@ def test_a_full_disk_is_an_error_and_loses_nothing(new_server, small_disk, tmp_p
     create(server, "filling", 4)
     stored, errors = produce_until_refused(server, "filling", 4, 100 * MiB)
     assert errors == {confluent_kafka.KafkaError.KAFKA_STORAGE_ERROR}
-    # The first rejection may rest on an estimate that includes the other directory's records.
-    stored |= produce_until_refused(server, "filling", 4, 10 * MiB)[0]
-    assert "[disk-full]" in tool(server, "doctor", "--seconds", "1")
+
+    def is_full():
+        # A rejection may rest on an estimate that includes the other directory's records.
+        stored.update(produce_until_refused(server, "filling", 4, 10 * MiB)[0])
+        return "[disk-full]" in tool(server, "doctor", "--seconds", "1")
+
+    wait_for(is_full, "a full directory", 120)
     assert_readable(server, stored, 4)
+    # With this limit, the directory stays full when a checkpoint frees the journal's space.
+    assert "Completed" in tool(
+        server, "configs", "--alter", "--entity-type", "brokers", "--entity-default",
+        "--add-config", f"martlet.disk.min.free.bytes={24 * MiB}")
+    wait_for(is_full, "the higher limit", 60)
     create(server, "elsewhere", 2)
     served, refused = produce_until_refused(server, "elsewhere", 2, 1 * MiB)
     assert served and not refused
