@@ -3,8 +3,9 @@
 /// Callers conclude from a listing that an object does not exist, so an incomplete or malformed
 /// page is never accepted in part.
 package struct ListingPage: Sendable {
-    /// The keys and sizes in bytes, without the directory markers that some tools create.
-    package private(set) var objects: [(key: String, size: Int)] = []
+    /// The keys and sizes in bytes, without the directory markers that some tools create. An
+    /// archived object is in a storage class that cannot be read directly.
+    package private(set) var objects: [(key: String, size: Int, isArchived: Bool)] = []
     /// The common prefixes, if the request had a delimiter.
     package private(set) var prefixes: [String] = []
     /// The continuation token; `nil` on the last page.
@@ -20,7 +21,8 @@ package struct ListingPage: Sendable {
             guard let size = entry.element("Size").flatMap({ Int($0) }), size >= 0 else {
                 return nil
             }
-            objects.append((key, size))
+            let isArchived = ["GLACIER", "DEEP_ARCHIVE"].contains(entry.element("StorageClass"))
+            objects.append((key, size, isArchived))
         }
         for entry in content.elements("CommonPrefixes") {
             let found = entry.elements("Prefix").map(\.text)

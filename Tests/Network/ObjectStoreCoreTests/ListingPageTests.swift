@@ -22,6 +22,14 @@ import Testing
         #expect(found.next == "x&y")
     }
 
+    @Test func recognizesArchivedObjects() {
+        let entries = ["STANDARD", "GLACIER_IR", "GLACIER", "DEEP_ARCHIVE"].map {
+            "<Contents><Key>a</Key><Size>1</Size><StorageClass>\($0)</StorageClass></Contents>"
+        }
+        let found = page(last + entries.joined())
+        #expect(found?.objects.map(\.isArchived) == [false, false, true, true])
+    }
+
     @Test func rejectsWhatMightOmitAnObject() {
         #expect(page(last)?.objects.isEmpty == true)
         #expect(page(last, isClosed: false) == nil)

@@ -53,8 +53,12 @@ package struct ListedObject: Sendable, Equatable {
     package let key: String
     /// The object's size in bytes.
     package let size: Int
+    /// Whether the object is in a storage class that cannot be read directly, such as `GLACIER`.
+    package let isArchived: Bool
 
-    package init(key: String, size: Int) { (self.key, self.size) = (key, size) }
+    package init(key: String, size: Int, isArchived: Bool = false) {
+        (self.key, self.size, self.isArchived) = (key, size, isArchived)
+    }
 }
 
 /// The response to a successful request.

@@ -176,8 +176,9 @@ final class S3Store: RemoteStore {
     private func objects(withPrefix start: String) async throws(StoreError) -> [ListedObject] {
         var objects: [ListedObject] = []
         try await list(start, query: []) { (page) throws(StoreError) in
-            for (key, size) in page.objects {
-                objects.append(ListedObject(key: try relative(key, start), size: size))
+            for (key, size, isArchived) in page.objects {
+                objects.append(
+                    ListedObject(key: try relative(key, start), size: size, isArchived: isArchived))
             }
         }
         return Self.sorted(objects, by: \.key)
