@@ -58,6 +58,9 @@ package struct ClusterBackup: Equatable, Sendable {
     /// Descriptions of the items that were omitted and, in a plan, of other differences from the
     /// lost cluster.
     package var omitted: [String] = []
+    /// In a plan, the positions that may be ahead of the restored records, the transactions that
+    /// may be incomplete, and their causes. It is empty if the restored cluster is consistent.
+    package var warnings: [String] = []
 
     package init(clusterID: String, metadataOffset: Int64) {
         (self.clusterID, self.metadataOffset) = (clusterID, metadataOffset)

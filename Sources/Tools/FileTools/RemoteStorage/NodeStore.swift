@@ -1,3 +1,4 @@
+import BrokerCore
 import Foundation
 import KafkaConfig
 import KafkaText
@@ -6,7 +7,7 @@ import StoreBackends
 import ToolSupport
 
 /// A node's configuration, read as `martlet server` reads it, and the store that it names.
-struct NodeStore {
+struct NodeStore: SynchronousStore {
     let config: BrokerConfig
     let node: NodeProperties
     let location: String
@@ -45,20 +46,5 @@ struct NodeStore {
         } catch {
             throw Failure("Remote store \(location): \(error).")
         }
-    }
-
-    /// Reads the store's contents. Throws if no cluster has written to it.
-    func survey() throws(Failure) -> StoreSurvey {
-        let survey = try run { StoreSurvey.load(from: $0, then: $1) }
-        guard !survey.objects.owners.isEmpty || !survey.topics.isEmpty else {
-            let prefixes = try run { $0.listFolders("", then: $1) }
-            let shown = prefixes.prefix(10).joined(separator: ", ")
-            let others = " It contains \(shown)\(prefixes.count > 10 ? " and more" : "")."
-            throw Failure(
-                "The remote store \(location) has neither a cluster's objects nor segments at "
-                    + "its top level.\(prefixes.isEmpty ? "" : others)",
-                remedy: "Check its location, including the prefix.")
-        }
-        return survey
     }
 }

@@ -1,3 +1,4 @@
+import BrokerCore
 import ToolSupport
 
 /// `martlet remote-storage`.

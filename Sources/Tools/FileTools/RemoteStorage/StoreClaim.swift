@@ -1,3 +1,4 @@
+import BrokerCore
 import ClusterController
 import KafkaConfig
 import KafkaProtocol

@@ -1,3 +1,4 @@
+import BrokerCore
 import KafkaWire
 import RemoteLog
 import ToolSupport
@@ -86,7 +87,7 @@ enum StoreReports {
         timestamp < 0 ? "-" : Formatting.duration(max(0, Clocks.wall - timestamp))
     }
 
-    private static func survey(_ store: NodeStore, topic: String?) throws(Failure) -> StoreSurvey {
+    private static func survey(_ store: NodeStore, topic: String?) throws -> StoreSurvey {
         let survey = try store.survey()
         if let topic, !survey.topics.values.contains(where: { $0.name == topic }) {
             throw Failure("The remote store \(store.location) has no objects of topic \(topic).")

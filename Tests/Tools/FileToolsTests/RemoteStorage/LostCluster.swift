@@ -245,8 +245,8 @@ func batches(_ offsets: Int64...) throws -> [[UInt8]] {
 
 /// Expects that `body` fails with a message that contains `text`.
 func expectFailure(_ text: String, _ body: () throws -> Void) {
-    let failure = #expect(throws: Failure.self, performing: body)
-    #expect(failure?.description.contains(text) == true, "\(failure?.description ?? "")")
+    let message = #expect(throws: (any Error).self, performing: body)?.cause ?? ""
+    #expect(message.contains(text), "\(message)")
 }
 
 extension PartitionLog {

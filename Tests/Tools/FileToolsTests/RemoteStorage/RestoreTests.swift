@@ -10,6 +10,7 @@ import RemoteLog
 import Testing
 import ToolSupport
 
+@testable import BrokerCore
 @testable import FileTools
 
 /// Tests `martlet remote-storage restore` by opening the directories that it writes.
@@ -284,9 +285,9 @@ import ToolSupport
     }
 
     @Test func replicasMoveToOtherOrFewerBrokers() {
-        var renamed = ReplicaAssignment(from: [1, 2, 3], to: [2, 7, 8])
+        var renamed = RestoredAssignment(from: [1, 2, 3], to: [2, 7, 8])
         #expect(renamed.replicas(for: [3, 1, 2]) == [8, 7, 2])
-        var fewer = ReplicaAssignment(from: [1, 2, 3], to: [1, 2])
+        var fewer = RestoredAssignment(from: [1, 2, 3], to: [1, 2])
         #expect(fewer.replicas(for: [3, 2, 1]) == [2, 1])
         #expect([fewer.replicas(for: [3]), fewer.replicas(for: [3])] == [[1], [2]])
         #expect(fewer.replicas(for: []) == [1, 2])

@@ -1,3 +1,4 @@
+import BrokerCore
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
@@ -56,12 +57,32 @@ struct RestoreCommand {
         }
     }
 
+    private var restore: ClusterRestore<NodeStore> {
+        var restore = ClusterRestore(
+            store: store, nodeID: node.nodeID, staticConfigs: store.config.staticConfigs,
+            nowMs: Clocks.wall)
+        restore.options.brokers = brokers
+        restore.options.replacesSoleBroker = isAlone && store.config.isBroker
+        restore.options.clusterID = options.value("--cluster-id")
+        restore.options.excludedTopics = options.values("--exclude-topic")
+        restore.options.expiredRecords =
+            expiredRecords ?? (options.has("--dry-run") ? .delete : nil)
+        restore.validate = { stored in
+            try checkBroker(
+                in: stored.plan,
+                remedy: "Pass the IDs of the restored cluster's brokers with --brokers.")
+            _ = try metadata(of: stored)
+        }
+        return restore
+    }
+
     func run() throws {
+        var random = SystemRandomNumberGenerator()
         guard !options.has("--dry-run") else {
             let objects = try store.run { $0.listCluster(then: $1) }
             var stored = try options.has("--new-plan") ? nil : StoredPlan.newest(in: objects, store)
             if try stored?.hasStarted(objects, store) == true { stored = nil }
-            let planned = try stored ?? draft(after: nil, expiredRecords ?? .delete).stored
+            let planned = try stored ?? restore.previewPlan(using: &random)
             planned.print(console)
             try StoreReports.checkObjects(of: planned.plan, store, console)
             return console.print("This was a dry run: nothing was changed.")
@@ -69,19 +90,18 @@ struct RestoreCommand {
         let voters = try initialVoters()
         var directories = try RestoredDirectories(node.directories, fileSystem)
         let quorum = quorumID(voters)
-        let stored = try existingPlan(directories, quorum: quorum) ?? createPlan()
+        let stored =
+            try existingPlan(directories, quorum: quorum) ?? restore.createPlan(using: &random)
         let metadata = try metadata(of: stored)
         stored.print(console)
         try directories.begin()
-        let report = try restoreReplicas(stored, metadata)
-        for (path, logs) in report.logs { try directories.writeCheckpoints(logs, in: path) }
+        let report = try restoreReplicas(stored, directories)
         if node.isController {
             try voters.write(
                 bootstrap: metadata.records, at: metadata.image.metadataVersion,
                 in: node.metadataDirectory, node, fileSystem)
         }
         try stored.markRestored(node.nodeID, quorum: quorum, store)
-        var random = SystemRandomNumberGenerator()
         try directories.finish { path in
             let id = path == node.metadataDirectory ? voters.ownDirectoryID : nil
             return MetaProperties(
@@ -108,12 +128,6 @@ struct RestoreCommand {
         var random = SystemRandomNumberGenerator()
         return isAlone && initial.isStatic
             ? KafkaUUID.random(using: &random) : initial.voters.map(\.directoryID).min()
-    }
-
-    private func controller(_ metadata: RestoredMetadata, clusterID: String) -> Controller {
-        let settings = ControllerSettings(
-            nodeID: node.nodeID, clusterID: clusterID, staticConfigs: store.config.staticConfigs)
-        return Controller(image: metadata.image, settings: settings)
     }
 
     private func metadata(of stored: StoredPlan) throws -> RestoredMetadata {
@@ -194,92 +208,19 @@ struct RestoreCommand {
             "Node \(node.nodeID) is not among \(Formatting.brokers(plan.brokers)).", remedy: remedy)
     }
 
-    /// The first draft finds errors before the store is changed; the second reads the catalogs
-    /// after they were fenced.
-    private func createPlan() throws -> StoredPlan {
-        let first = try draft(after: nil, expiredRecords)
-        try first.stored.fence(first.survey, store)
-        let second = try draft(after: first.stored, expiredRecords)
-        let stored = second.stored
-        // A skipped replica relies on the claim of each partition (`NodeRestore`).
-        if stored.plan.sourceCount != first.stored.plan.sourceCount {
-            try stored.fence(second.survey, store)
-        }
-        try stored.writeAdopted(second.survey, second.adopted, store)
-        try stored.publish(deleted: second.deleted, store)
-        return stored
-    }
-
-    /// A plan that is not stored yet.
-    private struct Draft {
-        let stored: StoredPlan
-        let survey: StoreSurvey
-        /// The version of the catalogs in `survey` that were built from Apache Kafka's segments.
-        let adopted: CatalogVersion
-        /// The deleted topics that still have objects.
-        let deleted: [KafkaUUID]
-    }
-
-    private func draft(after earlier: StoredPlan?, _ expired: ExpiredRecords?) throws -> Draft {
-        let listed = try store.survey()
-        guard let previous = listed.objects.owners.last, previous.generation < .max else {
-            throw Failure(
-                "No Martlet cluster owns the remote store \(store.location).",
-                remedy: "Check its location, and that it has the objects below "
-                    + "\(ClusterObjects.prefix).")
-        }
-        _ = try store.run { $0.loadOwner(previous, then: $1) }
-        var random = SystemRandomNumberGenerator()
-        let token = OwnerToken(generation: previous.generation + 1, id: .random(using: &random))
-        let entry =
-            earlier?.entry ?? ClusterObjects.Backup(owner: token, offset: 0, writtenMs: Clocks.wall)
-        // Concurrent restores share a writer, and must not write to the same key.
-        let adopted = CatalogVersion(
-            writer: .restore(generation: entry.owner.generation),
-            sequence: .random(in: 1..<1_000_000_000_000, using: &random))
-        let untiered = Set(listed.backup?.topics.filter { !$0.isUploaded }.map(\.id) ?? [])
-        let survey = try store.run {
-            listed.adopting(as: adopted, ignoring: untiered, from: $0, then: $1)
-        }
-        let isSingle = isAlone && store.config.isBroker && survey.backup?.brokers.count ?? 1 == 1
-        let planner = RestorePlanner(
-            survey: survey, brokers: brokers ?? (isSingle ? [node.nodeID] : nil),
-            excludedTopics: options.values("--exclude-topic"),
-            staticConfigs: store.config.staticConfigs)
-        let clusterID = options.value("--cluster-id") ?? "\(KafkaUUID.random(using: &random))"
-        let planned = try planner.plan(clusterID: clusterID, using: &random)
-        var plan = planned.plan
-        try checkBroker(
-            in: plan, remedy: "Pass the IDs of the restored cluster's brokers with --brokers.")
-        let restored = try metadata(of: StoredPlan(plan: plan, entry: entry))
-        try ExpiredRecords.apply(
-            expired, to: &plan, survey, controller(restored, clusterID: clusterID),
-            nowMs: entry.writtenMs)
-        return Draft(
-            stored: StoredPlan(plan: plan, entry: entry), survey: survey, adopted: adopted,
-            deleted: planned.deleted)
-    }
-
     // MARK: The node
 
     private func restoreReplicas(
-        _ stored: StoredPlan, _ metadata: RestoredMetadata
-    ) throws(Failure) -> NodeRestore.Report {
-        guard store.config.isBroker else {
-            guard stored.plan.brokers.contains(node.nodeID) else { return NodeRestore.Report() }
+        _ stored: StoredPlan, _ directories: RestoredDirectories
+    ) throws -> NodeRestore.Report {
+        guard store.config.isBroker || !stored.plan.brokers.contains(node.nodeID) else {
             throw Failure(
                 "The plan assigns replicas to node \(node.nodeID), which is not a broker.",
                 remedy: "Pass --new-plan, and the IDs of the brokers with --brokers.")
         }
-        let controller = controller(metadata, clusterID: stored.plan.clusterID)
-        do throws(Failure) {
-            return try store.run { client, done in
-                NodeRestore(
-                    stored.plan, stored.entry, controller, directories: store.config.logDirs,
-                    client: client, fileSystem: fileSystem
-                ).run(then: done)
-            }
-        } catch {
+        do {
+            return try restore.restoreReplicas(of: stored, in: store.config.logDirs, directories)
+        } catch let error as Failure {
             throw Failure(
                 error.message,
                 remedy: "Fix the cause and repeat the command. To restore the cluster without "
@@ -309,12 +250,5 @@ struct RestoreCommand {
         console.print(
             "Run this command on \(others)every controller that is not restored yet, and start the "
                 + "nodes.\(changes)")
-    }
-}
-
-extension ClusterBackup {
-    /// The number of partitions that are restored from a catalog.
-    fileprivate var sourceCount: Int {
-        topics.reduce(0) { $0 + $1.partitions.count { $0.source != nil } }
     }
 }

@@ -3,7 +3,6 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaWire
 import RemoteLog
-import ToolSupport
 
 /// Computes the plan of a restore from the contents of a store. It sends no request.
 struct RestorePlanner {
@@ -30,7 +29,7 @@ struct RestorePlanner {
         clusterID: String, using random: inout some RandomNumberGenerator
     ) throws -> (plan: ClusterBackup, deleted: [KafkaUUID]) {
         if let damage = survey.backupDamage {
-            throw Failure(
+            throw RestoreError(
                 "The newest metadata backup cannot be read: \(damage).",
                 remedy: "Delete that object to restore from the previous backup.")
         }
@@ -44,10 +43,10 @@ struct RestorePlanner {
         let old = Set(plan.brokers + assigned).sorted()
         plan.brokers = brokers ?? old
         guard !plan.brokers.isEmpty else {
-            throw Failure("The store does not name any broker.", remedy: "Pass --brokers.")
+            throw RestoreError("The store does not name any broker.", remedy: "Pass --brokers.")
         }
         let deleted = try selectTopics(&plan)
-        var assignment = ReplicaAssignment(from: old, to: plan.brokers)
+        var assignment = RestoredAssignment(from: old, to: plan.brokers)
         for index in plan.topics.indices {
             var topic = plan.topics[index]
             plan.omitted += try complete(&topic, &assignment)
@@ -64,7 +63,7 @@ struct RestorePlanner {
 
     /// Removes deleted and excluded topics, and adds those that are newer than the backup. Returns
     /// the ids of the deleted topics.
-    private func selectTopics(_ plan: inout ClusterBackup) throws(Failure) -> [KafkaUUID] {
+    private func selectTopics(_ plan: inout ClusterBackup) throws(RestoreError) -> [KafkaUUID] {
         var deleted = Set(survey.topics.values.filter { $0.state == .deleted }.map(\.id))
         let generation = survey.entry?.owner.generation ?? 0
         for deletion in survey.objects.deletions where deletion.generation >= generation {
@@ -98,7 +97,8 @@ struct RestorePlanner {
         }
         for name in excludedTopics {
             guard byName.removeValue(forKey: name) != nil else {
-                throw Failure("--exclude-topic names \(name), but the store has no such topic.")
+                throw RestoreError(
+                    "--exclude-topic names \(name), but the store has no such topic.")
             }
             plan.omitted.append("the topic \(name): it was excluded")
         }
@@ -128,8 +128,8 @@ struct RestorePlanner {
 
     /// Sets the replicas, leader epoch and source of each partition. Returns notes for the report.
     private func complete(
-        _ topic: inout ClusterBackup.Topic, _ assignment: inout ReplicaAssignment
-    ) throws(Failure) -> [String] {
+        _ topic: inout ClusterBackup.Topic, _ assignment: inout RestoredAssignment
+    ) throws(RestoreError) -> [String] {
         let stored = survey.topics[topic.id]
         let last = stored?.partitions.keys.max() ?? -1
         guard TopicName.flaw(of: topic.name) == nil, last < Self.maxPartitions else {
@@ -201,8 +201,8 @@ struct RestorePlanner {
     }
 
     /// Returns the error for a topic that prevents the restore.
-    private static func unusable(_ topic: String, _ reason: String) -> Failure {
-        Failure(
+    private static func unusable(_ topic: String, _ reason: String) -> RestoreError {
+        RestoreError(
             "Topic \(topic) cannot be restored: \(reason).",
             remedy: "Repair the store, or pass --exclude-topic \(topic).")
     }
@@ -228,11 +228,11 @@ struct RestorePlanner {
 
 extension ClusterBackup.Topic {
     /// Whether the topic's segments are uploaded.
-    var isUploaded: Bool {
+    package var isUploaded: Bool {
         TopicName.backedUp.contains(name)
             || ConfigSet(configs).flagIfSet(.remoteStorageEnable) == true
     }
 
     /// Whether the topic serves the records of another cluster's store.
-    var isReadOnly: Bool { configs["martlet.remote.source.topic"] != nil }
+    package var isReadOnly: Bool { configs["martlet.remote.source.topic"] != nil }
 }

@@ -3,16 +3,15 @@ import KafkaConfig
 import KafkaWire
 import LogStorage
 import RemoteLog
-import ToolSupport
 
 /// What a restore does about records that are past their topic's retention.
 ///
 /// The restored cluster would delete their only copy when it starts. The cause may be a long outage
 /// or a default retention that differs from the lost cluster's, so the operator must choose.
-enum ExpiredRecords: String {
+package enum ExpiredRecords: String {
     case keep, delete
 
-    static let option = "--expired-records"
+    package static let option = "--expired-records"
     /// The maximum number of topics that an error names.
     private static let maxNames = 10
 
@@ -20,7 +19,7 @@ enum ExpiredRecords: String {
     private var mark: String { "(\(Self.option) \(rawValue))" }
 
     /// Returns whether `plan` was made with the other choice.
-    func contradicts(_ plan: ClusterBackup) -> Bool {
+    package func contradicts(_ plan: ClusterBackup) -> Bool {
         let other: Self = self == .keep ? .delete : .keep
         return plan.omitted.contains { $0.hasSuffix(other.mark) }
     }
@@ -65,7 +64,7 @@ enum ExpiredRecords: String {
         }
         guard choice == nil, !affected.isEmpty else { return }
         let more = affected.count > maxNames ? ", and others that --dry-run lists" : ""
-        throw Failure(
+        throw RestoreError(
             "The restored cluster would at once delete from the store "
                 + "\(affected.prefix(maxNames).joined(separator: ", "))\(more).",
             remedy: "Pass \(option) keep to make the retention of these topics unlimited, or "

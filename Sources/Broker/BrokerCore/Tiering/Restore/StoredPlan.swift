@@ -1,18 +1,19 @@
 import KafkaWire
 import RemoteLog
-import ToolSupport
 
 /// The plan of a restore, with its entry in the store.
-struct StoredPlan {
-    let plan: ClusterBackup
-    let entry: ClusterObjects.Backup
+package struct StoredPlan {
+    package let plan: ClusterBackup
+    package let entry: ClusterObjects.Backup
 
     private static let parallelRequests = 32
 
-    var owner: OwnerToken { entry.owner }
+    package var owner: OwnerToken { entry.owner }
 
     /// Reads the plan of the store's newest owner; `nil` if no restore created that owner.
-    static func newest(in objects: ClusterObjects, _ store: NodeStore) throws -> StoredPlan? {
+    package static func newest(in objects: ClusterObjects, _ store: some SynchronousStore) throws
+        -> StoredPlan?
+    {
         guard let owner = objects.newestOwner,
             let entry = objects.backups.first(where: { $0.owner == owner && $0.isPlan })
         else { return nil }
@@ -20,7 +21,9 @@ struct StoredPlan {
     }
 
     /// Returns whether the restored cluster has written a backup or claimed a partition.
-    func hasStarted(_ objects: ClusterObjects, _ store: NodeStore) throws -> Bool {
+    package func hasStarted(_ objects: ClusterObjects, _ store: some SynchronousStore) throws
+        -> Bool
+    {
         if objects.backups.contains(where: { $0.owner == owner && !$0.isPlan }) { return true }
         let fence = WriterID.restore(generation: owner.generation)
         return try store.run { $0.list(BucketLayout.partitionsPrefix, then: $1) }.contains {
@@ -31,7 +34,7 @@ struct StoredPlan {
 
     /// Claims the partitions, so that a surviving leader of the lost cluster can no longer confirm
     /// a catalog, and therefore deletes nothing that a later reading of the catalogs names.
-    func fence(_ survey: StoreSurvey, _ store: NodeStore) throws {
+    func fence(_ survey: StoreSurvey, _ store: some SynchronousStore) throws {
         let writer = WriterID.restore(generation: owner.generation)
         let claims = plan.topics.flatMap { topic in
             // The offset makes the claim useless as evidence of a deletion.
@@ -45,7 +48,9 @@ struct StoredPlan {
     }
 
     /// Writes the catalogs that `StoreSurvey.adopting` has built as `version`.
-    func writeAdopted(_ survey: StoreSurvey, _ version: CatalogVersion, _ store: NodeStore) throws {
+    func writeAdopted(
+        _ survey: StoreSurvey, _ version: CatalogVersion, _ store: some SynchronousStore
+    ) throws {
         let all = plan.topics.compactMap { survey.topics[$0.id] }.flatMap(\.partitions.values)
         let adopted = all.compactMap(\.catalog).filter { $0.version == version }
         let encodings = adopted.map { CatalogEncoding($0) }
@@ -54,7 +59,9 @@ struct StoredPlan {
     }
 
     /// Writes objects in parallel.
-    static func put(_ objects: [(key: String, bytes: [UInt8])], _ store: NodeStore) throws {
+    package static func put(
+        _ objects: [(key: String, bytes: [UInt8])], _ store: some SynchronousStore
+    ) throws {
         try store.run { client, done in
             inParallel(
                 objects, limit: parallelRequests,
@@ -65,7 +72,7 @@ struct StoredPlan {
     /// Writes the plan, and then the owner object that makes it current.
     ///
     /// - Parameter deleted: The topics whose objects the restored cluster must remove.
-    func publish(deleted: [KafkaUUID], _ store: NodeStore) throws {
+    func publish(deleted: [KafkaUUID], _ store: some SynchronousStore) throws {
         for id in deleted {
             try store.run { $0.recordDeletion(of: id, generation: owner.generation, then: $1) }
         }
@@ -83,7 +90,9 @@ struct StoredPlan {
     /// Records that `node` has its replicas. Throws if another restore has replaced the plan.
     ///
     /// - Parameter quorum: Identifies the metadata quorum that the node starts, if it starts one.
-    func markRestored(_ node: Int32, quorum: KafkaUUID?, _ store: NodeStore) throws {
+    package func markRestored(_ node: Int32, quorum: KafkaUUID?, _ store: some SynchronousStore)
+        throws
+    {
         let quorumKeys = quorum.map { [ClusterObjects.quorumKey($0, by: owner)] } ?? []
         try Self.put(quorumKeys.map { (key: $0, bytes: ClusterObjects.marker) }, store)
         // Of two concurrent runs that start different quorums, at least one sees the other.
@@ -98,41 +107,15 @@ struct StoredPlan {
 
     /// The error for a node that would start a second cluster with the same owner token. Each of
     /// the two would delete the other's objects.
-    var secondQuorum: Failure {
-        Failure(
+    package var secondQuorum: RestoreError {
+        RestoreError(
             "The restore of cluster \(plan.clusterID) has already created another metadata quorum.",
             remedy: "Pass the same --initial-controllers on all controllers, or --standalone on "
                 + "one and --no-initial-controllers on the others. To start again, pass "
                 + "--new-plan.")
     }
 
-    private static let superseded = Failure(
+    private static let superseded = RestoreError(
         "Another restore has started at the same time.",
         remedy: "Repeat the command, which then uses the plan of that restore.")
-
-    /// Prints where each partition ends, and the items that are not restored.
-    func print(_ console: Console) {
-        var rows: [[String]] = []
-        for topic in plan.topics where topic.isUploaded && !topic.isReadOnly {
-            for (index, partition) in topic.partitions.enumerated() {
-                let offsets = partition.source?.offsets ?? .zero..<Offset.zero
-                rows.append([
-                    topic.name, "\(index)", "\(offsets.lowerBound)", "\(offsets.upperBound)",
-                    StoreReports.age(partition.source?.maxTimestamp ?? -1),
-                    partition.replicas.map { "\($0)" }.joined(separator: ","),
-                ])
-            }
-        }
-        console.print(
-            "Cluster \(plan.clusterID), generation \(owner.generation): "
-                + "\(Formatting.count(plan.topics.count, "topic")) on "
-                + "\(Formatting.brokers(plan.brokers)).\n")
-        console.write(
-            TextColumns.table(["TOPIC", "PARTITION", "START", "END", "AGE", "REPLICAS"], rows))
-        console.print("\nNot restored:")
-        console.print("- the records from each partition's END on; AGE is that of its last record")
-        for item in plan.omitted { console.print("- \(item)") }
-        console.print()
-        console.flush()
-    }
 }

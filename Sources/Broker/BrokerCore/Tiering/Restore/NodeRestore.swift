@@ -5,15 +5,15 @@ import LogStorage
 import RemoteLog
 
 /// Builds the replicas that a plan assigns to one node.
-final class NodeRestore {
+package final class NodeRestore {
     /// The replicas that were built.
-    struct Report {
+    package struct Report {
         /// By log directory, each replica's log start offset and log end offset.
-        var logs: [String: [TopicPartition: Range<Offset>]] = [:]
+        package var logs: [String: [TopicPartition: Range<Offset>]] = [:]
         /// The transactions that were aborted, and the positions that were corrected.
-        var notes: [String] = []
+        package var notes: [String] = []
         /// The number of replicas that will be copied from their leaders instead.
-        var skipped = 0
+        package var skipped = 0
     }
 
     private struct Replica {

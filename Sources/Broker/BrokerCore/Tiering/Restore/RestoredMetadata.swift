@@ -3,21 +3,22 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 import RemoteLog
-import ToolSupport
 
 /// The records with which a restored cluster's metadata log starts.
-struct RestoredMetadata {
+package struct RestoredMetadata {
     /// The first controller appends the records as one batch, which must stay below 8 MiB.
     static let maxBytes = 7_500_000
 
-    let records: [MetadataRecord]
+    package let records: [MetadataRecord]
     /// The image that the records produce.
-    let image: MetadataImage
+    package let image: MetadataImage
 
     /// Creates the records of `plan`, and checks that a controller can apply them.
     ///
     /// - Parameter credentials: The SCRAM credentials of `--add-scram`.
-    init(_ plan: ClusterBackup, owner: OwnerToken, credentials: [MetadataRecord] = []) throws {
+    package init(_ plan: ClusterBackup, owner: OwnerToken, credentials: [MetadataRecord] = [])
+        throws
+    {
         var records = plan.records.filter { record in
             switch record {
             case .featureLevelRecord, .configRecord, .clientQuotaRecord, .accessControlEntryRecord:
@@ -27,13 +28,13 @@ struct RestoredMetadata {
         }
         let features = try Self.image(of: records).features
         guard let version = features.metadataVersion else {
-            throw Failure("The metadata backup has no metadata.version.")
+            throw RestoreError("The metadata backup has no metadata.version.")
         }
         guard credentials.isEmpty || version.supportsScram else {
-            throw Failure("SCRAM requires metadata.version 3.5-IV2 or later, not \(version).")
+            throw RestoreError("SCRAM requires metadata.version 3.5-IV2 or later, not \(version).")
         }
         for topic in plan.topics {
-            if let flaw = TopicName.flaw(of: topic.name) { throw Failure(flaw + ".") }
+            if let flaw = TopicName.flaw(of: topic.name) { throw RestoreError(flaw + ".") }
             records += Self.records(of: topic, features)
         }
         let producerIDs = ProducerIDsRecord(
@@ -45,18 +46,18 @@ struct RestoredMetadata {
             version.version(of: $0)
         }.count
         guard size <= Self.maxBytes else {
-            throw Failure(
+            throw RestoreError(
                 "The restored metadata has \(size) bytes, but the limit is \(Self.maxBytes).",
                 remedy: "Omit the topics with the most partitions with --exclude-topic.")
         }
     }
 
-    private static func image(of records: [MetadataRecord]) throws(Failure) -> MetadataImage {
+    private static func image(of records: [MetadataRecord]) throws(RestoreError) -> MetadataImage {
         var image = MetadataImage.empty
         do throws(ReplayError) {
             try image.replay(records)
         } catch {
-            throw Failure("The metadata backup cannot be applied: \(error).")
+            throw RestoreError("The metadata backup cannot be applied: \(error).")
         }
         return image
     }

@@ -1,32 +1,31 @@
 import KafkaWire
 import LogStorage
-import ToolSupport
 
 /// A node's directories while a restore writes them.
 ///
 /// Each directory has a marker file, which the last step renames to `meta.properties`. A node does
 /// not start before that, and a repeated restore deletes only the contents of marked directories.
-struct RestoredDirectories {
+package struct RestoredDirectories {
     static let markerName = "restore-in-progress"
     /// The names that an empty directory may contain.
     private static let ignored = [LogDirectory.lockFileName, "lost+found"]
 
     /// Whether an earlier restore of these directories was interrupted.
-    private(set) var wasInterrupted = false
+    package private(set) var wasInterrupted = false
     private let paths: [String]
-    private let fileSystem: any FileSystem
+    let fileSystem: any FileSystem
     private var locks: LogDirectories
 
     /// Creates and locks the directories. Throws if one has other contents than those of an
     /// interrupted restore.
-    init(_ paths: [String], _ fileSystem: any FileSystem) throws {
+    package init(_ paths: [String], _ fileSystem: any FileSystem) throws {
         (self.paths, self.fileSystem) = (paths, fileSystem)
         for path in paths where try fileSystem.status(path) != nil {
             let names = try fileSystem.list(path).filter { !Self.ignored.contains($0) }
             if names.contains(Self.markerName), !names.contains(MetaProperties.fileName) {
                 wasInterrupted = true
             } else if !names.isEmpty {
-                throw Failure(
+                throw RestoreError(
                     "The log directory \(path) is not empty.",
                     remedy: "A restore replaces all of a node's data: move the contents away, or "
                         + "configure other directories.")
@@ -34,12 +33,12 @@ struct RestoredDirectories {
         }
         locks = try LogDirectories.open(paths, in: fileSystem)
         if let (path, reason) = locks.offline.first {
-            throw Failure("The log directory \(path) cannot be used: \(reason).")
+            throw RestoreError("The log directory \(path) cannot be used: \(reason).")
         }
     }
 
     /// Marks the directories, and deletes the files of an interrupted restore.
-    func begin() throws {
+    package func begin() throws {
         for path in paths {
             try fileSystem.open("\(path)/\(Self.markerName)", .create).close()
             try fileSystem.syncDirectory(path)
@@ -61,7 +60,7 @@ struct RestoredDirectories {
     }
 
     /// Formats the directories, and releases their locks.
-    mutating func finish(_ properties: (String) -> MetaProperties) throws {
+    package mutating func finish(_ properties: (String) -> MetaProperties) throws {
         for path in paths {
             try fileSystem.replaceFile(
                 "\(path)/\(Self.markerName)", with: properties(path).encoded())

@@ -2,7 +2,7 @@
 ///
 /// A broker that is in both keeps its replicas. Each new broker takes the place of a missing one,
 /// in the order of their ids. The remaining replicas go to the brokers that have the fewest.
-struct ReplicaAssignment {
+struct RestoredAssignment {
     /// The replication factor of a topic whose assignment is unknown.
     static let defaultFactor = 3
 
