@@ -6,10 +6,8 @@ extension ClusterBackup {
     /// The maximum size of an encoded backup, in bytes.
     package static let maxBytes = StoreRequest.maxReadBytes
 
-    /// Returns the object's content.
-    ///
-    /// - Throws: `rejected` if it would be larger than `maxBytes`.
-    package func encoded() throws(StoreError) -> [UInt8] {
+    /// Returns the members of the JSON object.
+    func members() throws(StoreError) -> [(String, JSONValue)] {
         var texts: [String] = []
         for record in records {
             do throws(WireError) {
@@ -18,13 +16,20 @@ extension ClusterBackup {
                 throw StoreError(.rejected, "a metadata record cannot be encoded: \(error)")
             }
         }
-        let bytes = StoredJSON.encode([
+        return [
             ("clusterId", .string(clusterID)), ("metadataOffset", .integer(metadataOffset)),
             ("nextProducerId", .integer(nextProducerID)),
             ("brokers", .array(brokers.map { .integer($0) })),
             ("topics", .array(topics.map(\.json))), ("records", .strings(texts)),
             ("omitted", .strings(omitted)),
-        ])
+        ]
+    }
+
+    /// Returns the object's content.
+    ///
+    /// - Throws: `rejected` if it would be larger than `maxBytes`.
+    package func encoded() throws(StoreError) -> [UInt8] {
+        let bytes = StoredJSON.encode(try members())
         guard bytes.count <= Self.maxBytes else {
             throw StoreError(
                 .rejected,
@@ -38,7 +43,11 @@ extension ClusterBackup {
     ///
     /// - Throws: `corrupt` if it is malformed, `rejected` if its format version is unknown.
     package init(decoding bytes: [UInt8], key: String) throws(StoreError) {
-        let root = try StoredJSON(decoding: bytes, key: key, limit: Self.maxBytes)
+        try self.init(try StoredJSON(decoding: bytes, key: key, limit: Self.maxBytes))
+    }
+
+    /// Parses the result of `members`.
+    init(_ root: StoredJSON) throws(StoreError) {
         self.init(
             clusterID: try root.string("clusterId"),
             metadataOffset: try root.integer("metadataOffset"))

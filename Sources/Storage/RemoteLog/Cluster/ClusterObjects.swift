@@ -54,6 +54,10 @@ package struct ClusterObjects: Sendable {
     /// The backups, oldest first.
     package private(set) var backups: [Backup] = []
     package private(set) var deletions: [Deletion] = []
+    /// The recovery points of all owners, oldest first.
+    package private(set) var points: [Point] = []
+    /// The objects that precede an owner's first point (`Point.sequence`).
+    package private(set) var pointOrigins: [Point] = []
     /// The marks of all owners, ascending.
     package private(set) var marks: [HistoryMark] = []
     /// The keys of the probes, each of which requests a new mark from the active controller.
@@ -65,6 +69,7 @@ package struct ClusterObjects: Sendable {
         for object in listing where object.key.hasPrefix(Self.prefix) { add(object.key) }
         owners.sort()
         marks.sort()
+        points.sort()
         backups.sort { ($0.owner, $0.offset, $0.writtenMs) < ($1.owner, $1.offset, $1.writtenMs) }
     }
 
@@ -84,6 +89,12 @@ package struct ClusterObjects: Sendable {
                 let written = Int64(fields[2])
             else { return }
             deletions.append(Deletion(topicID: id, generation: generation, writtenMs: written))
+        case ("points", 3, 3):
+            guard let owner = OwnerToken(path[1]), let offset = Int64(fields[0]),
+                let sequence = Int64(fields[1]), let taken = Int64(fields[2])
+            else { return }
+            let point = Point(owner: owner, offset: offset, sequence: sequence, takenMs: taken)
+            if sequence > 0 { points.append(point) } else { pointOrigins.append(point) }
         case ("history", 3, 3):
             guard let owner = OwnerToken(path[1]), let term = Int64(fields[0]),
                 let offset = Int64(fields[1]), let id = KafkaUUID(String(fields[2]))

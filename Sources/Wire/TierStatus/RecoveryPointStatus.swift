@@ -1,0 +1,57 @@
+import KafkaText
+
+/// The state of a cluster's recovery points, as the broker that takes them holds it in memory.
+///
+/// A client queries it with DescribeConfigs for a broker resource and the single key `configKey`.
+/// That broker returns one entry, whose value is `json`. All others return none.
+package struct RecoveryPointStatus: Equatable, Sendable {
+    /// The configuration key with which DescribeConfigs requests the status.
+    package static let configKey = "martlet.remote.recovery.point"
+    /// The key that also requests a new point, which needs ALTER on the cluster. The second key is
+    /// a random id, with which the client repeats the request until `isBackedUp`.
+    package static let backupKey = "martlet.remote.backup"
+
+    /// Whether the store is known to have a point of this cluster.
+    package var hasPoint = false
+    /// The time in ms since the last moment that a point covers. Without a point, it is the time
+    /// for which the cluster has been waiting for one.
+    package var ageMs: Int64 = 0
+    /// The time between points in ms; 0 if they are taken only on request.
+    package var intervalMs: Int64 = 0
+    /// The number of partitions whose uploads the next point is waiting for.
+    package var pendingPartitions: Int64 = 0
+    /// The size of their segments that are not uploaded.
+    package var pendingBytes: Int64 = 0
+    /// The reason why the last attempt failed; `nil` if it succeeded.
+    package var problem: String?
+    /// Whether a point covers all that was acknowledged before the first request with this id.
+    package var isBackedUp = false
+
+    /// Creates the status of a cluster without a point.
+    package init() {}
+
+    /// The status as a JSON object whose members are named like the properties.
+    package var json: String {
+        let value: JSONValue = [
+            "hasPoint": .boolean(hasPoint), "ageMs": .integer(ageMs),
+            "intervalMs": .integer(intervalMs), "pendingPartitions": .integer(pendingPartitions),
+            "pendingBytes": .integer(pendingBytes), "isBackedUp": .boolean(isBackedUp),
+            "problem": problem.map(JSONValue.string) ?? .null,
+        ]
+        return value.description
+    }
+
+    /// Parses `json`, ignoring unknown members. Returns `nil` if the string is not an object with
+    /// `ageMs`. Numbers are clamped to the range from 0 to 2^50.
+    package init?(json: String) {
+        guard let object = try? JSONValue(parsing: json), object["ageMs"]?.int64 != nil else {
+            return nil
+        }
+        func number(_ name: String) -> Int64 { min(max(0, object[name]?.int64 ?? 0), 1 << 50) }
+        (ageMs, intervalMs) = (number("ageMs"), number("intervalMs"))
+        (pendingPartitions, pendingBytes) = (number("pendingPartitions"), number("pendingBytes"))
+        hasPoint = object["hasPoint"]?.boolean == true
+        isBackedUp = object["isBackedUp"]?.boolean == true
+        problem = object["problem"]?.string
+    }
+}
