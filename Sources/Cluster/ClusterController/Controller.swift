@@ -33,7 +33,7 @@ public struct ControllerSettings: Sendable {
         nodeID: Int32, clusterID: String, quorumNodeIDs: [Int32]? = nil,
         defaultPartitions: Int32 = 1, defaultReplicationFactor: Int16 = 1,
         staticConfigs: ConfigSet = [:],
-        supportedFeatures: [String: VersionRange] = SupportedFeatures.ranges(allowUnstable: false),
+        supportedFeatures: [String: VersionRange]? = nil,
         kraftVersion: Int16 = 1, brokerSessionTimeoutMs: Int64 = 9000
     ) {
         self.nodeID = nodeID
@@ -42,7 +42,9 @@ public struct ControllerSettings: Sendable {
         self.defaultPartitions = defaultPartitions
         self.defaultReplicationFactor = defaultReplicationFactor
         self.staticConfigs = staticConfigs
-        self.supportedFeatures = supportedFeatures
+        let allowUnstable = staticConfigs.flagIfSet(.unstableFeatureVersionsEnable) == true
+        self.supportedFeatures =
+            supportedFeatures ?? SupportedFeatures.ranges(allowUnstable: allowUnstable)
         self.kraftVersion = kraftVersion
         self.brokerSessionTimeoutMs = brokerSessionTimeoutMs
     }

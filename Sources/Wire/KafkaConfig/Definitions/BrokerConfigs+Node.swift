@@ -100,7 +100,7 @@ extension BrokerConfigs {
         ).hidden,
         implemented(
             "unstable.feature.versions.enable", .boolean, "false", .any, .high, .readOnly,
-            "Allows `martlet storage format` to choose unstable feature versions."
+            "Allows the node and `martlet storage format` to use unstable feature versions."
         ).hidden,
         implemented(
             "metadata.log.max.record.bytes.between.snapshots", .long, "20971520", .atLeast(1),

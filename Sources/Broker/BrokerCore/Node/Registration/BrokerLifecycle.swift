@@ -199,9 +199,17 @@ final class BrokerLifecycle {
         sometimes(.registrationRetried, when: !isFinal)
         if isFinal {
             let remedy =
-                error == .duplicateBrokerRegistration
-                ? ". Another running broker has node.id \(context.nodeID); give each "
-                    + "node a unique one" : ""
+                switch error {
+                case .duplicateBrokerRegistration:
+                    ". Another running broker has node.id \(context.nodeID); give each "
+                        + "node a unique one"
+                case .unsupportedVersion:
+                    ". This node does not support a level that `martlet features describe` shows. "
+                        + "Upgrade it or, for a metadata.version above "
+                        + "\(MetadataVersion.latestProduction), set "
+                        + "unstable.feature.versions.enable=true"
+                default: ""
+                }
             return failures.failNode("could not register the broker: \(error.name)\(remedy)")
         }
         backOff(now: now)
