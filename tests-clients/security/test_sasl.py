@@ -144,6 +144,12 @@ def test_nothing_is_served_before_the_login(new_node):
             connection.sendall(frame)
             assert connection.recv(100) == b""
     assert "Metadata request before SASL authentication completed" in node.tail()
+    with wire.connect(port) as connection:
+        connection.sendall(wire.request(17, 1, 1, struct.pack(">h5s", 5, b"PLAIN")))
+        wire.read_frame(connection)
+        connection.sendall(wire.request(18, 0, 2, b""))
+        assert struct.unpack_from(">ih", wire.read_frame(connection)) == (2, 34)
+        assert connection.recv(100) == b""
     # Where nobody logs in, nobody can.
     with wire.connect(node.port) as connection:
         connection.sendall(wire.request(17, 1, 1, struct.pack(">h5s", 5, b"PLAIN")))

@@ -83,8 +83,8 @@ import Testing
                 "Proposed value for connection_creation_rate is too large for an INT."
             ),
             (
-                [("ip", "a b")], "connection_creation_rate", 3,
-                "a b is not a valid IP or resolvable host."
+                [("ip", "a.invalid")], "connection_creation_rate", 3,
+                "a.invalid is not a valid IP address. Set a quota for each address of the host."
             ),
         ] as [([Part], String, Double, String)])
     func reportsValidationErrors(parts: [Part], key: String, value: Double, flaw: String) throws {
@@ -117,11 +117,14 @@ import Testing
     @Test func addressQuotaFallsBackToDefault() throws {
         var cluster = try TestCluster()
         #expect(cluster.image.quotas.connectionRate(of: "1.1.1.1") == nil)
-        for (name, rate) in [("1.1.1.1", 7), (nil, 3)] as [(String?, Double)] {
+        for (name, rate) in [("1.1.1.1", 7), ("0:0:0:0:0:0:0:1", 5), (nil, 3)]
+            as [(String?, Double)]
+        {
             _ = try alter(&cluster, [("ip", name)], [("connection_creation_rate", rate)])
         }
         #expect(cluster.image.quotas.connectionRate(of: "1.1.1.1") == 7)
         #expect(cluster.image.quotas.connectionRate(of: "2.2.2.2") == 3)
+        #expect(cluster.image.quotas.connectionRate(of: "::1") == 5)
     }
 
     private func describe(

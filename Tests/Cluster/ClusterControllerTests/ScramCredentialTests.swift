@@ -43,7 +43,7 @@ import Testing
             set: [
                 ("", 1, 4096), ("few", 1, 4095), ("many", 1, 16_385), ("none", 3, 4096),
                 ("twice", 1, 4096), ("twice", 2, 4096), ("good", 1, 4096),
-            ], delete: [("gone", 1)])
+            ], delete: [("gone", 1), ("", 1), ("none", 3)])
         let errors = Dictionary(
             uniqueKeysWithValues: responses.map { ($0.user, KafkaError(code: $0.errorCode)) })
         #expect(

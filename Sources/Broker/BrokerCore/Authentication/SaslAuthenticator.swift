@@ -37,7 +37,7 @@ final class SaslAuthenticator {
     func admits(_ key: APIKey, at now: Int64) -> Bool {
         switch exchange {
         case .refused, .checking: return false
-        case .running: return key == .saslAuthenticate
+        case .running: return key == .saslAuthenticate || key == .apiVersions
         case .none:
             if let session, session.end.map({ now < $0 }) ?? true { return true }
             return key == .saslHandshake || key == .apiVersions

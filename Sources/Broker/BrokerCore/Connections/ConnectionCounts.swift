@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaConfig
+import KafkaSecurity
 
 /// Limits on the number of connections and on their creation rate. These Kafka configs can change
 /// at run time.
@@ -47,7 +48,12 @@ public struct ConnectionLimits: Sendable {
         addressRate = { quotas.connectionRate(of: $0) ?? .max }
     }
 
-    func limit(of address: String) -> Int { overrides[address] ?? perAddress }
+    func limit(of address: String) -> Int {
+        guard !overrides.isEmpty else { return perAddress }
+        // Java writes IPv6 addresses without `::`.
+        return overrides[address] ?? NetworkAddress(address).flatMap { overrides["\($0)"] }
+            ?? perAddress
+    }
 }
 
 /// A token bucket that limits an event rate and holds at most one second's worth of tokens.

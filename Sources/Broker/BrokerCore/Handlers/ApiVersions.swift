@@ -14,6 +14,12 @@ struct ApiVersionsHandler {
     unowned let loop: BrokerLoop
 
     func apiVersions(_ request: ApiVersionsRequest, _ context: RequestContext) {
+        if let login = loop.connections[context.connection]?.login, login.isRunning {
+            login.reject()
+            loop.respond(
+                ApiVersionsResponse(errorCode: KafkaError.illegalSaslState.rawValue), to: context)
+            return loop.close(context.connection, "unexpected ApiVersions during a SASL exchange")
+        }
         if context.apiVersion >= 3 {
             guard Self.isClientName(request.clientSoftwareName),
                 Self.isClientName(request.clientSoftwareVersion),

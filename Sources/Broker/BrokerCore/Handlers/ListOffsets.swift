@@ -28,7 +28,7 @@ private struct ListOffsetsHandler {
             OffsetLookup(
                 topic: topic, found: loop.topic(named: topic.name, for: .describe, context),
                 view: loop.view, readCommitted: request.isolationLevel == 1,
-                isReplica: request.replicaID >= 0, version: context.apiVersion)
+                replicaID: request.replicaID, version: context.apiVersion)
         }
         loop.whenReadable(
             lookups.flatMap(\.endDependentCells), .required, maxWaitMs: ReadableWait.maxWaitMs,
@@ -102,11 +102,15 @@ private struct OffsetLookup: Sendable {
     let found: FoundTopic
     let view: BrokerView
     let readCommitted: Bool
-    /// Whether the requester is a follower, which reads up to the log end offset.
-    let isReplica: Bool
+    let replicaID: Int32
     let version: Int16
     /// The results of the timestamp lookups that covered both tiers, by partition.
     var searched: [Int32: Downloads.Found] = [:]
+
+    /// The replica id with which a tool asks any replica for its offsets.
+    private static let debuggingID: Int32 = -2
+    /// Whether the requester is a follower or such a tool, which reads up to the log end offset.
+    var isReplica: Bool { replicaID >= 0 || replicaID == Self.debuggingID }
 
     /// Whether any timestamp has to be looked up in the log.
     var readsLog: Bool { topic.partitions.contains { $0.timestamp == -3 || $0.timestamp >= 0 } }
@@ -209,10 +213,12 @@ private struct OffsetLookup: Sendable {
         _ requested: ListOffsetsRequest.ListOffsetsPartition, _ replica: PartitionReplica,
         _ remote: RemoteTier?
     ) throws(LogError) -> Result<TimestampedOffset?, KafkaError> {
-        guard let epoch = replica.leaderEpoch else { return .failure(replica.unavailableError) }
         let known = LeaderEpoch(requested.currentLeaderEpoch)
-        if known != .none && known < epoch { return .failure(.fencedLeaderEpoch) }
-        if known != .none && known > epoch { return .failure(.unknownLeaderEpoch) }
+        let epoch: LeaderEpoch
+        switch replica.lookupEpoch(known: known, allowsFollower: replicaID == Self.debuggingID) {
+        case .success(let current): epoch = current
+        case .failure(let error): return .failure(error)
+        }
         if !isReplica, replica.isSourceUnknown(remote) { return .failure(unknownEnd) }
         let log = replica.log
         let end =

@@ -47,12 +47,7 @@ private struct OffsetForLeaderEpochHandler {
         let replica = cell.enter()
         defer { cell.leave() }
         let known = LeaderEpoch(requested.currentLeaderEpoch)
-        guard let epoch = replica.leaderEpoch else {
-            response.errorCode = replica.unavailableError.rawValue
-            return response
-        }
-        if known != .none && known != epoch {
-            let error: KafkaError = known < epoch ? .fencedLeaderEpoch : .unknownLeaderEpoch
+        if case .failure(let error) = replica.lookupEpoch(known: known) {
             response.errorCode = error.rawValue
             return response
         }

@@ -58,7 +58,7 @@ extension ReplicaMoves {
         let error = view.lookupError(named: partition.topic, partition.partition)
         guard error != .kafkaStorageError else { return error }
         prefer(target, for: partition)
-        return .replicaNotAvailable
+        return error == .unknownTopicOrPartition ? error : .replicaNotAvailable
     }
 
     private func begin(

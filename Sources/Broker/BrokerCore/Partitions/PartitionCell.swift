@@ -189,4 +189,16 @@ extension PartitionReplica {
     var unavailableError: KafkaError {
         if case .offline = role { .kafkaStorageError } else { .notLeaderOrFollower }
     }
+
+    /// Returns the current leader epoch if this replica may look up offsets for a client that knows
+    /// the epoch `known`. As in Kafka, a wrong epoch takes precedence over a wrong role.
+    func lookupEpoch(
+        known: LeaderEpoch, allowsFollower: Bool = false
+    ) -> Result<LeaderEpoch, KafkaError> {
+        guard let epoch = currentEpoch else { return .failure(unavailableError) }
+        if known != .none, known != epoch {
+            return .failure(known < epoch ? .fencedLeaderEpoch : .unknownLeaderEpoch)
+        }
+        return allowsFollower || leaderEpoch != nil ? .success(epoch) : .failure(unavailableError)
+    }
 }

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaSecurity
 
 /// The client quota entity types, and the quota keys that are valid for each.
 enum ClientQuotaKeys {
@@ -85,24 +86,15 @@ extension Controller {
         }
         let entity = ClientQuotaEntity(
             entry.entity.map { .init(type: $0.entityType, name: $0.entityName) })
-        if let address = entity[ClientQuotaKeys.ip]?.name, !isAddress(address) {
+        // Brokers do not resolve host names. A quota that was stored for one can still be removed.
+        if let address = entity[ClientQuotaKeys.ip]?.name, NetworkAddress(address) == nil,
+            !entry.ops.allSatisfy(\.remove)
+        {
             throw .init(
-                .invalidRequest, "\(address) is not a valid IP or resolvable host.")
+                .invalidRequest,
+                "\(address) is not a valid IP address. Set a quota for each address of the host.")
         }
         return entity
-    }
-
-    /// Returns whether `text` looks like an IP address or a host name, without resolving it.
-    private static func isAddress(_ text: String) -> Bool {
-        text.utf8.allSatisfy { byte in
-            switch byte {
-            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-                UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "."), UInt8(ascii: ":"),
-                UInt8(ascii: "-"), UInt8(ascii: "_"):
-                true
-            default: false
-            }
-        }
     }
 }
 

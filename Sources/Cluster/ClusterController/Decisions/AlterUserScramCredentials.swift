@@ -14,7 +14,10 @@ extension Controller {
         var decision = Decision(AlterUserScramCredentialsResponse())
         let names = request.deletions.map(\.name) + request.upsertions.map(\.name)
         let duplicates = Self.duplicates(names)
-        func decide(_ user: String, _ record: () throws(DecisionFailure) -> MetadataRecord) {
+        var answered: Set<[UInt8]> = []
+        // As in Kafka, an error in a user's first change takes precedence over a duplicate.
+        func decide(_ user: String, _ makeRecord: () throws(DecisionFailure) -> MetadataRecord) {
+            guard answered.insert(Array(user.utf8)).inserted else { return }
             var result = AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult(
                 user: user, errorMessage: nil)
             do throws(DecisionFailure) {
@@ -22,25 +25,24 @@ extension Controller {
                     throw .init(
                         .unsupportedVersion, "The current metadata.version does not support SCRAM")
                 }
-                decision.records.append(try record())
+                let record = try makeRecord()
+                guard !duplicates.containsBytes(of: user) else {
+                    throw .init(
+                        .duplicateResource,
+                        "A user credential cannot be altered twice in the same request")
+                }
+                decision.records.append(record)
             } catch {
                 result.errorCode = error.error.rawValue
                 result.errorMessage = error.message
             }
             decision.response.results.append(result)
         }
-        for deletion in request.deletions where !duplicates.containsBytes(of: deletion.name) {
+        for deletion in request.deletions {
             decide(deletion.name) { () throws(DecisionFailure) in try removal(deletion) }
         }
-        for upsertion in request.upsertions where !duplicates.containsBytes(of: upsertion.name) {
+        for upsertion in request.upsertions {
             decide(upsertion.name) { () throws(DecisionFailure) in try Self.credential(upsertion) }
-        }
-        for user in duplicates.sortedByBytes() {
-            decide(user) { () throws(DecisionFailure) in
-                throw .init(
-                    .duplicateResource,
-                    "A user credential cannot be altered twice in the same request")
-            }
         }
         return decision
     }

@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaSecurity
 import KafkaText
 
 /// The entity that a client quota applies to: a user, a client id, both, or an IP (KIP-546,
@@ -71,7 +72,9 @@ public struct ClientQuotasImage: Equatable, Sendable {
     /// Returns the connections per second allowed for an address (KIP-612): its own quota, else the
     /// default IP quota, else `nil` for unlimited.
     public func connectionRate(of address: String) -> Int? {
-        for name in [address, nil] {
+        guard !isEmpty else { return nil }
+        // Java writes IPv6 addresses without `::`.
+        for name in [address, NetworkAddress(address)?.description ?? address, nil] {
             let quotas = self[ClientQuotaEntity([.init(type: "ip", name: name)])]
             if let rate = quotas["connection_creation_rate"] {
                 return Int(min(rate, Double(Int32.max)))

@@ -198,8 +198,11 @@ extension Controller {
         }
         let configs = brokerConfigs
         let set = Set(configs.layers.flatMap(\.configs.names))
-        let known = BrokerConfigs.all.filter { !$0.isInternal || set.contains($0.name) }
-            .map(\.name)
+        // Kafka lists its throttles only while they are set.
+        let throttles = BrokerConfigs.dynamicOnly.filter { !$0.hasPrefix("martlet.") }
+        let known = BrokerConfigs.all.filter {
+            set.contains($0.name) || !$0.isInternal && !throttles.contains($0.name)
+        }.map(\.name)
         return (known + set.subtracting(known).sorted()).map { key in
             let definition = BrokerConfigs.definition(key)
             let synonyms = brokerSynonyms(of: key)

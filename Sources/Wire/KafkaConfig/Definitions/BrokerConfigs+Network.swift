@@ -30,7 +30,7 @@ extension BrokerConfigs {
             "Maximum number of connections from one IP address."),
         implemented(
             "max.connections.per.ip.overrides", .string, "", .any, .medium, .clusterWide,
-            "Per-host overrides of `max.connections.per.ip`, as host:count."),
+            "Overrides of `max.connections.per.ip`, as address:count. Host names never match."),
         implemented(
             "max.connections", .int, "2147483647", .atLeast(0), .medium, .clusterWide,
             "Maximum number of connections to the broker or, with a listener prefix, to that "

@@ -54,6 +54,7 @@ import Testing
         let level = try change(node, "root", to: "LOUD")
         #expect(level.error == .invalidConfig && level.message?.contains("LOUD") == true)
         #expect(try change(node, "root", to: "WARN", operation: 2).error == .invalidRequest)
+        #expect(try change(node, "root", to: nil, operation: 1).error == .invalidRequest)
         #expect(try change(node, "root", to: "WARN", node: "2").error == .invalidRequest)
         #expect(try change(node, "root", to: "WARN", validateOnly: true).error == KafkaError.none)
         #expect(node.view.logLevels.value == EventLevels())

@@ -122,7 +122,7 @@ import Testing
         #expect(try move(0, to: there) == KafkaError.none)
         #expect(try move(0, to: here) == KafkaError.none, "the replica does not move")
         #expect(try move(0, to: "/c") == .logDirNotFound)
-        #expect(try move(7, to: here) == .replicaNotAvailable)
+        #expect(try move(7, to: here) == .unknownTopicOrPartition)
         node.controller.fail(directory: "/b", reason: "test")
         _ = node.controller.takeEffects()
         #expect(try move(7, to: "/b") == .kafkaStorageError)

@@ -128,10 +128,40 @@ import Testing
         #expect(KafkaError(rawValue: missing.errorCode) == .unknownTopicOrPartition)
     }
 
-    @Test func cordonedDirectoriesTakeNoNewPartitions() throws {
+    @Test func listsThrottlesOnlyWhileTheyAreSet() throws {
+        let node = try TestNode()
+        let (client, key) = (node.connect(), "leader.replication.throttled.rate")
+        for value in ["5", nil] {
+            #expect(try set(client, Kind.broker, "1", key, value) == KafkaError.none)
+            #expect(try describe(client, Kind.broker, "1", [key]).configs.first?.value == value)
+        }
+    }
+
+    @Test func aControllerOnlyRemovesCordons() throws {
+        let node = try TestNode(directories: ["/a", "/b"])
+        let direct = node.connect(listener: "CONTROLLER", serves: .controller)
+        let key = "cordoned.log.dirs"
+        #expect(try set(direct, Kind.broker, "1", key, "/b") == .invalidConfig)
+        #expect(try set(node.connect(), Kind.broker, "1", key, "/a,/b") == KafkaError.none)
+        #expect(try set(direct, Kind.broker, "1", key, "/b") == KafkaError.none)
+    }
+
+    @Test(arguments: [false, true])
+    func unstableFeaturesFollowTheConfig(_ isEnabled: Bool) throws {
+        let node = try TestNode {
+            $0.staticConfigs["unstable.feature.versions.enable"] = "\(isEnabled)"
+        }
+        let request = UpdateFeaturesRequest(featureUpdates: [
+            .init(feature: "metadata.version", maxVersionLevel: 32)
+        ])
+        #expect(try (node.connect().call(request).errorCode == 0) == isEnabled)
+    }
+
+    @Test(arguments: ["/b", "/b/", "./b"])
+    func cordonedDirectoriesTakeNoNewPartitions(_ path: String) throws {
         let node = try TestNode(directories: ["/a", "/b"])
         let client = node.connect()
-        #expect(try set(client, Kind.broker, "1", "cordoned.log.dirs", "/b") == KafkaError.none)
+        #expect(try set(client, Kind.broker, "1", "cordoned.log.dirs", path) == KafkaError.none)
         try client.createTopic("words", partitions: 3)
         let cells = node.view.topic(named: "words")?.partitions.compactMap { $0?.logDirectory }
         #expect(cells == ["/a", "/a", "/a"])

@@ -149,8 +149,8 @@ import Testing
         let node = try Self.makeNode()
         let target = try Self.other(node)
         #expect(try Self.alter(node, to: "/elsewhere") == .logDirNotFound)
-        #expect(try Self.alter(node, to: target, topic: "absent") == .replicaNotAvailable)
-        #expect(try Self.alter(node, to: target, partition: 9) == .replicaNotAvailable)
+        #expect(try Self.alter(node, to: target, topic: "absent") == .unknownTopicOrPartition)
+        #expect(try Self.alter(node, to: target, partition: 9) == .unknownTopicOrPartition)
         let long = String(repeating: "x", count: 220)
         #expect(try Self.alter(node, to: target, topic: long) == .invalidTopicException)
         node.fileSystem.fail(.init(prefix: target + "/", isPermanent: true))
@@ -158,11 +158,22 @@ import Testing
         #expect(try Self.alter(node, to: target) == .kafkaStorageError, "the directory is offline")
     }
 
+    @Test func listsEachTopicOnceHoweverDirectoriesAreSpelled() throws {
+        let node = try TestNode(directories: Self.directories)
+        try node.connect().createTopic("words", partitions: 2)
+        let request = AlterReplicaLogDirsRequest(dirs: [
+            .init(path: "/./a", topics: [.init(name: "words", partitions: [0])]),
+            .init(path: "/b/", topics: [.init(name: "words", partitions: [1])]),
+        ])
+        let results = try node.connect().call(request).results
+        #expect(results.map { $0.partitions.map(\.errorCode) } == [[0, 0]])
+    }
+
     @Test func createsFutureReplicaInPreferredDirectory() throws {
         let node = try TestNode(directories: Self.directories)
         for partition in Int32(0)..<3 {
             #expect(
-                try Self.alter(node, to: "/b", partition: partition) == .replicaNotAvailable)
+                try Self.alter(node, to: "/b", partition: partition) == .unknownTopicOrPartition)
         }
         try node.connect().createTopic("words", partitions: 3)
         let cells = node.view.topic(named: "words")?.partitions.compactMap { $0?.logDirectory }
@@ -182,7 +193,7 @@ import Testing
         #expect(try node.connect().call(filler).results[0].partitions.count == Int(others))
         for partition in Int32(0)..<2 {
             #expect(
-                try Self.alter(node, to: "/b", partition: partition) == .replicaNotAvailable)
+                try Self.alter(node, to: "/b", partition: partition) == .unknownTopicOrPartition)
         }
         try node.connect().createTopic("words", partitions: 2)
         let cells = node.view.topic(named: "words")?.partitions.compactMap { $0?.logDirectory }

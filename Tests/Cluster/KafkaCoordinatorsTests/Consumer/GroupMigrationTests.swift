@@ -54,6 +54,22 @@ import Testing
         }
     }
 
+    @Test(arguments: [("", KafkaError.memberIDRequired), ("m", .inconsistentGroupProtocol)])
+    func onlyTheSecondJoinNeedsASubscription(_ memberID: String, _ error: KafkaError) {
+        var world = World()
+        world.add(0, ["a"])
+        world.settle()
+        let request = JoinGroupRequest(
+            groupID: "g", sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, memberID: memberID,
+            protocolType: "consumer", protocols: [.init(name: "range", metadata: [])])
+        let (client, now) = (
+            GroupClient(clientID: "c", host: "/h", apiVersion: 9), world.harness.now
+        )
+        let sent = world.harness.send { $0.joinGroup(request, from: client, $1, now) }
+        let response: JoinGroupResponse? = world.harness.answer(to: sent)
+        #expect(response?.errorCode == error.rawValue)
+    }
+
     @Test func rollingUpgradeAndDowngrade() throws {
         var world = World()
         world.add(3)

@@ -65,6 +65,14 @@ private struct AlterConfigsHandler {
             return loop.toController(request, context)
         }
         let decision = dryRun()
+        if context.serves == .controller, context.envelope == nil, addsCordon(decision.records) {
+            var response = decision.response
+            response.responses.fail(
+                .invalidConfig,
+                message: "A controller can only remove entries from cordoned.log.dirs, because it "
+                    + "does not know a broker's directories. Send the change to the broker.")
+            return loop.respond(response, to: context)
+        }
         validateSecurity(of: request, decision.records, context) { reason in
             // No part of the request is applied, so every resource fails.
             var response = decision.response
@@ -74,6 +82,19 @@ private struct AlterConfigsHandler {
     }
 
     private static let brokerType = ConfigResourceType.broker.rawValue
+
+    /// Returns whether `records` add an entry to a broker's `cordoned.log.dirs`.
+    private func addsCordon(_ records: [MetadataRecord]) -> Bool {
+        records.contains { change in
+            guard case .configRecord(let record) = change, record.resourceType == Self.brokerType
+            else { return false }
+            let resource = ConfigResource(.broker, record.resourceName)
+            let before = loop.view.controller.image.configs[resource]
+            let after = before.applying([change], of: resource)
+            return !Set(after.listIfSet(.cordonedLogDirs) ?? [])
+                .isSubset(of: before.listIfSet(.cordonedLogDirs) ?? [])
+        }
+    }
 
     /// Passes `request` to the controller unless its `records` would give a broker unusable TLS or
     /// SASL settings. Only the broker itself can check that, because the stores are its files.

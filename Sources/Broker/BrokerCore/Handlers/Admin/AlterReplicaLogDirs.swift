@@ -41,22 +41,23 @@ private struct AlterReplicaLogDirsHandler {
         let view = loop.view
         loop.inBackground(context) { effects in
             var response = AlterReplicaLogDirsResponse()
+            var positions: [String: Int] = [:]
             for directory in request.dirs {
+                let target = view.directories.path(spelled: directory.path)
                 for topic in directory.topics {
-                    response.results.append(
-                        .init(
-                            topicName: topic.name,
-                            partitions: topic.partitions.map { partition in
-                                let reply = view.directories.moves.alter(
-                                    TopicPartition(topic: topic.name, partition: partition),
-                                    to: directory.path, view, now: context.now.wallMs)
-                                effects.wakes += reply.wakes
-                                if let failure = reply.failure {
-                                    effects.failures.append(failure)
-                                }
-                                return .init(
-                                    partitionIndex: partition, errorCode: reply.error.rawValue)
-                            }))
+                    let position = positions[topic.name] ?? response.results.count
+                    if positions.updateValue(position, forKey: topic.name) == nil {
+                        response.results.append(.init(topicName: topic.name))
+                    }
+                    for partition in topic.partitions {
+                        let reply = view.directories.moves.alter(
+                            TopicPartition(topic: topic.name, partition: partition),
+                            to: target, view, now: context.now.wallMs)
+                        effects.wakes += reply.wakes
+                        if let failure = reply.failure { effects.failures.append(failure) }
+                        response.results[position].partitions.append(
+                            .init(partitionIndex: partition, errorCode: reply.error.rawValue))
+                    }
                 }
             }
             return response

@@ -79,6 +79,8 @@ struct BrokerLoggers {
                     )
                 }
                 levels.set(component, to: level)
+            case 1 where component == .root:
+                return (.invalidRequest, "The root logger needs a level. Set it to INFO instead")
             case 1: levels.set(component, to: nil)
             default:
                 return (.invalidRequest, "Log levels support only the SET and DELETE operations")

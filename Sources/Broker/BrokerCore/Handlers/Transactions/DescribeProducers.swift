@@ -46,9 +46,12 @@ private struct DescribeProducersHandler {
             return response
         }
         response.activeProducers = replica.log.activeProducers().map {
-            .init(
+            // After a batch, `lastTimestamp` also depends on this replica's clock.
+            let endsWithMarker = $0.coordinatorEpoch >= 0 && $0.currentTxnFirstOffset == nil
+            let batch = endsWithMarker ? nil : $0.lastBatch
+            return .init(
                 producerID: $0.producerID.rawValue, producerEpoch: Int32($0.producerEpoch),
-                lastSequence: $0.lastSequence, lastTimestamp: $0.lastTimestamp,
+                lastSequence: $0.lastSequence, lastTimestamp: batch?.timestamp ?? $0.lastTimestamp,
                 coordinatorEpoch: $0.coordinatorEpoch,
                 currentTxnStartOffset: $0.currentTxnFirstOffset?.rawValue ?? -1)
         }

@@ -201,3 +201,19 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         }
     }
 }
+
+extension DirectoryAccess {
+    /// Returns the log directory that `text` names, or else `text`. Empty and `.` components do not
+    /// matter, and a relative path names the shortest directory that ends with it.
+    func path(spelled text: String) -> String {
+        func components(_ path: String) -> [Substring] {
+            path.split(separator: "/").filter { $0 != "." }
+        }
+        let wanted = components(text)
+        let compared = text.hasPrefix("/") || wanted.isEmpty ? Int.max : wanted.count
+        return space.all.map(\.path).filter {
+            components($0).suffix(compared).elementsEqual(wanted)
+        }
+        .min { $0.count < $1.count } ?? text
+    }
+}

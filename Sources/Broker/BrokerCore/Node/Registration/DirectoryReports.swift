@@ -27,7 +27,8 @@ final class DirectoryReports {
 
     /// Keeps new partitions out of exactly these directories; `*` stands for all (KIP-1066).
     func cordon(_ paths: [String]) {
-        let wanted = Set(paths.contains("*") ? directories.all.map(\.path) : paths)
+        let wanted = Set(
+            paths.contains("*") ? directories.all.map(\.path) : paths.map(directories.path))
         guard Set(directories.all.filter(\.isCordoned).map(\.path)) != wanted else { return }
         directories.cordon(wanted)
         listsCordons = true

@@ -31,10 +31,13 @@ extension GroupMachine {
         }
         let memberID = request.memberID.isEmpty ? newMemberID() : request.memberID
         try checkCapacity(of: state, for: memberID, request.groupInstanceID)
-        let subscription = try subscription(request, in: state)
+        let metadata = try checkedMetadata(of: request, in: state)
         if client.apiVersion >= 4, request.memberID.isEmpty, request.groupInstanceID == nil {
             return JoinGroupResponse(
                 errorCode: KafkaError.memberIDRequired.rawValue, memberID: memberID)
+        }
+        guard let subscription = ClassicProtocolCoding.subscription(metadata) else {
+            throw GroupError(.inconsistentGroupProtocol, "The member's subscription is malformed.")
         }
         var draft = ConsumerGroupDraft(state)
         // Downgrade to a classic group if this member replaces a static member that was the last
@@ -83,24 +86,20 @@ extension GroupMachine {
             protocolName: request.protocols.first?.name, memberID: memberID)
     }
 
-    private func subscription(
-        _ request: JoinGroupRequest, in state: ConsumerGroupState
-    ) throws(GroupError) -> ConsumerProtocolSubscription {
+    private func checkedMetadata(
+        of request: JoinGroupRequest, in state: ConsumerGroupState
+    ) throws(GroupError) -> [UInt8] {
         let isSupported =
             request.protocolType == "consumer"
             && request.protocols.contains {
                 state.details.classicProtocolVotes[$0.name, default: 0]
                     == state.details.classicMemberCount
             }
-        guard isSupported,
-            let subscription = request.protocols.first.flatMap({
-                ClassicProtocolCoding.subscription($0.metadata)
-            })
-        else {
+        guard isSupported, let first = request.protocols.first else {
             throw GroupError(
                 .inconsistentGroupProtocol, "The group supports none of the member's protocols.")
         }
-        return subscription
+        return first.metadata
     }
 
     private func classicMember(
