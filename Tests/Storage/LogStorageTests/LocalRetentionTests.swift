@@ -37,6 +37,19 @@ import Testing
         #expect(try log.applyRetention(now: 1000, highWatermark: Offset(6)).bytes == 0)
     }
 
+    /// KAFKA-20609.
+    @Test func aFutureTimestampDoesNotKeepLocalSegments() throws {
+        var config = TestLog.tiered
+        config.tiering?.localRetentionBytes = -1
+        config.tiering?.localRetentionMs = 5000
+        let log = try TestLog.open(files, config)
+        try log.appendSegments(3, at: 3_000_000)
+        try log.trim(uploaded: 2, now: 4000)
+        #expect(log.bounds == [0, 0, 3])
+        try log.trim(uploaded: 2, now: 8000)
+        #expect(log.bounds == [0, 2, 3])
+    }
+
     /// KAFKA-16146.
     @Test func restartKeepsTheStartAndTheEpochs() throws {
         let log = try filled()

@@ -111,7 +111,12 @@ extension PartitionLog {
     }
 
     /// Returns the segments below `end` that exceed the retention limits of `config`.
-    func plan(_ config: LogConfig, now: Int64, upTo end: Offset) throws(LogError) -> RetentionPlan {
+    ///
+    /// - Parameter isLocal: whether only local copies are deleted. A segment with a timestamp in
+    ///   the future then ages from its last write (KAFKA-20609).
+    func plan(
+        _ config: LogConfig, now: Int64, upTo end: Offset, isLocal: Bool = false
+    ) throws(LogError) -> RetentionPlan {
         let limit = config.delete && config.retentionMs >= 0 ? config.retentionMs : nil
         let summaries = try reading { () throws(FileError) in
             var isExpired = limit != nil
@@ -121,7 +126,10 @@ extension PartitionLog {
                 // Retention stops at the first unexpired segment, so do not read the timestamps of
                 // later ones.
                 let isAged = isExpired && index >= first
-                let largest = isAged ? try retentionTimestamp(ofSegment: index) : .max
+                var largest = isAged ? try retentionTimestamp(ofSegment: index) : .max
+                if isLocal, isAged, largest > now, try !lacksRecords(afterSegment: index) {
+                    largest = try fileSystem.status(segment.path(.log))?.modified ?? largest
+                }
                 if isAged, let limit { isExpired = now &- largest > limit || largest < 0 }
                 summaries.append(
                     SegmentSummary(

@@ -83,6 +83,6 @@ extension PartitionLog {
         limits.delete = true
         limits.retentionMs = config.tiering?.localRetentionMs ?? -1
         limits.retentionBytes = config.tiering?.localRetentionBytes ?? -1
-        return try plan(limits, now: now, upTo: end)
+        return try plan(limits, now: now, upTo: end, isLocal: true)
     }
 }
