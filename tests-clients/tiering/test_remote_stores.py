@@ -107,6 +107,20 @@ def test_wrong_settings_fail_the_start_with_the_remedy(new_server, settings):
         assert "hunter2" not in output and SignedStore.password not in output
 
 
+@pytest.mark.slow
+def test_a_node_that_has_used_its_bucket_starts_although_it_is_rejected(new_server, settings):
+    node = new_server(**settings)
+    node.start(60)
+    fill(node)
+    node.stop(60)
+    node.overrides[S3 + "secret.access.key"] = "hunter2"
+    node.start(60)
+    assert "SignatureDoesNotMatch" in log(node)
+    create_topic(node, "local")
+    tiered.write(node, "local", range(5))
+    tiered.check(node, "local", range(5))
+
+
 def test_a_store_of_another_cluster_fails_the_start(new_server, tmp_path):
     settings = tiered.in_directory(tmp_path / "store") | {S3 + "timeout.ms": 120_000}
     first = new_server("first", **settings)

@@ -33,6 +33,7 @@ import Testing
     /// The expected values are the published check values of both algorithms.
     @Test(arguments: [
         ("crc32c", "x-amz-checksum-crc32c", "4waSgw=="),
+        ("crc32c", "x-amz-sdk-checksum-algorithm", "CRC32C"),
         ("md5", "content-md5", "JfnnlDI7RTiF9RgfG2JNCw=="),
     ])
     func sendsTheChecksumOfAllParts(name: String, header: String, value: String) async throws {

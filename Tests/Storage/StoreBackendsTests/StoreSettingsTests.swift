@@ -41,6 +41,24 @@ import Testing
         return all
     }
 
+    @Test func aSourceMayUseAnotherService() throws {
+        var values = [
+            Self.key: "s3://own", "martlet.remote.source": "s3://other",
+            "martlet.remote.s3.region": "eu-west-1", "martlet.remote.source.s3.region": "auto",
+            "martlet.remote.source.s3.endpoint": "http://127.0.0.1:9",
+            "martlet.remote.source.s3.access.key.id": "id",
+        ]
+        #expect(failure(values).contains("martlet.remote.source.s3.secret.access.key"))
+        values["martlet.remote.source.s3.secret.access.key"] = "hunter2"
+        let found = try settings(values)
+        guard case .s3(let source) = found.source?.backend else {
+            throw ConfigError.missing(name: "source")
+        }
+        #expect(source.bucket.region == "auto" && source.bucket.usesPathStyle)
+        let own = try bucket(found).bucket
+        #expect(own.region == "eu-west-1" && !own.usesPathStyle)
+    }
+
     @Test func aDefaultNodeHasNoStore() throws {
         let found = try settings([:])
         #expect(found.own == nil && found.source == nil && found.warnings.isEmpty)
@@ -58,7 +76,7 @@ import Testing
 
     @Test(arguments: [
         "s3://", "s3:/b", "gs://b", "https://host/b", "s3://id:hunter2@b/x", "s3://b/../c", "~/t",
-        "s3://host:9000/b", "s3://b?region=x", "s3://a b",
+        "s3://host:9000/b", "s3://b?region=x", "s3://a b", "s3://b--usw2-az1--x-s3",
     ])
     func rejectsLocations(text: String) {
         let message = failure([Self.key: text])

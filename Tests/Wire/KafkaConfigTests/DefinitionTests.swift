@@ -54,7 +54,7 @@ import Testing
     @Test func passwordsAreSensitive() {
         #expect(BrokerConfigs.definition("ssl.keystore.password")?.isSensitive == true)
         #expect(BrokerConfigs.definition("ssl.keystore.location")?.isSensitive == false)
-        #expect(BrokerConfigs.all.filter(\.isSensitive).count == 12)
+        #expect(BrokerConfigs.all.filter(\.isSensitive).count == 14)
     }
 
     @Test func listenerPrefixResolvesToBaseKey() {

@@ -7,6 +7,7 @@ import StoreBackends
 /// Verifies that a node may use its remote stores, before it changes a file in its log directories.
 ///
 /// An unreachable store causes only a warning, because producing and local reads do not need it.
+/// So does a bucket that rejects a node with tiered data, as a proxy or a wrong clock can cause.
 /// The exception is a node with replicas that Apache Kafka tiered and that are not verified yet.
 struct StoreChecks {
     /// How long the start waits for a store that does not respond, in ms, unless
@@ -56,7 +57,8 @@ struct StoreChecks {
             : BlockingStore(RetryingStore(store, maxAttempts: 3), timeoutMs: timeoutMs)
         let conflict: NodeError?
         do throws(StoreError) { conflict = try blocking.run(run) } catch {
-            guard error.kind == .unavailable, !mustRespond else {
+            let mayPass = error.kind == .rejected && store.location.hasPrefix("s3:") && hasUsedStore
+            guard error.kind == .unavailable || mayPass, !mustRespond else {
                 throw Self.failure(store, error, isAdopting: mustRespond)
             }
             return environment.report(
@@ -64,6 +66,12 @@ struct StoreChecks {
         }
         if let conflict { throw conflict }
         environment.report(.store(.opened(store.location)))
+    }
+
+    private var hasUsedStore: Bool {
+        // The start of the node reports metadata that cannot be read.
+        let directory = options.metadataDirectory
+        return (try? StoreOwnerCheck.storedConfig(in: directory, environment.fileSystem)) != nil
     }
 
     private static func failure(
@@ -90,9 +98,7 @@ struct StoreChecks {
                     + "\(directory) does not exist. No file was changed. Set "
                     + "martlet.remote.storage to the store that Apache Kafka used")
         }
-        // The start of the node reports metadata that cannot be read.
-        let owner = try? StoreOwnerCheck.storedConfig(in: options.metadataDirectory, fileSystem)
-        guard owner == nil else {
+        guard !hasUsedStore else {
             throw NodeError(
                 "this cluster has used a remote store, but the directory \(directory) does not "
                     + "exist; mount it or correct martlet.remote.storage. If the store is lost, "

@@ -19,6 +19,22 @@ struct S3Options: Sendable {
         var pathStyle = ConfigKey.martletRemoteS3PathStyleAccess.name
         var accessKey = ConfigKey.martletRemoteS3AccessKeyID.name
         var secretKey = ConfigKey.martletRemoteS3SecretAccessKey.name
+
+        /// Returns the keys for the bucket that `key` names. A source store prefers its own.
+        static func forLocation(_ key: String, _ config: BrokerConfig) -> Keys {
+            var keys = Keys(bucket: key)
+            guard key == ConfigKey.martletRemoteSource.name else { return keys }
+            let endpoint = ConfigKey.martletRemoteSourceS3Endpoint.name
+            let region = ConfigKey.martletRemoteSourceS3Region.name
+            let accessKey = ConfigKey.martletRemoteSourceS3AccessKeyID.name
+            let secretKey = ConfigKey.martletRemoteSourceS3SecretAccessKey.name
+            if config.setting(endpoint) != nil { keys.endpoint = endpoint }
+            if config.setting(region) != nil { keys.region = region }
+            if config.setting(accessKey) != nil || config.setting(secretKey) != nil {
+                (keys.accessKey, keys.secretKey) = (accessKey, secretKey)
+            }
+            return keys
+        }
     }
 
     var bucket: BucketOptions
@@ -39,6 +55,11 @@ struct S3Options: Sendable {
             throw .invalidValue(
                 name: keys.bucket, value: name,
                 reason: "expected a bucket name of letters, digits, dots and hyphens")
+        }
+        guard !name.hasSuffix("--x-s3") else {
+            throw .invalidValue(
+                name: keys.bucket, value: name,
+                reason: "a directory bucket does not list keys in order; use a general purpose one")
         }
         let variables = ["AWS_REGION", "AWS_DEFAULT_REGION"].compactMap { environment[$0] }
         let region = config.setting(keys.region) ?? variables.first { !$0.isEmpty } ?? "us-east-1"

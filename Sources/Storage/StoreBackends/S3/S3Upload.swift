@@ -47,7 +47,11 @@ struct S3Upload: RequestBody {
                 var crc: UInt32 = 0
                 try parts.forEachBlock { crc = CRC32C.update(crc, $0.bytes) }
                 let bytes = withUnsafeBytes(of: crc.bigEndian) { Array($0) }
-                return .success([("x-amz-checksum-crc32c", Base64.encode(bytes))])
+                // A bucket with Object Lock also requires the algorithm's name.
+                return .success([
+                    ("x-amz-checksum-crc32c", Base64.encode(bytes)),
+                    ("x-amz-sdk-checksum-algorithm", "CRC32C"),
+                ])
             case .md5:
                 var digest = Insecure.MD5()
                 try parts.forEachBlock { digest.update(bufferPointer: $0) }

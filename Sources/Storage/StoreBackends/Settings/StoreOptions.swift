@@ -57,7 +57,7 @@ package struct StoreOptions: Sendable {
                 throw invalid("the prefix must not contain . or ..")
             }
             let options = try S3Options(
-                bucket: bucket, keys: .init(bucket: key), config, environment: environment)
+                bucket: bucket, keys: .forLocation(key, config), config, environment: environment)
             self.init(.s3(options), prefix: names.map { $0 + "/" }.joined())
         case nil where location.lowercased().hasPrefix("s3:") || location.isEmpty:
             throw invalid(usage)

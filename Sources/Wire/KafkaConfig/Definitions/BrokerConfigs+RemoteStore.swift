@@ -47,6 +47,18 @@ extension BrokerConfigs {
             "Milliseconds between checks for new records of a read-only partition that is being "
                 + "read."),
         implemented(
+            "martlet.remote.source.s3.access.key.id", .password, nil, .any, .low, .readOnly,
+            "Replaces `martlet.remote.s3.access.key.id` for `martlet.remote.source`."),
+        implemented(
+            "martlet.remote.source.s3.endpoint", .string, nil, .nonEmptyString, .low, .readOnly,
+            "Replaces `martlet.remote.s3.endpoint` for `martlet.remote.source`."),
+        implemented(
+            "martlet.remote.source.s3.region", .string, nil, .nonEmptyString, .low, .readOnly,
+            "Replaces `martlet.remote.s3.region` for `martlet.remote.source`."),
+        implemented(
+            "martlet.remote.source.s3.secret.access.key", .password, nil, .any, .low, .readOnly,
+            "Replaces `martlet.remote.s3.secret.access.key` for `martlet.remote.source`."),
+        implemented(
             "martlet.remote.history", .string, nil, .any, .low, .clusterWide,
             "State that the active controller keeps to detect a remote store that is ahead of the "
                 + "metadata."

@@ -413,6 +413,10 @@ extension ConfigKey<String> {
     public static var martletRemoteS3Sse: Self { Self("martlet.remote.s3.sse") }
     public static var martletRemoteS3SseKmsKeyID: Self { Self("martlet.remote.s3.sse.kms.key.id") }
     public static var martletRemoteSource: Self { Self("martlet.remote.source") }
+    public static var martletRemoteSourceS3AccessKeyID: Self { Self("martlet.remote.source.s3.access.key.id") }
+    public static var martletRemoteSourceS3Endpoint: Self { Self("martlet.remote.source.s3.endpoint") }
+    public static var martletRemoteSourceS3Region: Self { Self("martlet.remote.source.s3.region") }
+    public static var martletRemoteSourceS3SecretAccessKey: Self { Self("martlet.remote.source.s3.secret.access.key") }
     public static var martletRemoteSourceTopic: Self { Self("martlet.remote.source.topic") }
     public static var martletRemoteStorage: Self { Self("martlet.remote.storage") }
     public static var martletSchemaCompatibilityLevel: Self { Self("martlet.schema.compatibility.level") }
