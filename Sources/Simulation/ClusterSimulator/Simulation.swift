@@ -72,6 +72,24 @@ public struct Simulation {
     private static func runOnce(
         _ options: SimulationOptions, dump: String?, print: ((String) -> Void)?
     ) -> Outcome {
+        let world =
+            options.backups.map { BackupSimulation(options, $0, print: print).run() }
+            ?? runScenarios(options, print: print)
+        if let dump { LogDump.lines(of: dump, in: world).forEach { print?($0) } }
+        defer { world.end() }
+        return Outcome(
+            seed: options.seed, violations: world.violations, traceHash: world.trace.hash,
+            operations: world.history.operations, faults: world.faults,
+            dueFaults: world.dueFaults,
+            events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
+            tierCounts: world.tierCounts,
+            damageCounts: world.damageChecker?.counts ?? world.healingChecker?.counts ?? .init(),
+            details: world.details)
+    }
+
+    private static func runScenarios(
+        _ options: SimulationOptions, print: ((String) -> Void)?
+    ) -> SimulatedWorld {
         let world = SimulatedWorld(options)
         world.trace.print = print
         let scenario = Scenarios(world)
@@ -107,15 +125,6 @@ public struct Simulation {
             }
         }
         TierRollback(world)?.run()
-        if let dump { LogDump.lines(of: dump, in: world).forEach { print?($0) } }
-        defer { world.end() }
-        return Outcome(
-            seed: options.seed, violations: world.violations, traceHash: world.trace.hash,
-            operations: world.history.operations, faults: world.faults,
-            dueFaults: world.dueFaults,
-            events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
-            tierCounts: world.tierCounts,
-            damageCounts: world.damageChecker?.counts ?? world.healingChecker?.counts ?? .init(),
-            details: world.details)
+        return world
     }
 }

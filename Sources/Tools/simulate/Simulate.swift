@@ -21,6 +21,7 @@ import Foundation
 ///     simulate --damage …               damage the disk or the clock of one broker in three
 ///     simulate --tiers --damage …       give a node a wrong view of the remote store
 ///     simulate --healing …              inject gray faults, which must heal without an operator
+///     simulate --backups …              destroy all disks, restore, and let applications continue
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -280,6 +281,7 @@ private struct Arguments {
             case "--shares": way.shape = .shares
             case "--tiers": way.shape = .tiers
             case "--healing": way.shape = .healing
+            case "--backups": way.shape = .backups
             case "--short": way.shape = .short
             case "--jobs": jobs = try count(word, atMost: 256)
             default: throw UsageError("unknown argument '\(word)'")

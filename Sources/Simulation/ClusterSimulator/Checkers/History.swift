@@ -17,7 +17,7 @@ final class History {
     /// The number of completed operations.
     private(set) var operations = 0
 
-    func countOperation() { operations += 1 }
+    func countOperation(times: Int = 1) { operations += times }
 
     /// Records that a value was acknowledged at this offset. Returns a violation, if any.
     func acknowledge(_ id: RecordID, at offset: Int64, of key: PartitionKey) -> String? {

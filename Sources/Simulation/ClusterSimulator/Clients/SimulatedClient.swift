@@ -37,7 +37,8 @@ final class SimulatedClient {
 
     /// The time after which a request without a response closes its connection, in ns.
     private var requestTimeout: Int64 {
-        let isBrief = [.tiers, .healing].contains(world.options.shape) || world.options.hasDamage
+        let isBrief =
+            world.store != nil || world.options.shape == .healing || world.options.hasDamage
         return (isBrief ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
     }
 

@@ -22,8 +22,9 @@ final class SimulatedStore {
     let draws: Draws
     let memory = MemoryStore()
     private(set) var journal = StoreJournal()
-    /// The number of writes and deletions that have yet to take effect.
-    private(set) var pendingChanges = 0
+    /// The writes and deletions that have yet to take effect, by the number of their request.
+    private var pending: [Int: StoreRequest] = [:]
+    private var requestCount = 0
     /// The number of outages that currently affect each node.
     var outages: [Int32: Int] = [:]
     /// The nodes that do not see the real store, until the faults end.
@@ -44,6 +45,11 @@ final class SimulatedStore {
         self.plan = plan
         draws = Draws(seed: world.options.seed ^ 0x5702_E5EE)
     }
+
+    /// The writes and deletions that have yet to take effect, oldest first.
+    var changesInFlight: [StoreRequest] { pending.sorted { $0.key < $1.key }.map(\.value) }
+    /// The number of `changesInFlight`.
+    var pendingChanges: Int { pending.count }
 
     /// Starts a request, and calls `then` in the node's process, unless that has ended.
     func send(
@@ -100,9 +106,11 @@ final class SimulatedStore {
             onNextChange = nil
             delay += fault(node) * 1_000_000
         }
-        if request.isChange { pendingChanges += 1 }
+        requestCount += 1
+        let number = requestCount
+        if request.isChange { pending[number] = request }
         world.scheduler.after(delay) { [self] in
-            if request.isChange { pendingChanges -= 1 }
+            pending[number] = nil
             let isLate = fate == .late || node.generation != generation
             let outcome = apply(request, from: node, fate, isLate: isLate)
             if fate != .late { respond(fate == .success ? outcome : Self.failure, latency()) }
@@ -129,6 +137,9 @@ final class SimulatedStore {
         switch request {
         case .put(let key, _):
             if isLate { world.tierCounts.count(.lateWrite) }
+            if ClusterObjects([.init(key: key, size: 0)]).points.last?.sequence ?? 0 > 0 {
+                world.tierCounts.count(.point)
+            }
             world.tierChecker?.written(key)
         case .delete:
             if isLate { world.tierCounts.count(.lateDeletion) }

@@ -1,4 +1,4 @@
-/// Counts the events of tiered storage in `--tiers` worlds, as a measure of their coverage.
+/// Counts the events of tiered storage in `--tiers` and `--backups` worlds, to measure coverage.
 public struct TierCounts: Sendable {
     /// An event, with its name in reports.
     public enum Event: String, CaseIterable, Sendable {
@@ -27,6 +27,11 @@ public struct TierCounts: Sendable {
         case wrongView = "wrong views of the store"
         /// A rollback of all disks after which the cluster waited for an operator.
         case rollback = "detected rollbacks"
+        case point = "recovery points"
+        case requestedBackup = "requested backups"
+        case restore = "restores"
+        case warnedRestore = "restores with warnings"
+        case restoredInput = "restored inputs"
     }
 
     private var counts: [Event: Int] = [:]
@@ -36,7 +41,7 @@ public struct TierCounts: Sendable {
     /// How often an event has occurred.
     public subscript(event: Event) -> Int { counts[event] ?? 0 }
 
-    mutating func count(_ event: Event) { counts[event, default: 0] += 1 }
+    mutating func count(_ event: Event, times: Int = 1) { counts[event, default: 0] += times }
 
     /// Adds the counts of another world.
     public mutating func add(_ other: TierCounts) {
@@ -46,6 +51,8 @@ public struct TierCounts: Sendable {
     /// All counts in one line; `nil` if nothing was counted.
     public var summary: String? {
         guard !counts.isEmpty else { return nil }
-        return Event.allCases.map { "\(self[$0]) \($0.rawValue)" }.joined(separator: ", ")
+        let backups: [Event] = [.point, .requestedBackup, .restore, .warnedRestore, .restoredInput]
+        let events = self[.restore] > 0 ? backups : Event.allCases.filter { !backups.contains($0) }
+        return events.map { "\(self[$0]) \($0.rawValue)" }.joined(separator: ", ")
     }
 }

@@ -20,9 +20,9 @@ struct TierPlan: Sendable {
         case mirror
     }
 
-    let topics: [Topic]
+    var topics: [Topic]
     /// The source of the read-only topic; `nil` if there is none.
-    let mirrored: Topic?
+    var mirrored: Topic?
     /// Whether the unclean topic has total retention, which may delete any of its records.
     let uncleanExpires: Bool
     /// Whether only brokers crash or pause on their own, so that more failovers complete.
@@ -33,7 +33,7 @@ struct TierPlan: Sendable {
     /// `retention.bytes` of the expiring topic; `nil` if it expires by time.
     let retentionBytes: Int?
     /// `remote.copy.lag.ms`.
-    let copyLagMs: Int
+    var copyLagMs: Int
     let uploadIntervalMs: Int
     let deleteDelayMs: Int
     /// The maximum numbers of uploads and of downloads that a node runs at a time.
@@ -41,7 +41,7 @@ struct TierPlan: Sendable {
     /// `follower.fetch.last.tiered.offset.enable`.
     let copiesOnlyTail: Bool
     /// The usual maximum duration of a store request, in ms.
-    let latencyMs: Int64
+    var latencyMs: Int64
     /// The percentage of store requests that fail outside of outages.
     var errorPercent: Int64
     /// Mean virtual time between two outages of the store, in ms; 0 for none.
@@ -109,6 +109,7 @@ struct TierPlan: Sendable {
             "martlet.remote.delete.delay.ms": "\(deleteDelayMs)",
             "martlet.remote.cache.bytes": "1048576",
             "martlet.remote.backup.interval.ms": "1000",
+            "martlet.remote.recovery.point.interval.ms": "0",
             "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
             "martlet.remote.source.poll.ms": "500", "broker.heartbeat.interval.ms": "400",

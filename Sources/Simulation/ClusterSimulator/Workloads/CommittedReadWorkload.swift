@@ -16,6 +16,8 @@ final class CommittedReadWorkload {
     /// Receives the records at the end; `nil` for a tailing reader.
     private let done: (([RecordID]) -> Void)?
     private var isStopped = false
+    /// How long a fetch waits for records.
+    private var waitMs: Int32 = 500
 
     init(
         _ world: SimulatedWorld, _ key: PartitionKey, done: (([RecordID]) -> Void)? = nil
@@ -28,11 +30,13 @@ final class CommittedReadWorkload {
 
     /// Reads all committed records of a partition once its writes have stopped.
     static func records(
-        of key: PartitionKey, in world: SimulatedWorld, done: @escaping ([Record]) -> Void
+        of key: PartitionKey, in world: SimulatedWorld, waitMs: Int32 = 500,
+        done: @escaping ([Record]) -> Void
     ) {
         var records: [Record] = []
         let reader = CommittedReadWorkload(world, key) { _ in done(records) }
         reader.receive = { records += $0 }
+        reader.waitMs = waitMs
         reader.poll()
     }
 
@@ -41,7 +45,7 @@ final class CommittedReadWorkload {
     func poll() {
         guard !isStopped else { return }
         let request = FetchRequest(
-            maxWaitMs: 500, minBytes: 1, maxBytes: 1 << 20, isolationLevel: 1,
+            maxWaitMs: waitMs, minBytes: 1, maxBytes: 1 << 20, isolationLevel: 1,
             topics: [
                 .init(
                     topic: key.topic,

@@ -27,6 +27,10 @@ final class ShareWorker {
     private let record: (PartitionKey, Int64, ShareDelivery) -> Void
     private var sessions: [Int32: Session] = [:]
     private var opened = 0
+    /// Receives the records of each fetch. They are not acknowledged before it calls its callback.
+    var process: ([(offset: Int64, delivery: ShareDelivery)], @escaping () -> Void) -> Void = {
+        $1()
+    }
 
     /// - Parameter record: Receives each delivery, with its partition and offset.
     init(
@@ -163,7 +167,10 @@ final class ShareWorker {
             }
             session.held[key]?.sort { $0.offset < $1.offset }
         }
-        guard session.held.isEmpty else { return work(session) }
+        guard session.held.isEmpty else {
+            let held = session.held.sorted { $0.key < $1.key }.flatMap(\.value)
+            return process(held) { [self] in work(session) }
+        }
         after(ms: results.contains { $0.data.errorCode != 0 } ? 50...300 : 0...0) { [self] in
             poll()
         }

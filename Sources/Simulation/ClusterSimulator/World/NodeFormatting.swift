@@ -1,9 +1,12 @@
+import BrokerCore
 import ClusterController
+import KafkaConfig
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import RemoteLog
 
-/// Formatting and wiping of a node's log directories.
+/// Formatting, restoring and wiping of a node's log directories.
 extension SimulatedNode {
     private var directories: [String] {
         NodeProcess.directories(world.options.changes.directories)
@@ -67,6 +70,40 @@ extension SimulatedNode {
         QuorumFormat.Voter(
             nodeID: BrokerID(id), directoryID: memberKey?.directoryID ?? .zero,
             listener: "CONTROLLER", host: "node-\(id)", port: NodeProcess.controllerPort)
+    }
+
+    // MARK: Restoring
+
+    /// Returns this machine's part in a restore of the cluster.
+    func restorer(_ store: MemoryStore) -> ClusterRestore<MemoryStore> {
+        var restorer = ClusterRestore(
+            store: store, nodeID: id, staticConfigs: ConfigSet(world.options.configs),
+            nowMs: now.wallMs)
+        restorer.options.brokers = world.options.topology.brokers
+        return restorer
+    }
+
+    /// Fills the empty log directories from a plan, as `remote-storage restore` does.
+    func restore(_ stored: StoredPlan, from store: MemoryStore) throws {
+        disk.setTime(now.wallMs)
+        var restored = try RestoredDirectories(directories, disk)
+        try restored.begin()
+        try restorer(store).restoreReplicas(of: stored, in: directories, restored)
+        if world.options.topology.controllers.contains(id) {
+            let metadata = try RestoredMetadata(stored.plan, owner: stored.owner)
+            let bootstrap = try SnapshotContents(records: metadata.records).encoded(
+                epoch: LeaderEpoch(0), now: now.wallMs
+            ) { metadata.image.metadataVersion.version(of: $0) }
+            try disk.replaceFile(
+                "\(directories[0])/\(QuorumFormat.bootstrapFileName)", with: bootstrap,
+                syncingDirectory: directories[0])
+        }
+        try stored.markRestored(id, quorum: nil, store)
+        try restored.finish { _ in
+            MetaProperties(
+                clusterID: stored.plan.clusterID, nodeID: BrokerID(id),
+                directoryID: .random(using: &world.random))
+        }
     }
 
     // MARK: Loss

@@ -78,6 +78,7 @@ extension SimulationOptions {
         case .shares: words += " --shares"
         case .tiers: words += " --tiers"
         case .healing: words += " --healing"
+        case .backups: words += " --backups"
         }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
@@ -111,6 +112,7 @@ extension SimulationOptions {
             case "--shares": shape = .shares
             case "--tiers": shape = .tiers
             case "--healing": shape = .healing
+            case "--backups": shape = .backups
             case "--alone": shape = .alone
             case "--operators": hasOperators = true
             case "--swift-clients": hasSwiftClients = true

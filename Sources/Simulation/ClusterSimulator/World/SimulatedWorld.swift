@@ -51,13 +51,24 @@ final class SimulatedWorld {
         if let plan = options.tiers {
             let store = SimulatedStore(self, plan)
             self.store = store
-            tierChecker = TierChecker(self, plan, store)
+            if options.backups == nil { tierChecker = TierChecker(self, plan, store) }
         }
         damageChecker = options.damage.map { DamageChecker(self, $0) }
         healingChecker = options.healing.map { HealingChecker(self, $0) }
         nodes = options.topology.nodes.map { id in
             SimulatedNode(self, id: id, monotonicOffset: draw(1...1_000_000_000_000))
         }
+    }
+
+    /// Creates a world with new machines that continues the time, trace and totals of `lost`.
+    convenience init(after lost: SimulatedWorld, seed: UInt64) {
+        var options = lost.options
+        options.seed = seed
+        self.init(options)
+        scheduler.resume(after: lost.scheduler)
+        history.countOperation(times: lost.history.operations)
+        (trace, tierCounts) = (lost.trace, lost.tierCounts)
+        (faults, dueFaults) = (lost.faults, lost.dueFaults)
     }
 
     /// Returns the node with this id, or `nil` if there is none.

@@ -18,6 +18,8 @@ public enum SimulatedShape: Sendable {
     case tiers
     /// Three brokers with gray faults, from which they must recover without an operator.
     case healing
+    /// One node or three that lose all their disks, and are restored from the remote store.
+    case backups
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
@@ -111,6 +113,8 @@ public struct SimulationOptions: Sendable {
     var tiers: TierPlan?
     /// The faults of a `healing` simulation.
     var healing: HealingPlan?
+    /// The applications and the disasters of a `backups` simulation.
+    var backups: BackupPlan?
     /// The controller's session timeout for brokers, in ms; `nil` for the default.
     var brokerSessionMs: Int64?
     /// Node settings by Kafka's keys.
@@ -181,7 +185,8 @@ public struct SimulationOptions: Sendable {
         if let tiers { addTierWorkloads(tiers) }
         if let damage { addDamageWorkloads(damage) }
         if let healing { addHealingWorkload(healing) }
-        if damage != nil || [.streams, .shares, .tiers, .healing].contains(shape) { return }
+        if shape == .backups { addBackupWorkloads() }
+        guard damage == nil, [.any, .alone, .short].contains(shape) else { return }
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
@@ -203,6 +208,7 @@ public struct SimulationOptions: Sendable {
             [.combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3), apart]
         case .streams: [.single, .single, .combined(3)]
         case .shares: [.combined(3), .combined(3, voters: 1)]
+        case .backups: [.single, .single, .single, .combined(3), .combined(3, voters: 1)]
         // An unclean election needs a controller while all replicas but one are down.
         case .tiers where tiers?.has(.unclean) == true: [apart]
         case .tiers: [.single, .combined(3), .combined(3, voters: 1), apart, apart]
@@ -314,6 +320,7 @@ public struct SimulationOptions: Sendable {
 
     private var planSummaries: [String?] {
         [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary, healing?.summary]
+            + [backups?.summary]
     }
 
     private var faultSummary: String {
