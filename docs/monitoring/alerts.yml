@@ -159,6 +159,17 @@ groups:
           description: >-
             Segments stay on local disk until they are uploaded, and a restore would not include them.
             The store is down or too slow, or a transaction is open. martlet doctor names the topics.
+      - alert: KafkaRecoveryPointOld
+        expr: >-
+          martlet_remote_recovery_point_age_seconds
+          > 2 * (martlet_remote_recovery_point_interval_seconds > 0) + 300
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "The cluster has taken no recovery point for {{ $value | humanizeDuration }}"
+          description: >-
+            A consistent restore would lose the work that was done since then. A partition is offline,
+            or the store is down or too slow. martlet doctor names the cause.
       - alert: KafkaRemoteCopyFails
         expr: increase(kafka_server_brokertopicmetrics_remotecopyerrors_total{topic=""}[5m]) > 0
         for: 10m

@@ -15,7 +15,7 @@ from console_fixtures import (  # noqa: F401
     shared_node,
 )
 from martlet_server import free_port, wait_for
-from share_queues import create_topic
+from share_queues import create_topic, martlet
 
 
 def test_empty_pages_say_what_to_do_first(browser, tmp_path):
@@ -67,7 +67,7 @@ def test_the_overview_shows_health_charts_and_findings(user, node, tmp_path):
     expect(chart).to_have_accessible_name("Consumer lag: 40 records")
 
 
-def test_a_tiered_topic_shows_local_and_remote_sizes(browser, tmp_path):
+def test_a_tiered_topic_shows_its_sizes_and_the_recovery_point(browser, tmp_path):
     node = ConsoleNode(tmp_path / "node", tiered.in_directory(tmp_path / "store"))
     try:
         node.start(60)
@@ -77,6 +77,9 @@ def test_a_tiered_topic_shows_local_and_remote_sizes(browser, tmp_path):
         sizes = re.compile(r"B local, \d+ kB remote")
         for path, table in (("topics", "topics"), ("topics/archive/partitions", "partitions")):
             expect(user.open(path).get_by_role("table", name=table)).to_contain_text(sizes, timeout=120_000)
+        martlet(node, "remote-storage", "backup")
+        tile = user.open("").get_by_role("link", name="Recovery point age")
+        expect(tile).to_contain_text(re.compile(r"age\d.*taken every 1 h"), timeout=120_000)
         user.leave()
     finally:
         node.stop()

@@ -249,6 +249,21 @@ def test_rules_are_valid():
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.prometheus
+def test_only_an_overdue_recovery_point_alerts(tmp_path):
+    cases = {"recent": (420, 60), "overdue": (421, 60), "on-request": (100_000, 0)}
+    series = [
+        {"series": f'martlet_remote_recovery_point_{name}_seconds{{instance="{case}"}}', "values": f"{value}+0x5"}
+        for case, values in cases.items() for name, value in zip(("age", "interval"), values, strict=True)]
+    firing = {
+        "expr": 'count by (instance) (ALERTS{alertname="KafkaRecoveryPointOld", alertstate="firing"})',
+        "eval_time": "3m", "exp_samples": [{"labels": '{instance="overdue"}', "value": 1}]}
+    (tmp_path / "test.yml").write_text(json.dumps({
+        "rule_files": [str(MONITORING / "alerts.yml")],
+        "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [firing]}]}))
+    subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
+
+
 def test_a_healthy_node_reports_zero_for_each_self_healing_alert(watched):
     rules = (MONITORING / "alerts.yml").read_text().split("name: martlet-self-healing")[1]
     names = set(re.findall(r"martlet_\w+", rules))

@@ -4,7 +4,7 @@ import TierStatus
 
 @testable import ClusterDiagnosis
 
-/// Tests the check of upload lag, and the status that it reads.
+/// Tests the checks of tiered storage, and the status that they read.
 @Suite struct TierChecksTests {
     static let plants = [
         DoctorChecksTests.Plant("upload-lag") { delay(&$0, 0, byMs: 300_000) },
@@ -13,7 +13,14 @@ import TierStatus
             status.problem = "mount the store"
             snapshot.tiers[status.partition] = status
         },
+        DoctorChecksTests.Plant("recovery-point") { $0.recoveryPoint = point(ageMs: 420_001) },
     ]
+
+    private static func point(ageMs: Int64, intervalMs: Int64 = 60_000) -> RecoveryPointStatus {
+        var status = RecoveryPointStatus()
+        (status.hasPoint, status.ageMs, status.intervalMs) = (true, ageMs, intervalMs)
+        return status
+    }
 
     private static func delay(_ snapshot: inout ClusterSnapshot, _ number: Int32, byMs lag: Int64) {
         var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: number))
@@ -38,6 +45,25 @@ import TierStatus
         #expect(
             findings[0].cause.contains("2 partitions") && findings[0].cause.contains("orders-3"))
         #expect(findings.map { $0.remedy.contains("from 1000") } == [false, true])
+    }
+
+    @Test func aRecentOrUnscheduledRecoveryPointIsNotReported() {
+        var snapshot = DoctorChecksTests.healthy
+        for point in [Self.point(ageMs: 420_000), Self.point(ageMs: 1 << 40, intervalMs: 0)] {
+            snapshot.recoveryPoint = point
+            #expect(snapshot.overdueRecoveryPoint().isEmpty)
+        }
+    }
+
+    @Test func anOverdueRecoveryPointIsReportedWithItsCause() {
+        var snapshot = DoctorChecksTests.healthy
+        var cause: String { snapshot.overdueRecoveryPoint().first?.cause ?? "" }
+        snapshot.recoveryPoint = Self.point(ageMs: 900_000)
+        snapshot.recoveryPoint?.pendingPartitions = 2
+        #expect(cause.hasPrefix("the newest recovery point") && cause.hasSuffix("2 partitions"))
+        snapshot.recoveryPoint?.hasPoint = false
+        snapshot.recoveryPoint?.problem = "orders-0 is offline"
+        #expect(cause.contains("no recovery point") && cause.hasSuffix(": orders-0 is offline"))
     }
 
     @Test func statusSurvivesItsEncoding() {

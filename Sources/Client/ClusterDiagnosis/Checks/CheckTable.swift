@@ -57,6 +57,10 @@ extension Check {
             needs: .settings
         ) { $0.laggingUploads() },
         Check(
+            "recovery-point", "a recovery point that is older than two intervals and five minutes",
+            needs: .settings
+        ) { $0.overdueRecoveryPoint() },
+        Check(
             "remote-store", "a leader whose remote store lacks objects or cannot be used",
             needs: .settings
         ) { $0.unusableStores() },

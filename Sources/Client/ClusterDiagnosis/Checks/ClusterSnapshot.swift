@@ -14,6 +14,8 @@ struct ClusterSnapshot {
     var ages: [TopicPartition: Ages] = [:]
     /// The status of the tiered partitions.
     var tiers: [TopicPartition: PartitionTierStatus] = [:]
+    /// The state of the recovery points; `nil` if no broker reports it.
+    var recoveryPoint: RecoveryPointStatus?
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
     /// The configured controller addresses that do not accept connections from this machine. They

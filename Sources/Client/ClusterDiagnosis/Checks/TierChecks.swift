@@ -1,5 +1,6 @@
 import BlockingAdmin
 import KafkaWire
+import TierQueries
 import TierStatus
 
 /// Checks of tiered storage.
@@ -47,6 +48,31 @@ extension ClusterSnapshot {
                 effect: "consumers may be unable to read older records, and the disks fill up",
                 remedy: problem)
         }
+    }
+
+    /// Returns a finding if the newest recovery point is much older than its interval.
+    func overdueRecoveryPoint() -> [Finding] {
+        guard let point = recoveryPoint, point.isOverdue else { return [] }
+        let age = Formatting.duration(point.ageMs)
+        let state =
+            point.hasPoint
+            ? "the newest recovery point is \(age) old"
+            : "the remote store has had no recovery point for \(age)"
+        let uploads =
+            "the next one is waiting for \(Formatting.bytes(point.pendingBytes)) of "
+            + Formatting.count(Int(point.pendingPartitions), "partition")
+        let reason = point.problem ?? (point.pendingPartitions > 0 ? uploads : nil)
+        return [
+            Finding(
+                subject: "the cluster",
+                cause: "\(state), although one is due every "
+                    + Formatting.duration(point.intervalMs) + (reason.map { ": \($0)" } ?? ""),
+                effect: point.hasPoint
+                    ? "a consistent restore would lose the work that was done since then"
+                    : "after a restore, applications could skip records",
+                remedy: "bring all partitions online and resolve any finding of upload-lag or "
+                    + "remote-store, then run martlet remote-storage backup")
+        ]
     }
 
     private func uploadQuota(of broker: Broker) -> Int64? {

@@ -37,7 +37,7 @@ struct SnapshotQueries {
             snapshot.now = try samples.takeSample(&snapshot.brokers)
         }
         snapshot.ages = ages(snapshot)
-        snapshot.tiers = tiers(snapshot)
+        addTiers(to: &snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
@@ -135,18 +135,21 @@ struct SnapshotQueries {
             .mapValues { $0.offset?.rawValue }
     }
 
-    /// Returns the status of the tiered partitions that the reachable brokers lead.
-    private func tiers(_ snapshot: ClusterSnapshot) -> [TopicPartition: PartitionTierStatus] {
+    /// Adds the tiered partitions and the recovery point that the reachable brokers report.
+    private func addTiers(to snapshot: inout ClusterSnapshot) {
         let ids = snapshot.reachableBrokers
             .filter { $0.settings["remote.log.storage.system.enable"] == "true" }
             .map { BrokerID($0.id) }
         guard !ids.isEmpty,
             let found = session.call(.settings, "", { await $0.tierStatus(of: ids) })
-        else { return [:] }
+        else { return }
         for (broker, error) in found.errors.sorted(by: { $0.key < $1.key }) {
             session.recordGap(.settings, "broker \(broker)", error.cause)
         }
-        return found.statuses
+        snapshot.tiers = found.statuses
+        let responsive = ids.filter { found.errors[$0] == nil }
+        let point = session.call(.settings) { await $0.recoveryPoint(of: responsive) }
+        snapshot.recoveryPoint = point ?? nil
     }
 
     // MARK: Transactions and metrics

@@ -7,7 +7,7 @@ import { empty, icon, section, table } from './layout.js';
 import { at } from './router.js';
 import { create } from './topics.js';
 import { traffic } from './traffic.js';
-import { bytes, count, counted, rate } from './format.js';
+import { bytes, count, counted, duration, rate } from './format.js';
 
 /**
  * Returns what is wrong with the cluster's brokers and partitions.
@@ -35,6 +35,14 @@ const tile = (title, value, href, note, isBad) =>
         h('strong', null, value),
         h('span', { class: isBad ? 'failed' : null }, note),
     );
+
+/** @param {{age: number | null, interval: number, isOverdue: boolean}} point */
+function recoveryPointTile({ age, interval, isOverdue }) {
+    const schedule = interval ? `taken every ${duration(interval)}` : 'taken on request';
+    const value = age === null ? 'none yet' : duration(age);
+    const note = isOverdue ? 'overdue' : schedule;
+    return tile('Recovery point age', value, at('topics'), note, isOverdue);
+}
 
 /** @param {AbortSignal} signal */
 async function connectorTile(signal) {
@@ -87,6 +95,7 @@ async function health(signal) {
             tile('Topics', count(cluster.topics), at('topics'), 'without internal ones'),
             tile('Partitions', count(cluster.partitions), at('topics'), sync, isBehind),
             tile('Storage', bytes(cluster.bytes), at('brokers'), 'in all replicas'),
+            cluster.recoveryPoint && recoveryPointTile(cluster.recoveryPoint),
             cluster.connect && (await connectorTile(signal)),
         ),
         cluster.topics === 0 && h('div', { class: 'result state' }, first),

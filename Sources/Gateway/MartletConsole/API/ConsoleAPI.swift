@@ -2,6 +2,8 @@ import Hummingbird
 import KafkaText
 import Logging
 import MartletClient
+import TierQueries
+import TierStatus
 
 /// The console's backend API, under `/console/api`.
 struct ConsoleAPI: Sendable {
@@ -49,6 +51,12 @@ struct ConsoleAPI: Sendable {
     private func cluster() async throws -> JSONValue {
         let snapshot = try await snapshots.current()
         let sizes = snapshot.bytes.values
+        let point = snapshot.recoveryPoint.map { point -> JSONValue in
+            [
+                "age": point.hasPoint ? .integer(point.ageMs) : .null,
+                "interval": .integer(point.intervalMs), "isOverdue": .boolean(point.isOverdue),
+            ]
+        }
         return .object([
             "clusterID": .string(snapshot.cluster.clusterID),
             "bootstrap": .string(clients.bootstrap),
@@ -62,6 +70,7 @@ struct ConsoleAPI: Sendable {
             "bytes": sizes.isEmpty ? .null : .integer(sizes.reduce(0, +)),
             "underReplicated": .integer(snapshot.topics.reduce(0) { $0 + $1.underReplicated }),
             "withoutLeader": .integer(snapshot.topics.reduce(0) { $0 + $1.withoutLeader }),
+            "recoveryPoint": point ?? .null,
         ])
     }
 }

@@ -1,6 +1,7 @@
 import KafkaWire
 import MartletClient
 import TierQueries
+import TierStatus
 
 /// A snapshot of the cluster's topics, partitions, offsets and sizes.
 struct ClusterSnapshot: Sendable {
@@ -89,6 +90,8 @@ struct ClusterSnapshot: Sendable {
     private(set) var disks: [BrokerID: Result<[String: LogDirDescription], ClientError>] = [:]
     /// The total size of the replicas on each broker.
     private(set) var bytes: [BrokerID: Int64] = [:]
+    /// The state of the recovery points; nil if no broker reports it.
+    private(set) var recoveryPoint: RecoveryPointStatus?
     /// When the end offsets were requested; nil if the snapshot has no figures.
     private(set) var measuredAt: ContinuousClock.Instant?
 
@@ -127,7 +130,9 @@ extension ClusterSnapshot {
         }
         let time = ContinuousClock.now
         async let directories = sizes(admin)
-        async let statuses = admin.tierStatus(of: cluster.nodes.filter { !$0.isFenced }.map(\.id))
+        let brokers = cluster.nodes.filter { !$0.isFenced }.map(\.id)
+        async let statuses = admin.tierStatus(of: brokers)
+        async let point = admin.recoveryPoint(of: brokers)
         async let earliest = admin.availableOffsets(ids, .earliest)
         let ends = await admin.availableOffsets(ids, .latest)
         let (starts, sizes) = await (earliest, directories)
@@ -135,6 +140,7 @@ extension ClusterSnapshot {
         let seconds = mark.map { (time - $0.time) / .seconds(1) } ?? 0
         var snapshot = self
         (snapshot.disks, snapshot.bytes, snapshot.measuredAt) = (sizes.disks, sizes.brokers, time)
+        snapshot.recoveryPoint = await point
         for (position, topic) in topics.enumerated() {
             let before = mark?.partitions(of: topic) ?? []
             snapshot.topics[position].setFigures { part, index in
@@ -162,7 +168,7 @@ extension ClusterSnapshot {
     func withFigures(of other: ClusterSnapshot) -> ClusterSnapshot {
         var snapshot = self
         (snapshot.disks, snapshot.bytes) = (other.disks, other.bytes)
-        snapshot.measuredAt = other.measuredAt
+        (snapshot.measuredAt, snapshot.recoveryPoint) = (other.measuredAt, other.recoveryPoint)
         for (position, topic) in topics.enumerated() {
             guard let known = other.topic(topic.name), known.id == topic.id else { continue }
             snapshot.topics[position].setFigures { part, index in
