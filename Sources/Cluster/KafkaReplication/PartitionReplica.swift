@@ -38,6 +38,8 @@ public final class PartitionReplica {
     /// Set when a consumer's fetch finds no records. The poller of a read-only partition
     /// resets it.
     package var hasIdleConsumer = false
+    /// Set while the log may have to resume from the remote store (ADR 62).
+    package var resumeMarker: ResumeMarker?
     /// How often this replica has become a follower, and its high watermark at the last time.
     package private(set) var stepDowns = 0
     private(set) var highWatermarkAtStepDown = Offset.zero

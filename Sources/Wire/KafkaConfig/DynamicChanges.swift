@@ -37,6 +37,7 @@ extension BrokerConfigs {
         "log.remote.copy.lag.bytes", "log.remote.copy.lag.ms", "log.retention.bytes",
         "log.retention.ms", "log.roll.jitter.ms", "log.roll.ms", "log.segment.bytes",
         "log.segment.delete.delay.ms", "martlet.internal.topics", "martlet.remote.history",
+        "martlet.remote.deleted.topic.retention.ms", "martlet.remote.resume.enable",
         "martlet.disk.min.free.bytes", "martlet.remote.new.topics", "martlet.repair.accepted.loss",
         "martlet.scrub.bytes.per.second", "martlet.scrub.interval.ms", "martlet.scrub.request",
         "martlet.remote.owner", "martlet.remote.upload.interval.ms", "max.connection.creation.rate",

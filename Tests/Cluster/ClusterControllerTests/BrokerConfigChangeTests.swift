@@ -67,6 +67,8 @@ import Testing
         ("martlet.disk.min.free.bytes", "10 ", "10"), ("martlet.scrub.request", "a:t ", "a:t"),
         ("martlet.scrub.bytes.per.second", "2048 ", "2048"),
         ("martlet.scrub.interval.ms", "10 ", "10"),
+        ("martlet.remote.deleted.topic.retention.ms", "10 ", "10"),
+        ("martlet.remote.resume.enable", " False", "false"),
         ("martlet.repair.accepted.loss", "a:0:1-2 ", "a:0:1-2"),
         ("max.connection.creation.rate", "10 ", "10"), ("max.connections", "10 ", "10"),
         ("max.connections.per.ip", "10 ", "10"),

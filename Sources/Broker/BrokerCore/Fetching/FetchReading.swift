@@ -42,8 +42,8 @@ extension PartitionReplica {
         _ bounds: FetchBounds
     ) throws(LogError) -> PartitionFetch {
         if let error = epochError(
-            of: interest, epoch: mayReadFollower ? currentEpoch : leaderEpoch)
-        {
+            of: interest, epoch: mayReadFollower && resumeMarker == nil ? currentEpoch : leaderEpoch
+        ) {
             return .failed(error)
         }
         var fetch = try checked(interest)

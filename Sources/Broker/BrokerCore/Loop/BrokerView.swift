@@ -56,6 +56,8 @@ public final class BrokerView: Sendable {
     let shares: ShareRegistry?
     /// The metrics of tiered storage; `nil` if the node has no remote store.
     let tieringMetrics: TieringMetrics?
+    /// The replicas whose `ResumeMarker` needs work on the tiering thread.
+    let resuming: [TopicPartition: PartitionCell]
     /// The position of `image` that tiered storage compares with the remote store.
     let history: HistoryPosition
     /// The cluster metadata and settings used by group coordinators.
@@ -80,7 +82,7 @@ public final class BrokerView: Sendable {
         authorizer: Authorizer? = nil,
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
         coordinators: CoordinatorCells = CoordinatorCells(),
-        shares: ShareRegistry? = nil,
+        shares: ShareRegistry? = nil, resuming: [TopicPartition: PartitionCell] = [:],
         tieringMetrics: TieringMetrics? = nil, history: HistoryPosition = HistoryPosition(),
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
@@ -111,6 +113,7 @@ public final class BrokerView: Sendable {
         self.clientQuotas = controller.image.quotas.isEmpty ? nil : clientQuotas
         self.coordinators = coordinators
         self.shares = shares
+        self.resuming = resuming
         self.tieringMetrics = tieringMetrics
         self.history = history
         let coordination = coordination ?? CoordinationSettings(controller)

@@ -277,6 +277,12 @@ public final class NodeController {
         if history.commit(records, ifStill: expected) { runUntilIdle() }
     }
 
+    /// Assigns a replica its role again, because its `ResumeMarker` has changed.
+    func resumeAdvanced(_ cell: PartitionCell) {
+        partitions.resumeAdvanced(cell)
+        runUntilIdle()
+    }
+
     /// Binds a read-only topic to its source, if this node is still the active controller.
     func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int) {
         guard let active = role.writable else { return }

@@ -27,6 +27,7 @@ package final class NodeTiering {
     let downloads: Downloads
     let sources: SourceTopics
     let rebuilds: RebuildDownloads
+    private let resumes: ReplicaResumes
     private let backups: MetadataBackups
 
     /// Creates the core. The shell calls `published` next.
@@ -37,6 +38,7 @@ package final class NodeTiering {
         sources = SourceTopics(context)
         downloads = Downloads(context, uploads: uploads, sources: sources)
         rebuilds = RebuildDownloads(context)
+        resumes = ReplicaResumes(context, ownership: ownership)
         backups = MetadataBackups(context, ownership: ownership)
         ownership.onChange = { [unowned self] in
             uploads.viewChanged()
@@ -50,6 +52,7 @@ package final class NodeTiering {
         context.view = view
         ownership.viewChanged()
         uploads.viewChanged()
+        resumes.viewChanged()
         sources.viewChanged()
         backups.viewChanged()
     }

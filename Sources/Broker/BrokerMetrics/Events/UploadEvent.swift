@@ -11,6 +11,9 @@ public enum UploadEvent: Sendable {
     /// The leader's log start offset was raised past offsets that are in neither tier.
     case startRaised(TopicPartition, Range<Offset>)
     case removed(TopicPartition)
+    /// An empty leader continues after the uploaded records, and has aborted open transactions.
+    case resumed(TopicPartition, end: Offset, aborted: Int)
+    case resumeFailed(TopicPartition, reason: String)
     /// Total retention has raised the log start offset past these offsets.
     case expired(TopicPartition, Range<Offset>, retentionMs: Int64, retentionBytes: Int)
     /// A catalog has dropped segments that were set aside.
@@ -65,12 +68,31 @@ public enum UploadEvent: Sendable {
                 "deleting \(count) abandoned segments of \(partition), starting with \(key).log, "
                     + "because they are past retention or below the log start offset",
                 [("partition", "\(partition)"), ("count", "\(count)"), ("key", key)])
+        case .resumed(let partition, let end, let count): Self.resume(partition, end, count)
+        case .resumeFailed(let partition, let reason): Self.resumeFailure(partition, reason)
         case .removed(let partition):
             EventMessage(
                 "remote-segments-removed", .storage, .info,
                 "deleting the remote segments of \(partition), because its topic no longer uses "
                     + "tiered storage", [("partition", "\(partition)")])
         }
+    }
+
+    private static func resume(_ name: TopicPartition, _ end: Offset, _ count: Int) -> EventMessage
+    {
+        EventMessage(
+            "remote-resumed", .storage, .warn,
+            "the empty leader of \(name) has resumed from the remote store at offset \(end), and "
+                + "aborted \(count) open transactions; it lacks any records that were not uploaded",
+            [("partition", "\(name)"), ("offset", "\(end)"), ("count", "\(count)")])
+    }
+
+    private static func resumeFailure(_ name: TopicPartition, _ reason: String) -> EventMessage {
+        EventMessage(
+            "remote-resume-failed", .storage, .warn,
+            "\(name) is unavailable until its empty leader can resume from the remote store, or "
+                + "martlet.remote.resume.enable=false starts it at offset 0: \(reason)",
+            [("partition", "\(name)"), ("reason", reason)])
     }
 
     private static func text(_ offsets: Range<Offset>) -> String {

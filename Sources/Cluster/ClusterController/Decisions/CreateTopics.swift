@@ -34,8 +34,12 @@ extension Controller {
                 }
                 try authorizeSource(of: topic, context)
                 if let tooMany { throw tooMany }
+                var topic = topic
+                let restored = try takeRestore(
+                    from: &topic, isOnlyTopic: request.topics.count == 1, context)
                 let created = try create(
-                    withDefaultTiering(topic), defaults, context: context, using: &generator)
+                    withDefaultTiering(topic), defaults, restored, context: context,
+                    using: &generator)
                 decision.records += created.records
                 decision.response.topics.append(created.result)
             } catch {
@@ -100,7 +104,8 @@ extension Controller {
 
     private func create(
         _ topic: CreateTopicsRequest.CreatableTopic, _ defaults: CreationDefaults,
-        context: DecisionContext, using generator: inout some RandomNumberGenerator
+        _ restored: RestoredTopic?, context: DecisionContext,
+        using generator: inout some RandomNumberGenerator
     ) throws(DecisionFailure) -> (
         records: [MetadataRecord], result: CreateTopicsResponse.CreatableTopicResult
     ) {
@@ -111,11 +116,14 @@ extension Controller {
             ? try placedPartitions(of: topic, defaults.placer, using: &generator)
             : try assignedPartitions(of: topic)
         try context.mutate(partitions.count)
-        let id = KafkaUUID.random(using: &generator)
+        let id = restored?.id ?? KafkaUUID.random(using: &generator)
         var records = [MetadataRecord.topicRecord(TopicRecord(name: topic.name, topicID: id))]
         records += configs.map { .configRecord($0) }
         let options = image.recordOptions
-        records += partitions.map { .partitionRecord($0.record(of: id, options: options)) }
+        records += partitions.map { partition in
+            let record = partition.record(of: id, options: options)
+            return .partitionRecord(restored?.adapt(record) ?? record)
+        }
         var result = CreateTopicsResponse.CreatableTopicResult()
         result.name = topic.name
         result.topicID = id

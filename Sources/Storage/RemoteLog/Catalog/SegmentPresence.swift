@@ -1,7 +1,19 @@
 extension StoreClient {
     /// Returns those of one partition's segments that lack an object, or whose `.log` object has
-    /// the wrong size. It takes one listing.
+    /// the wrong size. It takes one listing for each topic that has written them.
     package func missing(among segments: [RemoteSegment], then: @escaping Then<[RemoteSegment]>) {
+        let groups = Dictionary(grouping: segments) { $0.key.prefix { $0 != "/" } }
+        var found: Set<RemoteSegment> = []
+        inParallel(groups.sorted { $0.key < $1.key }, limit: 1) { group, done in
+            missing(ofOneTopic: group.value) { done($0.map { found.formUnion($0) }) }
+        } then: { result in
+            then(result.map { segments.filter(found.contains) })
+        }
+    }
+
+    private func missing(
+        ofOneTopic segments: [RemoteSegment], then: @escaping Then<[RemoteSegment]>
+    ) {
         let keys = segments.map(\.key)
         guard let low = keys.min(), let high = keys.max() else { return then(.success([])) }
         let length = Array(zip(low, high)).prefix { $0.0 == $0.1 }.count

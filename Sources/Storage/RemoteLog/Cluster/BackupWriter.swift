@@ -20,12 +20,15 @@ package final class BackupWriter {
     private static let parallelTopics = 4
 
     package let owner: OwnerToken
+    /// Delays the removal of deleted topics.
+    package let retention: TopicRetention
     private let client: StoreClient
     /// The newest backup of this owner that the store is known to have.
     private var stored: (entry: ClusterObjects.Backup, backup: ClusterBackup)?
 
     package init(_ client: StoreClient, owner: OwnerToken) {
         (self.client, self.owner) = (client, owner)
+        retention = TopicRetention(client, generation: owner.generation)
     }
 
     /// Runs one round: three listings if nothing has changed. Rounds must not overlap.
@@ -55,7 +58,7 @@ package final class BackupWriter {
                     result.continuing(then) { deleted in
                         write(current) { [self] result in
                             result.continuing(then) {
-                                remove(deleted, topics, objects, then: then)
+                                expire(deleted, current, topics, objects, then: then)
                             }
                         }
                     }
@@ -102,13 +105,15 @@ package final class BackupWriter {
         let earlier = Set(stored?.backup.topics.map(\.id) ?? [])
         var deleted = Set(objects.deletions.map(\.topicID))
         let absent = topics.ids.filter { !live.contains($0) }
+        deleted.formUnion(
+            absent.filter { objects.retained[$0]?.graceMs != nil && !earlier.contains($0) })
         inParallel(absent.filter { !deleted.contains($0) }, limit: Self.parallelTopics) {
             [self] id, done in
             let record: StoreClient.Then<Bool> = { [self] result in
                 result.continuing(done) { existed in
                     guard existed else { return done(.success(())) }
                     deleted.insert(id)
-                    client.recordDeletion(of: id, generation: owner.generation, then: done)
+                    retention.recordDeletion(of: id, in: stored?.backup, objects, then: done)
                 }
             }
             guard !earlier.contains(id) else { return record(.success(true)) }
@@ -138,6 +143,16 @@ package final class BackupWriter {
                     then(result.map { claim in claim.map { $0.metadataOffset <= offset } ?? false })
                 }
             }
+        }
+    }
+
+    private func expire(
+        _ deleted: [KafkaUUID], _ current: ClusterBackup, _ topics: StoredTopics,
+        _ objects: ClusterObjects, then: @escaping StoreClient.Then<[Removal]>
+    ) {
+        let live = Set(current.topics.map(\.id))
+        retention.removable(among: deleted, live: live, topics, objects) { [self] result in
+            result.continuing(then) { remove($0, topics, objects, then: then) }
         }
     }
 

@@ -54,6 +54,8 @@ package struct ClusterObjects: Sendable {
     /// The backups, oldest first.
     package private(set) var backups: [Backup] = []
     package private(set) var deletions: [Deletion] = []
+    /// The topics that are kept although the cluster does not have them.
+    package private(set) var retained: [KafkaUUID: RetainedTopic] = [:]
     /// The recovery points of all owners, oldest first.
     package private(set) var points: [Point] = []
     /// The objects that precede an owner's first point (`Point.sequence`).
@@ -95,6 +97,7 @@ package struct ClusterObjects: Sendable {
             else { return }
             let point = Point(owner: owner, offset: offset, sequence: sequence, takenMs: taken)
             if sequence > 0 { points.append(point) } else { pointOrigins.append(point) }
+        case ("retained", 3, 2): addRetained(path[1], .init(kind: fields[0], value: fields[1]))
         case ("history", 3, 3):
             guard let owner = OwnerToken(path[1]), let term = Int64(fields[0]),
                 let offset = Int64(fields[1]), let id = KafkaUUID(String(fields[2]))
@@ -104,6 +107,11 @@ package struct ClusterObjects: Sendable {
         case ("restored", _, _): restored.insert(key)
         default: break
         }
+    }
+
+    private mutating func addRetained(_ topicID: Substring, _ entry: RetainedTopic.Entry?) {
+        guard let id = KafkaUUID(String(topicID)), let entry else { return }
+        retained[id, default: RetainedTopic()].entries.append(entry)
     }
 
     /// Returns the key of a probe with a random id.

@@ -5,14 +5,18 @@ import LogStorage
 package struct RemoteSnapshot: Sendable {
     /// The contents of the snapshot file.
     package let bytes: [UInt8]
+    /// The first offset of each open transaction.
+    package private(set) var openTransactions: [ProducerID: Offset] = [:]
+
     /// The first offset of the earliest open transaction; `nil` if none is open.
-    package let firstOpenOffset: Offset?
+    package var firstOpenOffset: Offset? { openTransactions.values.min() }
 
     fileprivate init(_ bytes: [UInt8], key: String) throws(StoreError) {
         self.bytes = bytes
         do throws(WireError) {
-            firstOpenOffset = try ProducerSnapshot.decode(bytes)
-                .compactMap(\.currentTxnFirstOffset).min()
+            for producer in try ProducerSnapshot.decode(bytes) {
+                openTransactions[producer.producerID] = producer.currentTxnFirstOffset
+            }
         } catch {
             throw StoreError(.corrupt, "the producer snapshot in \(key) is invalid: \(error)")
         }

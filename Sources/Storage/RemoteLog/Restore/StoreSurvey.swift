@@ -186,6 +186,9 @@ private final class SurveyLoad {
             if isKept, deletion.generation < generation { continue }
             survey.topics[deletion.topicID]?.state = .deleted
         }
+        for (id, retained) in survey.objects.retained where retained.graceMs != nil {
+            if survey.topics[id]?.state == .unknown { survey.topics[id]?.state = .deleted }
+        }
         let open = survey.sortedTopics.filter { $0.state == .unknown }.map(\.id)
         inParallel(open, limit: Self.parallelRequests) { [self] id, done in
             guard let found = claims[id], found.generation >= generation else {

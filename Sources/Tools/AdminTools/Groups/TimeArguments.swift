@@ -2,9 +2,9 @@ import KafkaText
 import ToolSupport
 
 /// Parses the ISO 8601 values of `--to-datetime` and `--by-duration`.
-enum TimeArguments {
+package enum TimeArguments {
     /// Returns milliseconds since 1970. The time is in UTC unless it ends with an offset.
-    static func dateTime(_ text: String) throws(Failure) -> Int64 {
+    package static func dateTime(_ text: String) throws(Failure) -> Int64 {
         guard let instant = ISOInstant(text, .commandLine) else {
             throw Failure(
                 "'\(text)' is not a valid date and time.",

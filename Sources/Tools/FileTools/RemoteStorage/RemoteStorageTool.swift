@@ -63,6 +63,10 @@ enum RemoteStorageTool: Tool {
             summary: "Rebuild a node of a lost cluster, instead of formatting its directories.",
             options: node + restore + formatting),
         Verb(
+            name: TopicRestoreCommand.verb,
+            summary: "Restore one stored or deleted topic into the running cluster.",
+            options: node + TopicRestoreCommand.options),
+        Verb(
             name: "claim",
             summary: "Make an empty store the store of this node's cluster, after the previous "
                 + "one was lost; or undo a restore whose cluster has not started.",
@@ -76,11 +80,13 @@ enum RemoteStorageTool: Tool {
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let (verb, options) = (invocation.verb, invocation.options)
-        let writes = verb == "claim" || verb == "restore" && !options.has("--dry-run")
+        let restores = verb == "restore" || verb == TopicRestoreCommand.verb
+        let writes = verb == "claim" || restores && !options.has("--dry-run")
         let store = try NodeStore(options, isReadOnly: !writes, console)
         switch verb {
         case "describe": try StoreReports.describe(store, topic: options.value("--topic"), console)
         case "verify": return try StoreReports.verify(store, options, console)
+        case TopicRestoreCommand.verb: try TopicRestoreCommand.run(store, options, console)
         case "claim": try StoreClaim.run(store, options, console)
         default: try RestoreCommand(store, options, console).run()
         }

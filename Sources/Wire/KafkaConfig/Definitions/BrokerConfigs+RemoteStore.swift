@@ -27,6 +27,15 @@ extension BrokerConfigs {
             "Milliseconds that an object stays in the store after its catalog has dropped it, so "
                 + "that reads in flight can finish."),
         implemented(
+            "martlet.remote.deleted.topic.retention.ms", .long, "0", .atLeast(0), .medium,
+            .clusterWide,
+            "Milliseconds that a deleted topic's objects stay in the store, so that it can be "
+                + "restored. The active controller's value applies."),
+        implemented(
+            "martlet.remote.resume.enable", .boolean, "true", .any, .low, .clusterWide,
+            "Whether a leader that has lost its log continues after the uploaded records, and "
+                + "waits for the store to do so. Otherwise it starts at offset 0."),
+        implemented(
             "martlet.remote.cache.dir", .string, nil, .nonEmptyString, .low, .readOnly,
             "Directory of the cache of downloaded records. By default, the cache is in the first "
                 + "log directory."),

@@ -18,6 +18,7 @@ extension ConfigKey<Bool> {
     public static var logPreallocate: Self { Self("log.preallocate") }
     public static var martletConnectEnabled: Self { Self("martlet.connect.enabled") }
     public static var martletRemoteNewTopics: Self { Self("martlet.remote.new.topics") }
+    public static var martletRemoteResumeEnable: Self { Self("martlet.remote.resume.enable") }
     public static var martletShareFairnessEnable: Self { Self("martlet.share.fairness.enable") }
     public static var preallocate: Self { Self("preallocate") }
     public static var remoteLogCopyDisable: Self { Self("remote.log.copy.disable") }
@@ -207,6 +208,7 @@ extension ConfigKey<Int64> {
     public static var martletRemoteBackupIntervalMs: Self { Self("martlet.remote.backup.interval.ms") }
     public static var martletRemoteCacheBytes: Self { Self("martlet.remote.cache.bytes") }
     public static var martletRemoteDeleteDelayMs: Self { Self("martlet.remote.delete.delay.ms") }
+    public static var martletRemoteDeletedTopicRetentionMs: Self { Self("martlet.remote.deleted.topic.retention.ms") }
     public static var martletRemoteReadAheadBytes: Self { Self("martlet.remote.read.ahead.bytes") }
     public static var martletRemoteS3TimeoutMs: Self { Self("martlet.remote.s3.timeout.ms") }
     public static var martletRemoteSourcePollMs: Self { Self("martlet.remote.source.poll.ms") }

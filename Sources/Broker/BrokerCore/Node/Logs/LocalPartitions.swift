@@ -82,6 +82,9 @@ final class LocalPartitions {
         logs.publish()
     }
 
+    /// See `PartitionReconciler.resumeAdvanced`.
+    func resumeAdvanced(_ cell: PartitionCell) { reconciler.resumeAdvanced(cell) }
+
     // MARK: File operations
 
     /// Runs the queued log opens, creations and deletions: on the controller thread if there are

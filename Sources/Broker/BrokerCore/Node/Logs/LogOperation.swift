@@ -47,6 +47,8 @@ struct PlannedCreation: Sendable {
     let topicID: KafkaUUID
     let directory: String
     let config: LogConfig
+    /// Whether the remote store may have records of the partition (`ResumeMarker`).
+    var mayResume = false
 }
 
 /// A replica directory to rename, so that it no longer belongs to a replica.
@@ -174,6 +176,7 @@ public struct DiskJob: Sendable {
         } catch {
             throw .io(error)
         }
+        if id == nil, plan.config.isUploaded { try ResumeMarker.recover(in: load.path, fileSystem) }
         let log = try PartitionLog.open(
             directory: load.path, topicPartition: load.name.topicPartition,
             topicID: plan.topic.id, config: plan.config, fileSystem: fileSystem,
@@ -186,15 +189,18 @@ public struct DiskJob: Sendable {
         // A shortage of descriptors cannot close the files of a log that is not published yet.
         log.closeIdleFiles()
         return OpenedPartition(
-            log: log, highWatermark: load.highWatermark, directory: plan.directory)
+            log: log, highWatermark: load.highWatermark, directory: plan.directory,
+            resumeMarker: plan.config.isUploaded ? try ResumeMarker.read(of: log) : nil)
     }
 
     /// Creates an empty log without syncing. An empty log lost to a power failure is simply
     /// recreated, and the first flush of records makes the directory durable before they count as
     /// flushed.
     private func create(_ plan: PlannedCreation) throws(LogError) -> PartitionLog {
+        let path = "\(plan.directory)/\(plan.name)"
+        if plan.mayResume { try ResumeMarker.create(in: path, fileSystem) }
         let log = try PartitionLog.open(
-            directory: "\(plan.directory)/\(plan.name)", topicPartition: plan.name,
+            directory: path, topicPartition: plan.name,
             topicID: plan.topicID, config: plan.config, fileSystem: fileSystem,
             recoveryPoint: .zero, logStartOffset: .zero, cleanShutdown: false, now: now)
         // Close the new log's files, so that an empty partition holds no file descriptor.

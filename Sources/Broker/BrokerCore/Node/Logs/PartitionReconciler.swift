@@ -115,6 +115,16 @@ final class PartitionReconciler {
         directoryReports.cordon(metadata.controller.brokerConfigs.list(.cordonedLogDirs))
     }
 
+    /// Assigns a replica its role again, because its `ResumeMarker` has changed.
+    func resumeAdvanced(_ cell: PartitionCell) {
+        let partition = cell.topicPartition.partition
+        guard let topic = metadata.image.topics[cell.topicID],
+            logs.table.topics[topic.id]?[partition] === cell
+        else { return }
+        update(partition, of: topic, isNew: false)
+        logs.publish()
+    }
+
     /// Reconciles one partition with the image.
     ///
     /// - Parameter isNew: whether the partition was just assigned to this node, so that it has no
@@ -130,7 +140,7 @@ final class PartitionReconciler {
         if logs.table.topics[topic.id]?[partition] == nil {
             // The log may be in an offline directory. Creating an empty one in another directory
             // would lose acknowledged records.
-            if isNew || hasNoDirectory(image) { create(partition, of: topic, image) }
+            if isNew || hasNoDirectory(image) { create(partition, of: topic, image, isNew: isNew) }
             return
         }
         context.wake(logs.table.updateRole(of: partition, in: topic))
@@ -152,7 +162,9 @@ final class PartitionReconciler {
 
     /// Queues the creation of a partition's log in the directory that its record names, or else in
     /// the emptiest one.
-    private func create(_ partition: Int32, of topic: TopicImage, _ image: PartitionImage) {
+    private func create(
+        _ partition: Int32, of topic: TopicImage, _ image: PartitionImage, isNew: Bool
+    ) {
         guard !logs.isCreating(ReplicaKey(topicID: topic.id, partition: partition)) else {
             return
         }
@@ -167,11 +179,15 @@ final class PartitionReconciler {
         guard let directory = choices.first(where: { !avoided.contains($0.path) }) ?? choices.first
         else { return }
         context.directories.countPartitions(1, in: directory.path)
+        let config = logs.config(of: topic.name)
+        let mayResume =
+            config.isUploaded && (!isNew || image.leaderEpoch > 0 || image.isReassigning)
+            && metadata.image.configs[.allBrokers][.martletRemoteOwner] != nil
         logs.enqueue(
             .create(
                 PlannedCreation(
                     name: name, topicID: topic.id, directory: directory.path,
-                    config: logs.config(of: topic.name))))
+                    config: config, mayResume: mayResume)))
     }
 
     /// Puts a log that has been created in service.
@@ -187,7 +203,9 @@ final class PartitionReconciler {
         if context.directories.isOnline(plan.directory) {
             log.config = logs.config(of: topic.name)
             logs.table.adopt(
-                OpenedPartition(log: log, highWatermark: .zero, directory: plan.directory),
+                OpenedPartition(
+                    log: log, highWatermark: .zero, directory: plan.directory,
+                    resumeMarker: plan.mayResume ? .empty : nil),
                 of: topic)
         }
         update(partition, of: topic, isNew: true)

@@ -17,6 +17,8 @@ final class PartitionTable {
     let damage: DamageReports
     /// `nil` if the node has no remote store.
     let tieringMetrics: TieringMetrics?
+    /// The replicas whose `ResumeMarker` needs work on the tiering thread.
+    private(set) var resuming: [TopicPartition: PartitionCell] = [:]
     private var failedDirectories: Set<String> = []
     private let nodeID: Int32
     private let durability: Durability
@@ -55,6 +57,7 @@ final class PartitionTable {
         let replica = PartitionReplica(
             log: opened.log, role: .offline(reason: "starting"),
             highWatermark: opened.highWatermark)
+        replica.resumeMarker = opened.resumeMarker
         let cell = PartitionCell(
             replica: replica, topicID: topic.id, logDirectory: opened.directory,
             makeLock: environment.makeLock)
@@ -73,13 +76,15 @@ final class PartitionTable {
             return []
         }
         guard !failedDirectories.contains(cell.logDirectory) else { return [] }
-        let leader = BrokerID(image.leader)
-        let wakes = cell.locked {
-            $0.adopt(
-                PartitionAssignment(image), as: BrokerID(nodeID), durability: durability)
-                + damage.check($0)
+        let (leader, marker, wakes) = cell.locked { replica in
+            let assignment = replica.assignment(image, on: nodeID)
+            let wakes = replica.adopt(assignment, as: BrokerID(nodeID), durability: durability)
+            return (assignment.leader, replica.resumeMarker, wakes + damage.check(replica))
         }
-        if image.leader == nodeID {
+        if marker != nil || !resuming.isEmpty {
+            resuming[cell.topicPartition] = marker == nil || marker == .empty ? nil : cell
+        }
+        if leader.rawValue == nodeID {
             fetchers.lead(cell, hasFollowers: image.replicas.count > 1)
         } else {
             fetchers.follow(cell, leader: leader, epoch: LeaderEpoch(image.leaderEpoch))
@@ -131,6 +136,7 @@ final class PartitionTable {
     /// Takes a replica out of service permanently. Returns the requests to wake.
     private func retire(_ cell: PartitionCell) -> [WaitTicket] {
         fetchers.unfollow(ReplicaKey(cell))
+        resuming[cell.topicPartition] = nil
         environment.withdrawals.remove(ReplicaKey(cell))
         return cell.locked { $0.becomeFollower(of: .none, epoch: .none) }
     }
@@ -155,6 +161,7 @@ struct OpenedPartition {
     let highWatermark: Offset
     /// The log directory that holds it.
     let directory: String
+    var resumeMarker: ResumeMarker?
 }
 
 extension PartitionAssignment {

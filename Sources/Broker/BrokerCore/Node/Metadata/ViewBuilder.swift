@@ -99,7 +99,8 @@ final class ViewBuilder {
             fetchers: table.fetchers, quotas: table.quotas, damage: table.damage,
             expiryClock: expiryClock, scrub: scrub, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
-            coordinators: coordinators.cells, shares: shares, tieringMetrics: table.tieringMetrics,
+            coordinators: coordinators.cells, shares: shares, resuming: table.resuming,
+            tieringMetrics: table.tieringMetrics,
             history: history, topicChanges: coordinators.topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
             coordination: settings.coordination)

@@ -91,6 +91,9 @@ final class MetadataBackups {
     }
 
     private func run(_ writer: BackupWriter, _ backup: ClusterBackup, of view: BrokerView) {
+        writer.retention.graceMs = context.number(.martletRemoteDeletedTopicRetentionMs)
+        writer.retention.sweepIntervalMs = context.number(.remoteLogManagerTaskIntervalMs)
+            .saturatingProduct(Self.maxIdleIntervals)
         writer.update(to: backup) { [self] result in
             isRunning = false
             if writer === self.writer { finish(result, backup, of: view) }

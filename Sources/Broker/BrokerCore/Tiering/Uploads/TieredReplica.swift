@@ -58,7 +58,9 @@ final class TieredReplica {
     func updateLeadership() -> Bool {
         let image = context.view.image.topics[cell.topicID]?[cell.topicPartition.partition]
         let ownership = services.ownership
-        let current = (image?.leaderEpoch, ownership.generation, ownership.conflict)
+        // A replica that resumes from the store starts to lead without a new epoch.
+        let epoch = context.view.resuming[cell.topicPartition] == nil ? image?.leaderEpoch : nil
+        let current = (epoch, ownership.generation, ownership.conflict)
         if let lastLeadership, lastLeadership == current { return false }
         if let generation = lastLeadership?.generation, generation != ownership.generation {
             known.distrust()

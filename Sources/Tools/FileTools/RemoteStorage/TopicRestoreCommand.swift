@@ -1,0 +1,275 @@
+import AdminTools
+import BrokerCore
+import ClusterController
+import Foundation
+import KafkaConfig
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+import LogStorage
+import MartletClient
+import PosixFiles
+import RemoteLog
+import ToolSupport
+
+/// `martlet remote-storage restore-topic`.
+struct TopicRestoreCommand {
+    static let verb = "restore-topic"
+    static let options: [OptionSpec] =
+        ClientOptions.specs + [
+            .value("--topic", label: "topic", help: "The topic in the store."),
+            .value(
+                "--topic-id", label: "id",
+                help: "Its ID, if the store has several topics with that name."),
+            .value("--as", label: "topic", help: "The name of the restored topic, if it differs."),
+            .value(
+                "--until", label: "YYYY-MM-DDThh:mm:ss.sss",
+                help: "End each partition before its first batch with a later timestamp. The time "
+                    + "is in UTC unless it ends with an offset."),
+            .flag(
+                "--abandoned",
+                help: "Restore the records that the last unclean election of each partition "
+                    + "discarded."),
+            .value(
+                "--replication-factor", label: "count",
+                help: "The number of replicas. The default is that of the stored topic."),
+            .value(
+                "--topic-config", label: "key=value",
+                help: "A config that overrides the stored topic's. May be repeated.",
+                isRepeatable: true),
+            .flag("--dry-run", help: "Print the plan and check it, but change nothing."),
+        ]
+    /// The number of polls within which a change of the metadata reaches the store and brokers.
+    private static let metadataPolls = 60
+    private static let pollSeconds = 0.5
+
+    private let store: NodeStore
+    private let options: ParsedOptions
+    private let console: Console
+    private let cluster: AdminSession
+    private let sourceName: String
+
+    /// Restores the topic, and returns once all of its partitions serve their records.
+    static func run(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
+        guard let name = options.value("--topic") else {
+            throw Failure.usage("\(verb) requires --topic.")
+        }
+        let cluster = try AdminSession(options, id: verb)
+        defer { cluster.close() }
+        try Self(
+            store: store, options: options, console: console, cluster: cluster, sourceName: name
+        ).run()
+    }
+
+    private func run() throws {
+        let untilMs = try options.value("--until").map(TimeArguments.dateTime) ?? .max
+        let survey = try currentSurvey()
+        let source = try source(in: survey)
+        var random = SystemRandomNumberGenerator()
+        let (name, id) = (options.value("--as") ?? sourceName, KafkaUUID.random(using: &random))
+        let restore: TopicRestore = try store.run { client, done in
+            let restore = TopicRestore(source, in: survey, as: name, id: id, client)
+            restore.plan(untilMs: untilMs, isAbandoned: options.has("--abandoned")) {
+                done($0.map { restore })
+            }
+        }
+        guard restore.partitions.contains(where: { !$0.segments.isEmpty }) else {
+            throw Failure(
+                "The store has no such records of topic \(sourceName).",
+                remedy: "martlet remote-storage describe lists the stored records.")
+        }
+        let topic = try newTopic(restore)
+        try create(topic, id: id, validateOnly: true)
+        printPlan(restore)
+        for warning in warnings(restore, topic, survey) { console.error("Warning: \(warning).") }
+        guard !options.has("--dry-run") else { return }
+        try store.run { _, done in restore.write(makeFile: Self.temporaryFile, then: done) }
+        try create(topic, id: id, validateOnly: false)
+        console.print(
+            "Created topic \(name). Waiting for its leaders, which continue without this command "
+                + "and log problems as remote-resume-failed.")
+        try awaitLeaders(restore)
+        console.print("Restored topic \(name).")
+    }
+
+    // MARK: The source
+
+    /// Reads the store, after it has recorded a deletion that has only just happened.
+    private func currentSurvey() throws -> StoreSurvey {
+        let clusterID = try cluster.call { try await $0.describeCluster() }.clusterID
+        let live = try topicIDs()
+        var survey = try store.survey()
+        guard let owner = survey.objects.newestOwner,
+            try store.run({ $0.loadOwner(owner, then: $1) }).clusterID == clusterID
+        else {
+            throw Failure(
+                "The remote store \(store.location) does not belong to cluster \(clusterID).",
+                remedy: "Pass the file of one of that cluster's nodes with --config.")
+        }
+        for _ in 0..<Self.metadataPolls {
+            let stored = survey.restorableTopics(named: sourceName)
+            guard stored.contains(where: { $0.isLive && !live.contains($0.id) }) else { break }
+            Thread.sleep(forTimeInterval: Self.pollSeconds)
+            survey = try store.survey()
+        }
+        return survey
+    }
+
+    private func topicIDs() throws -> Set<KafkaUUID> {
+        Set(try cluster.call { try await $0.listTopics(includingInternal: true) }.map(\.id))
+    }
+
+    private func source(in survey: StoreSurvey) throws(Failure) -> StoreSurvey.Topic {
+        let all = survey.restorableTopics(named: sourceName)
+        let wanted = options.value("--topic-id")
+        let matching = all.filter { wanted == nil || $0.id.description == wanted }
+        if matching.count == 1 { return matching[0] }
+        guard !all.isEmpty else {
+            throw Failure(
+                "The remote store has no topic \(sourceName) that can be restored.",
+                remedy: "Only tiered topics are stored, and deleted ones only for "
+                    + "\(ConfigKey.martletRemoteDeletedTopicRetentionMs).")
+        }
+        let choices = all.map { topic in
+            let state = topic.isLive ? "exists" : topic.state == .deleted ? "deleted" : "excluded"
+            let segments = topic.partitions.values.flatMap { $0.catalog?.segments ?? [] }
+            return "\(topic.id) (\(state), \(Self.size(of: segments)))"
+        }
+        throw Failure(
+            "The stored topics named \(sourceName) are \(choices.joined(separator: ", ")).",
+            remedy: "Choose one with --topic-id.")
+    }
+
+    private static func temporaryFile() throws(FileError) -> any StorageFile {
+        let path = FileManager.default.temporaryDirectory.path + "/martlet-\(UUID())"
+        let files = PosixFileSystem()
+        let file = try files.open(path, .create)
+        try files.remove(path)
+        return file
+    }
+
+    // MARK: The new topic
+
+    private func newTopic(_ restore: TopicRestore) throws(Failure) -> NewTopic {
+        let isCompacted = restore.partitions.contains { $0.source?.isBackup == true }
+        let lossless = [
+            "cleanup.policy": isCompacted ? "compact" : "delete", "retention.ms": "-1",
+            "retention.bytes": "-1",
+        ]
+        var configs = restore.definition?.configs ?? lossless
+        configs.merge(ClientOptions.pairs(options.values("--topic-config"))) { $1 }
+        configs[RestoredTopic.key] =
+            RestoredTopic(source: sourceName, id: restore.id, leaderEpoch: restore.leaderEpoch)
+            .description
+        var factor = restore.definition?.partitions.first.map { Int16(clamping: $0.replicas.count) }
+        if let text = options.value("--replication-factor") {
+            guard let number = Int16(text), number > 0 else {
+                throw Failure.usage("--replication-factor expects a count, not '\(text)'.")
+            }
+            factor = number
+        }
+        return NewTopic(
+            restore.name, partitions: Int32(restore.partitions.count), replicationFactor: factor,
+            configs: configs)
+    }
+
+    private func create(_ topic: NewTopic, id: KafkaUUID, validateOnly: Bool) throws {
+        let results = try cluster.call {
+            try await $0.createTopics([topic], validateOnly: validateOnly)
+        }
+        guard case .failure(let error)? = results[topic.name] else { return }
+        guard error.kafkaError == .topicAlreadyExists else { throw error.failure }
+        // The client repeats a request whose response was lost.
+        if try topicIDs().contains(id) { return }
+        throw Failure(
+            "Topic \(topic.name) exists.",
+            remedy: "Choose another name with --as. If clients have created the topic again, you "
+                + "can also stop them and delete it.")
+    }
+
+    private func awaitLeaders(_ restore: TopicRestore) throws {
+        for selection in restore.partitions {
+            let name = TopicPartition(topic: restore.name, partition: selection.partition)
+            let end = try endOffset(of: name, topicID: restore.id)
+            guard end < selection.endOffset else { continue }
+            throw Failure(
+                "Partition \(name) ends at offset \(end) instead of \(selection.endOffset).",
+                remedy: "Delete the topic, and check that the brokers use \(store.location) and "
+                    + "have \(ConfigKey.martletRemoteResumeEnable)=true.")
+        }
+    }
+
+    /// Waits without a limit, because the leader of a compacted partition downloads all of it.
+    private func endOffset(of name: TopicPartition, topicID: KafkaUUID) throws -> Offset {
+        for attempt in 0... {
+            let results = try cluster.call { try await $0.listOffsets([name: .latest]) }
+            switch results[name] {
+            case .success(let found)?: return found.offset ?? .zero
+            case .failure(let error)? where !error.isTransient: throw error.failure
+            default: Thread.sleep(forTimeInterval: Self.pollSeconds)
+            }
+            if attempt > Self.metadataPolls, try !topicIDs().contains(topicID) { break }
+        }
+        throw Failure("Topic \(name.topic) was deleted during the restore.")
+    }
+
+    // MARK: Output
+
+    private static func size(of segments: [RemoteSegment]) -> String {
+        Formatting.bytes(segments.reduce(0) { $0 + Int64($1.size) })
+    }
+
+    private func printPlan(_ restore: TopicRestore) {
+        let size = Self.size(of: restore.partitions.flatMap(\.segments))
+        let method = restore.sharesSegments ? "stay where they are" : "are copied"
+        console.print(
+            "Topic \(sourceName) (\(restore.source.id)) as \(restore.name): \(size) \(method).")
+        let rows = restore.partitions.map {
+            ["\($0.partition)", "\($0.startOffset)", "\($0.endOffset)", Self.size(of: $0.segments)]
+        }
+        console.write("\n" + TextColumns.table(["PARTITION", "START", "END", "SIZE"], rows) + "\n")
+    }
+
+    private func warnings(
+        _ restore: TopicRestore, _ topic: NewTopic, _ survey: StoreSurvey
+    ) -> [String] {
+        var warnings = restore.partitions.flatMap { selection in
+            selection.openTransactions.sorted { $0.value < $1.value }.map {
+                "the transaction of producer \($0.key) from offset \($0.value) of partition "
+                    + "\(selection.partition) is open at the end and is aborted, even if it is "
+                    + "committed in other partitions"
+            }
+        }
+        if restore.definition == nil {
+            warnings.append(
+                "no metadata backup has the topic, so its configs and its last partitions, if "
+                    + "they were empty, are not restored; its retention is unlimited by default")
+        }
+        let configs = effectiveConfigs(of: topic, survey)
+        if options.has("--until"), configs.list(.cleanupPolicy).contains("compact") {
+            warnings.append("values that compaction has removed since that time are missing")
+        }
+        let oldest = restore.partitions.compactMap { $0.segments.first?.maxTimestamp }.min()
+        let ageMs = Int64(Date().timeIntervalSince1970 * 1000).saturatingDifference(oldest ?? .max)
+        let retentionMs = configs.number(.retentionMs)
+        if configs.list(.cleanupPolicy).contains("delete"), retentionMs >= 0, ageMs > retentionMs {
+            warnings.append(
+                "records that are older than retention.ms=\(retentionMs) expire at once; to keep "
+                    + "them, restore with --topic-config retention.ms=-1")
+        }
+        return warnings
+    }
+
+    private func effectiveConfigs(
+        of topic: NewTopic, _ survey: StoreSurvey
+    ) -> EffectiveTopicConfigs {
+        var defaults = store.config.staticConfigs
+        for case .configRecord(let record) in survey.backup?.records ?? []
+        where record.resourceName.isEmpty {
+            defaults[record.name] = record.value
+        }
+        let settings = ControllerSettings(nodeID: 0, clusterID: "", staticConfigs: defaults)
+        return Controller(image: .empty, settings: settings)
+            .topicConfigs(overriddenBy: ConfigSet(topic.configs))
+    }
+}
