@@ -24,7 +24,7 @@ extension Admin {
     ) async -> (entries: [BrokerID: [String]], errors: [BrokerID: ClientError]) {
         await withTaskGroup(of: (BrokerID, Result<[String], ClientError>).self) { group in
             for broker in brokers {
-                group.addTask { (broker, await self.statusEntries(key, at: broker)) }
+                group.addTask { (broker, await self.statusEntries([key], at: broker)) }
             }
             var found: (entries: [BrokerID: [String]], errors: [BrokerID: ClientError]) = ([:], [:])
             for await (broker, result) in group {
@@ -43,14 +43,15 @@ extension Admin {
         await tierStatus(of: brokers).statuses.mapValues(\.copyBytes)
     }
 
-    private func statusEntries(
-        _ key: String, at broker: BrokerID
+    /// Returns the values with which one broker responds to DescribeConfigs for these keys.
+    package func statusEntries(
+        _ keys: [String], at broker: BrokerID
     ) async -> Result<[String], ClientError> {
         let request = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: ConfigResource.Kind.broker.rawValue,
                 resourceName: "\(broker.rawValue)",
-                configurationKeys: [key])
+                configurationKeys: keys)
         ])
         let response: DescribeConfigsResponse
         do throws(ClientError) {

@@ -81,6 +81,7 @@ import Testing
         ("follower.fetch.last.tiered.offset.enable", "TRUE ", "true"),
         ("log.local.retention.bytes", "10 ", "10"), ("log.local.retention.ms", "10 ", "10"),
         ("log.remote.copy.lag.bytes", "10 ", "10"), ("log.remote.copy.lag.ms", "10 ", "10"),
+        ("martlet.remote.recovery.point.interval.ms", "10 ", "10"),
         ("martlet.remote.upload.interval.ms", "10 ", "10"),
         ("remote.fetch.max.wait.ms", "10 ", "10"),
         ("remote.list.offsets.request.timeout.ms", "10 ", "10"),

@@ -20,6 +20,7 @@ extension ShareMachine: HostedMachine {
             cell.read { _ in
                 cell.partition.locked { replica in
                     guard replica.leaderEpoch != nil, offset <= replica.highWatermark,
+                        !cell.partition.holds.keepsStart,
                         (try? replica.log.deleteRecords(before: offset)) != nil
                     else { return }
                     replica.logStartOffsetMoved()

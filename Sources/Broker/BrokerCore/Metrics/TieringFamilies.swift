@@ -2,6 +2,7 @@ import BrokerMetrics
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import TierStatus
 
 /// The metrics of tiered storage (KIP-405, KIP-963). Only a node with a remote store has them.
 extension NodeMetrics {
@@ -21,7 +22,21 @@ extension NodeMetrics {
         guard let values = view.tieringMetrics?.snapshot else { return [] }
         let rows = values.partitions.sorted { $0.key < $1.key }.compactMap { row($0.key, $0.value) }
         return tieredTopicFamilies(values, rows) + tieredSizeFamilies(rows) + taskFamilies(values)
-            + throttleFamilies(values)
+            + throttleFamilies(values) + recoveryPointFamilies(values)
+    }
+
+    private func recoveryPointFamilies(_ values: TieringMetrics.Values) -> [MetricFamily] {
+        guard let status = values.recoveryPoint?.at(now.monotonicMs) else { return [] }
+        return [
+            MetricFamily(
+                MetricName("martlet_remote_recovery_point_age_seconds"), .gauge,
+                "Seconds since the last moment to which the cluster can be restored.",
+                Double(status.ageMs) / 1000),
+            MetricFamily(
+                MetricName("martlet_remote_recovery_point_interval_seconds"), .gauge,
+                "Seconds between recovery points; 0 if they are taken only on request.",
+                Double(status.intervalMs) / 1000),
+        ]
     }
 
     private func row(_ name: TopicPartition, _ state: TieringMetrics.Partition) -> TieredRow? {

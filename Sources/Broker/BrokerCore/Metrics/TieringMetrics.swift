@@ -73,6 +73,7 @@ package final class TieringMetrics: @unchecked Sendable {
         var expired: [Wait: Int] = [:]
         var uploads = Slots()
         var downloads = Slots()
+        var recoveryPoint: RecoveryPoints.Report?
     }
 
     /// The number of measurements kept for each timer's quantiles.
@@ -100,6 +101,9 @@ package final class TieringMetrics: @unchecked Sendable {
     package func set(_ state: Partition?, of partition: TopicPartition) {
         update { $0.partitions[partition] = state }
     }
+
+    /// Sets the status of the recovery points. Pass `nil` unless this node takes them.
+    func set(recoveryPoint: RecoveryPoints.Report?) { update { $0.recoveryPoint = recoveryPoint } }
 
     /// Records a duration in ms.
     ///

@@ -49,6 +49,8 @@ public final class PartitionCell: @unchecked Sendable {
     var traffic = Traffic()
     /// The followers' last fetches, protected by the cell's lock.
     var repeatedFetches = RepeatedFetches()
+    /// The work that waits for uploads, protected by the cell's lock.
+    var holds = BackupHolds()
     /// The partition's remote segments, protected by the cell's lock; `nil` until they are known.
     /// A truncation of the log, or turning tiering off, resets it.
     var remote: RemoteTier? {

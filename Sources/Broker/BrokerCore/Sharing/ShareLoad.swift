@@ -134,6 +134,9 @@ struct ShareLoad {
             startOffset: startOffset, deliveryCompleteCount: 0, batches: [])
         loop.writeShareState(cell.key, write, now: now) { error, now in
             if let error { return fail(error, now) }
+            if cell.partition.locked({ $0.log.config.tiering != nil }) {
+                loop.emit(.tiering(TieringJob { $0.points.hasten() }))
+            }
             let state = LoadedShareState(stateEpoch: stateEpoch, startOffset: startOffset)
             finish(.success(state), now)
         }

@@ -27,6 +27,7 @@ package final class NodeTiering {
     let downloads: Downloads
     let sources: SourceTopics
     let rebuilds: RebuildDownloads
+    let points: RecoveryPoints
     private let resumes: ReplicaResumes
     private let backups: MetadataBackups
 
@@ -40,9 +41,11 @@ package final class NodeTiering {
         rebuilds = RebuildDownloads(context)
         resumes = ReplicaResumes(context, ownership: ownership)
         backups = MetadataBackups(context, ownership: ownership)
+        points = RecoveryPoints(context, ownership: ownership, uploads: uploads)
         ownership.onChange = { [unowned self] in
             uploads.viewChanged()
             backups.viewChanged()
+            points.viewChanged()
         }
     }
 
@@ -55,6 +58,7 @@ package final class NodeTiering {
         resumes.viewChanged()
         sources.viewChanged()
         backups.viewChanged()
+        points.viewChanged()
     }
 
     /// Runs a job from an event loop.

@@ -12,6 +12,7 @@ public enum StoreOwnerEvent: Sendable {
     case unclaimed(location: String)
     /// A backup or the removal of deleted topics failed, and is retried.
     case backupFailed(reason: String)
+    case pointFailed(reason: String)
     /// The objects of a deleted topic were removed.
     case topicRemoved(id: String, objects: Int)
 
@@ -49,6 +50,10 @@ public enum StoreOwnerEvent: Sendable {
                 "metadata-backup-failed", .controller, .warn,
                 "cannot back up the metadata or remove deleted topics from the remote store, "
                     + "retrying: \(reason)", [("reason", reason)])
+        case .pointFailed(let reason):
+            EventMessage(
+                "recovery-point-failed", .storage, .warn,
+                "cannot take a recovery point, retrying: \(reason)", [("reason", reason)])
         case .topicRemoved(let id, let objects):
             EventMessage(
                 "remote-topic-removed", .controller, .info,

@@ -59,6 +59,8 @@ public enum SupportedFeatures {
     public static let shareExtensions = "martlet.share.extensions"
     /// Registered by the Martlet brokers that have a remote store of their own. Never finalized.
     public static let tieredStorage = "martlet.tiered.storage"
+    /// Registered by those of them that take part in recovery points (ADR 61). Never finalized.
+    public static let recoveryPoints = "martlet.recovery.points"
     /// Registered by the Martlet nodes that send and serve fetches with long waits, and that do not
     /// depend on frequent no-op records (ADR 48, ADR 49). Never finalized.
     public static let longPolls = "martlet.long.polls"

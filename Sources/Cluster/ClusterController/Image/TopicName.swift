@@ -15,7 +15,9 @@ public enum TopicName {
     /// The topic in which Apache Kafka tracks remote segments.
     package static let remoteLogMetadata = "__remote_log_metadata"
     /// The topics that a node with a remote store always uploads, because a restore needs them.
-    package static let backedUp = [consumerOffsets, shareGroupState, "_schemas"]
+    package static let backedUp = [consumerOffsets, shareGroupState, schemas]
+    /// The default topic of the schema registry.
+    package static let schemas = "_schemas"
     /// The topics that are never uploaded.
     package static let neverTiered = [transactionState, remoteLogMetadata]
 

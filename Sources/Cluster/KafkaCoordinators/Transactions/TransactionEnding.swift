@@ -148,10 +148,16 @@ extension TransactionMachine {
 
     // MARK: Markers
 
+    /// The number of commits since the log was loaded; `nil` while one of them lacks a marker.
+    package var completeCommitCount: Int? {
+        completions.keys.contains { transactions[$0]?.state == .prepareCommit } ? nil : commitCount
+    }
+
     /// Sends the markers of a transaction whose outcome is decided.
     func beginCompletion(of id: String, _ now: ClockReading) {
         guard let transaction = transactions[id] else { return }
         guard !transaction.partitions.isEmpty else { return complete(id, now) }
+        if transaction.state == .prepareCommit { commitCount += 1 }
         completions[id] = Completion(remaining: transaction.partitions)
         order(id, transaction, transaction.partitions)
         if PlantedBug.hastyCompletion.isPlanted { complete(id, now) }

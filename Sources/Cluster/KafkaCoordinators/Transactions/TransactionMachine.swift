@@ -30,6 +30,8 @@ public final class TransactionMachine: CoordinatorMachine {
 
     /// Ended transactions, and the partitions that have no marker yet.
     var completions: UTF8Dictionary<Completion> = [:]
+    /// The number of commits whose markers this coordinator has sent.
+    var commitCount = 0
     /// When to retry failed markers, in monotonic milliseconds.
     var markerRetryMs: Int64?
     /// The requests to add partitions that wait for the previous transaction to complete, in order

@@ -124,7 +124,7 @@ extension ClusterObjects {
         package let owner: OwnerToken
         /// The last metadata offset that the point includes.
         package let offset: Int64
-        /// Counts the owner's points from 1. An object with 0 is not a point: it records since when
+        /// Counts the store's points from 1. An object with 0 is not a point: it records since when
         /// the cluster has been waiting for its first.
         package let sequence: Int64
         /// When the capture started, in ms since 1970.

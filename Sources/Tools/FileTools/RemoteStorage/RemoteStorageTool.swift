@@ -48,6 +48,7 @@ enum RemoteStorageTool: Tool {
     }
 
     static let verbs = [
+        BackupCommand.verb,
         Verb(
             name: "describe", summary: "Print the store's owner, backup and partitions.",
             options: node + [topic]),
@@ -80,6 +81,10 @@ enum RemoteStorageTool: Tool {
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let (verb, options) = (invocation.verb, invocation.options)
+        if verb == BackupCommand.verb.name {
+            try BackupCommand.run(options, console)
+            return 0
+        }
         let restores = verb == "restore" || verb == TopicRestoreCommand.verb
         let writes = verb == "claim" || restores && !options.has("--dry-run")
         let store = try NodeStore(options, isReadOnly: !writes, console)

@@ -19,6 +19,12 @@ extension BrokerConfigs {
             "Maximum milliseconds that records of a tiered topic stay in the active segment "
                 + "before it is rolled and uploaded. A topic can override it."),
         implemented(
+            "martlet.remote.recovery.point.interval.ms", .long, "-1", .atLeast(-1), .medium,
+            .clusterWide,
+            "Milliseconds between recovery points, each of which uploads all tiered topics. -1 "
+                + "uses the shortest martlet.remote.upload.interval.ms of those topics; 0 takes "
+                + "points only on request."),
+        implemented(
             "martlet.remote.backup.interval.ms", .long, "60000", .atLeast(1), .low, .readOnly,
             "Minimum milliseconds between uploads of the cluster's metadata, which a restore "
                 + "needs. Changes to topics, configs and ACLs wait at most 2 seconds."),

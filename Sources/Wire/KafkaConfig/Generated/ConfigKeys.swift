@@ -210,6 +210,7 @@ extension ConfigKey<Int64> {
     public static var martletRemoteDeleteDelayMs: Self { Self("martlet.remote.delete.delay.ms") }
     public static var martletRemoteDeletedTopicRetentionMs: Self { Self("martlet.remote.deleted.topic.retention.ms") }
     public static var martletRemoteReadAheadBytes: Self { Self("martlet.remote.read.ahead.bytes") }
+    public static var martletRemoteRecoveryPointIntervalMs: Self { Self("martlet.remote.recovery.point.interval.ms") }
     public static var martletRemoteS3TimeoutMs: Self { Self("martlet.remote.s3.timeout.ms") }
     public static var martletRemoteSourcePollMs: Self { Self("martlet.remote.source.poll.ms") }
     public static var martletRemoteUploadIntervalMs: Self { Self("martlet.remote.upload.interval.ms") }

@@ -161,6 +161,12 @@ private func raiseLogStart(
         result.errorCode = KafkaError.offsetOutOfRange.rawValue
         return result
     }
+    // A recovery point has an earlier position, and is uploading these records. Streams purges
+    // them later; a retriable error would make it wait for the upload.
+    guard !cell.holds.keepsStart else {
+        result.errorCode = KafkaError.operationNotAttempted.rawValue
+        return result
+    }
     do {
         try replica.log.deleteRecords(before: offset)
         replica.logStartOffsetMoved()

@@ -20,6 +20,8 @@ private struct DescribeConfigsHandler {
     unowned let loop: any RequestServices
 
     func describeConfigs(_ request: DescribeConfigsRequest, _ context: RequestContext) {
+        let points = RecoveryPointHandler(loop: loop)
+        if points.handle(request, context) { return }
         var response = loop.view.controller.describeConfigs(request)
         for (index, requested) in request.resources.enumerated() {
             let resource = ConfigResource(
@@ -40,6 +42,10 @@ private struct DescribeConfigsHandler {
                 requested.configurationKeys == [PartitionTierStatus.configKey]
             {
                 response.results[index].configs = tierStatus(context)
+            } else if resource.type == .broker,
+                requested.configurationKeys == [RecoveryPointStatus.configKey]
+            {
+                response.results[index].configs = points.status(context)
             } else if resource.type == .broker,
                 requested.configurationKeys == [ScrubProgress.configKey]
             {

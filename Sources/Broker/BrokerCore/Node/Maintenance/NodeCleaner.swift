@@ -323,10 +323,11 @@ public final class NodeCleaner: @unchecked Sendable {
                 let candidate = try cell.lookUp {
                     replica throws(LogError) -> CleaningSchedule.Candidate? in
                     guard !replica.log.isRetired, !replica.log.hasDamage else { return nil }
+                    let limit = cell.holds.pausesCleaner ? .zero : cell.holds.cleanableEnd
                     let range = try replica.log.cleanableRange(
                         checkpoint: view.directories.cleanedOffset(
                             of: cell.topicPartition, in: cell.logDirectory),
-                        highWatermark: replica.highWatermark, now: now)
+                        highWatermark: min(replica.highWatermark, limit), now: now)
                     return .init(
                         topicPartition: cell.topicPartition, range: range,
                         minCleanableDirtyRatio: replica.log.config.minCleanableDirtyRatio)

@@ -129,7 +129,10 @@ final class CommittedMetadata {
         var names = [SupportedFeatures.shareExtensions, SupportedFeatures.longPolls]
         names.append(SupportedFeatures.logReports)
         if context.options.durability == .flushed { names.append(SupportedFeatures.flushed) }
-        if stores.own != nil { names += [SupportedFeatures.tieredStorage, RestoredTopic.feature] }
+        if stores.own != nil {
+            names += [SupportedFeatures.tieredStorage, SupportedFeatures.recoveryPoints]
+            names.append(RestoredTopic.feature)
+        }
         if stores.source != nil { names.append(SupportedFeatures.remoteSource) }
         names.append(SupportedFeatures.withdrawals)
         return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }

@@ -12,6 +12,10 @@ extension Controller {
         guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
         let store = if case .readOnly = mode { stores.source } else { stores.own }
         if store != nil { config.tiering = TieringConfig(mode, configs) }
+        // Records that name a new schema may be uploaded long before the next recovery point.
+        if topic == TopicName.schemas, let interval = config.tiering?.uploadIntervalMs {
+            config.tiering?.uploadIntervalMs = min(interval, 1000)
+        }
         return config
     }
 

@@ -39,6 +39,14 @@ final class StoreOwnership {
     private(set) var conflict: OwnershipConflict?
     /// The cause and the remedy of `conflict`.
     var problem: String? { conflict?.message(location) }
+    /// The error for work that needs `token` while there is none.
+    var pause: StoreError {
+        let lacking = situation?.brokersWithoutStore.first.map {
+            "broker \($0) has no remote store; set martlet.remote.storage on it, or unregister it"
+        }
+        return StoreError(
+            .unavailable, problem ?? lacking ?? "the remote store is not verified yet")
+    }
     /// Called when a response of the store has changed `token`.
     var onChange: () -> Void = {}
 
@@ -79,6 +87,9 @@ final class StoreOwnership {
         updateToken()
         check()
     }
+
+    /// Throws `pause` unless this node may write to the store.
+    func requireToken() throws(StoreError) { if token == nil { throw pause } }
 
     /// Checks the store now, because it seems to have lost objects.
     func recheck() { if token != nil { check() } }
@@ -135,9 +146,8 @@ final class StoreOwnership {
     }
 
     private func resume(_ callers: [StoreClient.Then<Void>], _ result: Result<Int64, StoreError>) {
-        let paused = StoreError(.unavailable, problem ?? "the remote store is not verified yet")
         for caller in callers {
-            caller(result.flatMap { _ in token == nil ? .failure(paused) : .success(()) })
+            caller(result.flatMap { _ in token == nil ? .failure(pause) : .success(()) })
         }
     }
 

@@ -13,10 +13,10 @@ final class NodeUploads {
     private static let maxSearchDelayMs: Int64 = 200
     /// The time between the first checks of two partitions, in ms. It spreads the requests that
     /// follow a restart or failover.
-    private static let paceMs: Int64 = 2
+    static let paceMs: Int64 = 2
 
+    let services: UploadServices
     private let context: TieringContext
-    private let services: UploadServices
     /// The partitions that are tiered, or were during this process, in order of discovery.
     private var partitions: [TieredReplica] = []
     private var byCell: [ObjectIdentifier: TieredReplica] = [:]
@@ -82,8 +82,9 @@ final class NodeUploads {
         }
     }
 
+    /// Returns the replica of an open partition, and starts to track it if it is new.
     @discardableResult
-    private func partition(of cell: PartitionCell) -> TieredReplica {
+    func partition(of cell: PartitionCell) -> TieredReplica {
         if let known = byCell[ObjectIdentifier(cell)] { return known }
         let partition = TieredReplica(cell, services)
         byCell[ObjectIdentifier(cell)] = partition

@@ -60,6 +60,8 @@ final class PartitionUploader {
     /// without a catalog always mean that it was lost.
     private var hasCatalog = false
     private var phase = Phase.idle
+    /// When the pending replacement of the backup was first planned, in monotonic ms.
+    private var replacingSinceMs: Int64?
 
     init(
         _ cell: PartitionCell, _ survey: LeaderLogState, _ known: CatalogTracker,
@@ -71,6 +73,7 @@ final class PartitionUploader {
         sweeps = SweepSchedule(
             firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
         gauges = UploadGauges(deletionLag)
+        services.pins.leaderStarted()
         uploads = UploadPlanner(cell, survey, services) { [weak self] hasFailed in
             if hasFailed { self?.sweeps.restart(now: services.nowMs) }
             wake()
@@ -79,6 +82,19 @@ final class PartitionUploader {
 
     /// The monotonic times at which a retry or a sweep becomes due.
     var deadlines: [Int64] { [retry.nextMs, uploads?.retry.nextMs ?? .min, sweeps.nextMs] }
+
+    /// The newest confirmed catalog, if all of its records belong to this leader's log.
+    var confirmedCatalog: Catalog? {
+        guard isCatalogLoaded, let found = known.found, found.isConfirmed, known.adopted == nil,
+            let catalog = found.catalog, !known.isUndone(catalog), !known.isWithheld
+        else { return nil }
+        let draft = known.draft(catalog, for: cell.locked { $0.log.lineage })
+        let isOutdated = survey.isBackup && draft.segments.contains { $0.fingerprint == nil }
+        return draft.cut == nil && draft.gap == nil && !isOutdated ? catalog : nil
+    }
+
+    /// The reason why the uploads or the catalogs keep failing; `nil` if they do not.
+    var persistentFailure: String? { retry.persistentFailure ?? uploads?.retry.persistentFailure }
 
     /// Starts the uploads and the step that a new survey calls for.
     func advance(_ survey: LeaderLogState) {
@@ -98,6 +114,7 @@ final class PartitionUploader {
             if !plan.draft.isChanged { uploads?.accept(plan) }
             uploads?.start(plan, for: writer, isBackup: survey.isBackup)
         }
+        pauseCleaner(while: uploads?.isReplacing == true)
         guard phase == .idle, services.nowMs >= retry.nextMs, step != nil else { return }
         phase = .busy
         services.catalogTasks.run { [self] release in
@@ -112,8 +129,20 @@ final class PartitionUploader {
     /// Ends the leader's work. Requests in flight are harmless.
     func stop() {
         phase = .stopped
+        pauseCleaner(while: false)
         uploads?.cancelAll()
         services.context.metrics.set(nil, of: cell.topicPartition)
+    }
+
+    /// Each pass of the cleaner restarts a replacement, so a slow one might never finish. The
+    /// cleaner does not wait for a store that fails.
+    private func pauseCleaner(while isReplacing: Bool) {
+        guard isReplacing || replacingSinceMs != nil else { return }
+        let since = replacingSinceMs ?? services.nowMs
+        replacingSinceMs = isReplacing ? since : nil
+        let isHealthy = mayWrite && retry.failures == 0 && uploads?.retry.failures == 0
+        let pauses = isReplacing && isHealthy && services.nowMs - since < PointRound.maxUploadMs
+        cell.locked { _ in cell.holds.pausesCleaner = pauses }
     }
 
     // MARK: Deciding
@@ -356,12 +385,16 @@ final class PartitionUploader {
         }
     }
 
-    private var evidence: DelayedDeletions.Evidence? {
-        writer?.latest.map { DelayedDeletions.Evidence(loader: known.loader, version: $0.version) }
+    /// Deletes objects that the writer's confirmed catalog does not name.
+    private func delete(_ segments: [RemoteSegment], and keys: [String]) {
+        guard let version = writer?.latest?.version else { return }
+        let objects = PinnedCatalogs.Obsolete(
+            segments: segments, keys: keys, lag: gauges.deletionLag,
+            evidence: .init(loader: known.loader, version: version))
+        services.pins.delete(objects, overridesPins: survey.config.tiering == nil)
     }
 
     private func delete(after commit: CatalogWriter.Commit, abandoned: Set<String>) {
-        guard let evidence else { return }
         // A damaged catalog must not direct a deletion to another partition.
         let name = cell.topicPartition
         let prefix = known.loader.layout.segmentsPrefix(topic: name.topic)
@@ -370,8 +403,7 @@ final class PartitionUploader {
         if let first = expired.first, survey.config.tiering != nil {
             services.report(.abandonedExpired(name, count: expired.count, firstKey: first.key))
         }
-        services.deletions.delete(dropped, lag: gauges.deletionLag, after: evidence)
-        services.deletions.delete(commit.superseded, after: evidence)
+        delete(dropped, and: commit.superseded)
     }
 
     private func sweep(then: @escaping StoreClient.Then<Void>) {
@@ -396,7 +428,7 @@ final class PartitionUploader {
         (keptSegments, hasOrphans) = (segments, false)
         let unused = orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) }
         let obsolete = unused.filter { !awaitsUpload($0) }
-        services.deletions.delete(obsolete, after: evidence)
+        delete([], and: obsolete)
         sweeps.swept(now: services.nowMs)
         if obsolete.count < unused.count { sweeps.restart(now: services.nowMs) }
     }

@@ -11,10 +11,12 @@ struct LeaderLogState: Sendable {
     let lineage: Lineage
     /// The closed segments that end above the log start offset.
     let closed: [ClosedSegment]
-    /// The end of the closed segments that are durable and below the last stable offset.
+    /// The end of the closed segments that are durable and below the last stable offset, or below
+    /// the high watermark while a recovery point waits.
     let stableEnd: Offset
-    /// The end of those whose `remote.copy.lag.ms` or `remote.copy.lag.bytes` has passed.
-    let dueEnd: Offset
+    /// The end of the durable, replicated segments whose `remote.copy.lag.ms` or
+    /// `remote.copy.lag.bytes` has passed.
+    let agedEnd: Offset
     let uploadedEnd: Offset?
     let cleaningCount: Int
     /// Whether the log start offset is durable here, and every in-sync follower has adopted it.
@@ -22,6 +24,8 @@ struct LeaderLogState: Sendable {
     /// The time in ms until the active segment must be rolled; `nil` if it need not be.
     let rollsInMs: Int64?
 
+    /// The end of the segments to upload.
+    var dueEnd: Offset { min(stableEnd, agedEnd) }
     /// The end of the closed segments.
     var closedEnd: Offset { closed.last?.offsets.upperBound ?? lineage.localStartOffset }
     /// Whether some records exist only in the store.
@@ -65,6 +69,8 @@ struct ReplicaSurvey: Sendable {
     let rolls: Bool
     /// Whether to apply local retention, because more segments are known to be uploaded.
     let trims: Bool
+    /// The offset through which a recovery point needs the log uploaded now, if any.
+    let pointEnd: Offset?
 
     /// Performs the survey. Blocks.
     func run() -> Report {
@@ -127,7 +133,8 @@ struct ReplicaSurvey: Sendable {
         let replica = cell.enter()
         defer { cell.leave() }
         guard replica.leaderEpoch == epoch else { return }
-        let ageMs = rolls ? .min : tiering.uploadIntervalMs
+        let isNeeded = rolls || replica.log.activeSegmentBaseOffset < pointEnd ?? .zero
+        let ageMs = isNeeded ? .min : tiering.uploadIntervalMs
         try replica.log.rollActiveSegment(olderThanMs: ageMs, now: nowMs)
     }
 
@@ -171,8 +178,11 @@ struct ReplicaSurvey: Sendable {
         let log = replica.log
         let start = log.logStartOffset
         let closed = log.closedSegments(endingAbove: start)
-        let lastStable = replica.visibleEnd(readCommitted: true)
-        let stable = closed.prefix { $0.isDurable && $0.offsets.upperBound <= lastStable }
+        let lastStable = replica.visibleEnd(readCommitted: pointEnd == nil)
+        let replicated = closed.prefix {
+            $0.isDurable && $0.offsets.upperBound <= replica.highWatermark
+        }
+        let stable = replicated.prefix { $0.offsets.upperBound <= lastStable }
         let adopted = max(.zero, replica.lowWatermark { replica.isInSync($0) })
         var rollsInMs: Int64?
         if let tiering = log.config.tiering, !tiering.isCopyDisabled,
@@ -182,23 +192,26 @@ struct ReplicaSurvey: Sendable {
         }
         return LeaderLogState(
             epoch: epoch, config: log.config, lineage: log.lineage, closed: closed,
-            stableEnd: stable.last?.offsets.upperBound ?? start, dueEnd: try dueEnd(log, stable),
+            stableEnd: stable.last?.offsets.upperBound ?? start,
+            agedEnd: try agedEnd(log, replicated),
             uploadedEnd: log.uploadedEnd, cleaningCount: log.cleaningCount,
             isStartSettled: min(durableStart, adopted) >= start, rollsInMs: rollsInMs)
     }
 
     /// Applies the copy lag (KIP-1241): a segment is due once either limit is reached.
-    private func dueEnd(
-        _ log: PartitionLog, _ stable: ArraySlice<ClosedSegment>
+    private func agedEnd(
+        _ log: PartitionLog, _ segments: ArraySlice<ClosedSegment>
     ) throws(LogError) -> Offset {
         var end = log.logStartOffset
         guard let tiering = log.config.tiering else { return end }
         let lagMs = tiering.copyLagMs == -1 ? tiering.localRetentionMs : tiering.copyLagMs
         let lagBytes =
             tiering.copyLagBytes == -1 ? tiering.localRetentionBytes : tiering.copyLagBytes
-        if lagMs == 0 || lagBytes == 0 { return stable.last?.offsets.upperBound ?? end }
+        if lagMs == 0 || lagBytes == 0 || pointEnd != nil {
+            return segments.last?.offsets.upperBound ?? end
+        }
         var newerBytes = log.sizeInBytes(endingAbove: end)
-        for segment in stable {
+        for segment in segments {
             newerBytes -= segment.size
             var isDue =
                 segment.offsets.upperBound <= log.uploadedEnd ?? .zero

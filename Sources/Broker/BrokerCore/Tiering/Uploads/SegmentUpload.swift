@@ -135,7 +135,9 @@ final class SegmentUpload {
         _ files: SegmentFiles, _ check: SegmentCheck, then: @escaping Done
     ) {
         guard !check.isFinished else {
-            return services.awaitQuota(bytes: local.size) { [self] in
+            let isStillWanted = { [self] in isWanted && isCurrent(files) }
+            return services.awaitQuota(bytes: local.size, while: isStillWanted) { [self] in
+                guard isStillWanted() else { return then(.outdated) }
                 if PlantedBug.tierTrustedAbsence.isPlanted { return write(files, then: then) }
                 writer.checkClaim { [self] result in
                     result.continuing(orFail: then) { write(files, then: then) }

@@ -39,6 +39,8 @@ final class TieredReplica {
     private var wasStartSettled = true
     /// The uploaded end when local retention was last applied.
     private var trimmedEnd: Offset?
+    /// The offset through which a recovery point is waiting for the uploads.
+    private var pointEnd: Offset?
 
     private var isRefreshing = false
     private var refreshDelayMs: Int64 = 0
@@ -109,7 +111,7 @@ final class TieredReplica {
             durability: context.view.settings.durability, nowMs: context.scheduler.wallMs,
             expiryMs: context.expiryMs(of: cell), expires: expires,
             rolls: uploader?.needsRoll == true,
-            trims: mode == .tiered && uploadedEnd != trimmedEnd)
+            trims: mode == .tiered && uploadedEnd != trimmedEnd, pointEnd: pointEnd)
         trimmedEnd = uploadedEnd
         context.scheduler.inBackground({ survey.run() }, then: { [self] in surveyed($0) })
     }
@@ -134,6 +136,7 @@ final class TieredReplica {
         case .success(.leader(let survey)):
             let offsets = [survey.lineage.logStartOffset, survey.dueEnd, survey.closedEnd]
             if offsets != lastOffsets { (lastOffsets, delayMs) = (offsets, quick) }
+            if let pointEnd, survey.dueEnd < pointEnd { delayMs = quick }
             wasStartSettled = survey.isStartSettled
             deadlines = lead(survey)
             if known.isWithheld, services.ownership.token != nil { deadlines.append(follow()) }
@@ -199,4 +202,37 @@ final class TieredReplica {
         }
         return due
     }
+}
+
+/// The uploads for a recovery point.
+extension TieredReplica {
+    /// Rolls and uploads the records below `end`, despite open transactions and the copy lag.
+    func upload(through end: Offset, afterMs delay: Int64) {
+        guard pointEnd != end else { return }
+        pointEnd = end
+        wake(afterMs: delay)
+    }
+
+    /// Ends the effect of `upload(through:afterMs:)`.
+    func resumeSchedule() { pointEnd = nil }
+
+    /// Returns the size of the segments with records below `end` that are not known to be uploaded.
+    func bytesToUpload(through end: Offset) -> Int64 {
+        cell.locked { replica in
+            let log = replica.log
+            let start = max(log.uploadedEnd ?? .zero, log.localStartOffset)
+            let closed = log.closedSegments(endingAbove: start)
+            let needed = closed.prefix { $0.offsets.lowerBound < end }.reduce(0) { $0 + $1.size }
+            let isRolled = log.activeSegmentBaseOffset >= end
+            return Int64(isRolled ? needed : log.sizeInBytes(endingAbove: start))
+        }
+    }
+
+    /// Returns `PartitionUploader.confirmedCatalog` if this replica leads in `epoch`.
+    func confirmedCatalog(in epoch: LeaderEpoch) -> Catalog? {
+        uploader?.epoch == epoch ? uploader?.confirmedCatalog : nil
+    }
+
+    /// The reason why the uploads keep failing; `nil` if they do not.
+    var persistentFailure: String? { surveyRetry.persistentFailure ?? uploader?.persistentFailure }
 }

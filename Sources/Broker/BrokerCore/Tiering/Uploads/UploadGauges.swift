@@ -36,7 +36,7 @@ struct UploadGauges {
         state.copyLagSegments = waiting.count
         state.copyLagBytes = waiting.reduce(0) { $0 + $1.size }
         while let first = due.first, first.end <= uploaded { due.removeFirst() }
-        if survey.dueEnd > due.last?.end ?? uploaded { due.append((survey.dueEnd, nowMs)) }
+        if survey.agedEnd > due.last?.end ?? uploaded { due.append((survey.agedEnd, nowMs)) }
         state.copyDueSinceMs = due.first?.sinceMs
         return state
     }

@@ -51,6 +51,9 @@ final class UploadPlanner {
     /// The keys of the objects that are being uploaded or waiting for a catalog.
     var objectKeys: Set<String> { Set(uploads.values.flatMap(\.objectKeys)) }
 
+    /// Whether the whole backup is about to be replaced.
+    var isReplacing: Bool { replacement != nil }
+
     /// Adds the finished uploads to a draft, and cancels those that the log no longer needs.
     func plan(_ draft: CatalogDraft, _ survey: LeaderLogState) -> Plan {
         let segments = survey.closed.filter { $0.offsets.upperBound > draft.logStartOffset }

@@ -14,6 +14,7 @@ final class UploadServices {
     let context: TieringContext
     let ownership: StoreOwnership
     let deletions: DelayedDeletions
+    let pins: PinnedCatalogs
     /// Limits listings and the reads and writes of catalogs.
     let catalogTasks = WorkSlots { _ in UploadServices.maxCatalogTasks }
     /// Limits the segments that are being uploaded.
@@ -26,6 +27,7 @@ final class UploadServices {
     init(_ context: TieringContext, ownership: StoreOwnership) {
         (self.context, self.ownership) = (context, ownership)
         deletions = DelayedDeletions(context, ownership: ownership)
+        pins = PinnedCatalogs(context, ownership: ownership, deletions: deletions)
         intervalMs = context.number(.remoteLogManagerTaskIntervalMs)
         let seconds =
             context.number(.remoteLogManagerCopyQuotaWindowNum)
@@ -52,8 +54,13 @@ final class UploadServices {
             generation: generation, epoch: epoch, brokerEpoch: brokerEpoch, session: lastSession)
     }
 
-    /// Calls `then` once `remote.log.manager.copy.max.bytes.per.second` admits another segment.
-    func awaitQuota(bytes: Int, waitedMs: Int64 = 0, then: @escaping () -> Void) {
+    /// Calls `then` once `remote.log.manager.copy.max.bytes.per.second` admits another segment,
+    /// or without using the quota once `isWanted` returns false.
+    func awaitQuota(
+        bytes: Int, waitedMs: Int64 = 0, while isWanted: @escaping () -> Bool,
+        then: @escaping () -> Void
+    ) {
+        guard isWanted() else { return then() }
         let limit = context.number(.remoteLogManagerCopyMaxBytesPerSecond)
         let rate = limit == .max ? nil : limit
         let wallMs = context.scheduler.wallMs
@@ -61,7 +68,7 @@ final class UploadServices {
         if let pause = quota.pauseMs(rate: rate, now: now) {
             let delay = min(pause, Self.maxQuotaPauseMs)
             context.scheduler.after(ms: delay) { [self] in
-                awaitQuota(bytes: bytes, waitedMs: waitedMs + delay, then: then)
+                awaitQuota(bytes: bytes, waitedMs: waitedMs + delay, while: isWanted, then: then)
             }
             return
         }
@@ -127,6 +134,11 @@ struct RetryState {
     private(set) var problem: String?
     /// The earliest time of the next attempt, in monotonic ms.
     private(set) var nextMs = Int64.min
+
+    /// The reason for the failures, once there are too many to be transient.
+    var persistentFailure: String? {
+        failures >= 3 ? problem ?? "the remote store is unavailable" : nil
+    }
 
     /// Records a failed attempt.
     mutating func failed(_ error: StoreError, _ partition: TopicPartition, _ all: UploadServices) {

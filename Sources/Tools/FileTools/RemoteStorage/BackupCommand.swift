@@ -1,0 +1,88 @@
+import KafkaWire
+import MartletClient
+import TierQueries
+import TierStatus
+import ToolSupport
+
+/// `martlet remote-storage backup`: requests a recovery point, and waits for it.
+enum BackupCommand {
+    static let verb = Verb(
+        name: "backup",
+        summary: "Upload everything now, and wait until a recovery point covers it.",
+        options: ClientOptions.specs + [
+            .value(
+                "--timeout-ms", label: "ms", help: "How long to wait without any progress.",
+                default: "600000")
+        ])
+
+    private static let pollMs = 200
+    /// How long all brokers may deny being the coordinator, as they can while it changes, in ms.
+    private static let handoverMs = 3000
+
+    /// Returns once a point covers all that was acknowledged before the call.
+    static func run(_ options: ParsedOptions, _ console: Console) throws {
+        _ = try options.required("--bootstrap-server")
+        let timeoutMs = Int(try options.integer("--timeout-ms") ?? Int32.zero)
+        let cluster = try AdminSession(options, id: RemoteStorageTool.name)
+        defer { cluster.close() }
+        let id = "\(UInt64.random(in: 0 ... .max))"
+        var deadline = Deadline(milliseconds: timeoutMs)
+        var (printed, last) = ("", RecoveryPointStatus())
+        while true {
+            let status = try request(id, cluster)
+            if status.isBackedUp { break }
+            if status.pendingPartitions > 0, status.pendingBytes < last.pendingBytes {
+                deadline = Deadline(milliseconds: timeoutMs)
+            }
+            let line = progress(status)
+            if line != printed {
+                console.print(line)
+                console.flush()
+            }
+            (printed, last) = (line, status)
+            guard !deadline.hasPassed else {
+                throw Failure(
+                    "The backup has made no progress for \(timeoutMs) ms"
+                        + (status.problem.map { ": \($0)." } ?? "."),
+                    remedy: "Run martlet doctor, or raise --timeout-ms.")
+            }
+            Clocks.pause(milliseconds: pollMs)
+        }
+        console.print("Backed up: a recovery point covers all topics that are uploaded.")
+    }
+
+    private static func progress(_ status: RecoveryPointStatus) -> String {
+        guard status.pendingPartitions > 0 else {
+            return status.problem.map { "Waiting: \($0)." } ?? "Taking a recovery point."
+        }
+        return "Uploading: \(status.pendingBytes) bytes left; partitions: "
+            + "\(status.pendingPartitions)."
+    }
+
+    /// Sends the request to the brokers in order of id, until it reaches the coordinator.
+    private static func request(_ id: String, _ cluster: AdminSession) throws -> RecoveryPointStatus
+    {
+        let deadline = Deadline(milliseconds: handoverMs)
+        repeat {
+            let nodes = try cluster.call { try await $0.describeCluster().nodes }
+            var unreachable = RecoveryPointStatus()
+            for broker in nodes.map(\.id).sorted() {
+                let keys = [RecoveryPointStatus.backupKey, id]
+                switch try cluster.call({ await $0.statusEntries(keys, at: broker) }) {
+                case .success(let entries):
+                    if let status = entries.first.flatMap(RecoveryPointStatus.init) {
+                        return status
+                    }
+                case .failure(let error):
+                    if case .broker(.clusterAuthorizationFailed, _) = error { throw error }
+                    unreachable.problem = "broker \(broker): \(error)"
+                }
+            }
+            if unreachable.problem != nil { return unreachable }
+            Clocks.pause(milliseconds: pollMs)
+        } while !deadline.hasPassed
+        throw Failure(
+            "No broker of this cluster takes recovery points.",
+            remedy: "Run this release with martlet.remote.storage on all nodes.")
+    }
+}
