@@ -147,7 +147,7 @@ class Faults:
         logged = [(node, node.output.stat().st_size) for node in nodes]
         for node in nodes:
             node.faults.fill_disk(free=MIN_FREE_BYTES * 3 // 4)
-        wait_for(lambda: all(b"disk-full" in node.output.read_bytes()[size:] for node, size in logged),
+        wait_for(lambda: all(b"the disk is full" in node.output.read_bytes()[size:] for node, size in logged),
                  "report of the full disk", UP_SECONDS)
         if len(nodes) == 1:
             self.await_writes()
