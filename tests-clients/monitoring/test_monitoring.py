@@ -275,6 +275,24 @@ def test_a_healthy_node_reports_zero_for_each_self_healing_alert(watched):
         assert name.endswith("_seconds") or not any(map(float, values)), name
 
 
+@pytest.mark.prometheus
+def test_each_self_healing_alert_fires_only_for_the_affected_node(tmp_path):
+    rules = (MONITORING / "alerts.yml").read_text().split("name: martlet-self-healing")[1]
+    tests = [
+        {"interval": "1m",
+         "input_series": [{"series": f'{metric}{{instance="{node}"}}', "values": values}
+                          for node, values in (("healthy", "0x90"), ("affected", "0+20x90"))],
+         "promql_expr_test": [{
+             "expr": f'count by (instance) (ALERTS{{alertname="{alert}", alertstate="firing"}})',
+             "eval_time": "90m", "exp_samples": [{"labels": '{instance="affected"}', "value": 1}]}]}
+        for alert, metric in re.findall(r"alert: (\w+)\s+expr: .*?(martlet_\w+)", rules)]
+    assert len(tests) == rules.count("- alert:")
+    path = tmp_path / "tests.json"
+    path.write_text(json.dumps({"rule_files": [str(MONITORING / "alerts.yml")], "tests": tests}))
+    done = subprocess.run([promtool(), "test", "rules", path], check=False, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def expressions():
     dashboard = json.loads((MONITORING / "dashboard.json").read_text())
     for panel in dashboard["panels"]:
