@@ -177,7 +177,7 @@ extension PartitionLog {
             try log.append(testBatch([TestRecord(nil, String(repeating: "v", count: size))]))
         }
         #expect(try log.findings { try log.append(testBatch([TestRecord("k", "v")])) } == [])
-        try flip(log.active.path(.log), at: 800_000, files)
+        try flip(log.active.path(.log), at: 600_000, files)
         #expect(try log.findings() == [.records(from: Offset(2))])
     }
 

@@ -5,7 +5,7 @@ import KafkaWire
 /// cached copy would hide damage, and reading old data would evict the data that consumers need.
 final class UncachedReader {
     /// The size of one read, in bytes. A sync may have to wait for it.
-    static let chunkBytes = 256 << 10
+    static let chunkBytes = 64 << 10
     /// The maximum size of a message in format 0 or 1, whose checksum needs it in memory at once.
     static let maxLegacyBytes = 128 << 20
     private static let alignment = 4096

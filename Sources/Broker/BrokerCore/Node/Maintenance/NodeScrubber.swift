@@ -55,7 +55,7 @@ package final class NodeScrubber {
         return max(retry, scheduleMs(view, now))
     }
 
-    /// Does one unit of work, which reads about 256 KiB. Blocks on the disk.
+    /// Does one unit of work, which reads about 64 KiB. Blocks on the disk.
     package func step(
         _ view: BrokerView, now: ClockReading, onController: ControllerAccess
     ) -> NodeMaintenance.Outcome {
