@@ -80,14 +80,19 @@ extension GroupConfigs {
         let parts = key.split(separator: ".", maxSplits: 1)
         guard parts.count == 2 else { return nil }
         let subject = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
-        let low = broker.value(named: "group.\(parts[0]).min.\(subject)")?.number
-        let high = broker.value(named: "group.\(parts[0]).max.\(subject)")?.number
+        let (minKey, maxKey) = (
+            "group.\(parts[0]).min.\(subject)", "group.\(parts[0]).max.\(subject)"
+        )
+        let (low, high) = (broker.value(named: minKey)?.number, broker.value(named: maxKey)?.number)
         if number >= low ?? number, number <= high ?? number { return nil }
-        return switch (low, high) {
-        case (let low?, let high?): "\(name) must be in the range \(low) to \(high) inclusive."
-        case (let low?, nil): "\(name) must be greater than or equal to \(low)"
-        case (nil, let high): "\(name) must be less than or equal to \(high ?? number)"
-        }
+        let rule =
+            switch (low, high) {
+            case (let low?, let high?): "in the range \(low) to \(high) inclusive"
+            case (let low?, nil): "greater than or equal to \(low)"
+            case (nil, let high): "less than or equal to \(high ?? number)"
+            }
+        return "\(name) must be \(rule). The broker config "
+            + "\(number < low ?? number ? minKey : maxKey) excludes \(number)."
     }
 
     private static func textProblem(

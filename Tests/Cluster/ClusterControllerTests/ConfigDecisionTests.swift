@@ -139,16 +139,24 @@ import Testing
         ),
         (
             .init(.group, "g"), [("consumer.session.timeout.ms", 0, "1")], .invalidConfig,
-            "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive."
+            "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive. "
+                + "The broker config group.consumer.min.session.timeout.ms excludes 1."
         ),
         (.init(.group, "g"), [("consumer.session.timeout.ms", 0, "x")], .invalidConfig, nil),
         (
             .init(.group, "g"), [("streams.task.offset.interval.ms", 0, "1")], .invalidConfig,
-            "streams.task.offset.interval.ms must be greater than or equal to 15000"
+            "streams.task.offset.interval.ms must be greater than or equal to 15000. "
+                + "The broker config group.streams.min.task.offset.interval.ms excludes 1."
         ),
         (
             .init(.group, "g"), [("streams.num.standby.replicas", 0, "3")], .invalidConfig,
-            "streams.num.standby.replicas must be less than or equal to 2"
+            "streams.num.standby.replicas must be less than or equal to 2. "
+                + "The broker config group.streams.max.standby.replicas excludes 3."
+        ),
+        (
+            .init(.group, "g"), [("share.delivery.count.limit", 0, "11")], .invalidConfig,
+            "share.delivery.count.limit must be in the range 2 to 10 inclusive. "
+                + "The broker config group.share.max.delivery.count.limit excludes 11."
         ),
         (.init(.clientMetrics, ""), [], .invalidRequest, "Subscription name can't be empty"),
         (
