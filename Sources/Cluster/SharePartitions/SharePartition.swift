@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KafkaWire
-import ShareStatus
+public import ShareStatus
 
 /// The delivery state of one group on one partition, held by the partition's leader (KIP-932).
 ///
@@ -24,12 +24,13 @@ public struct SharePartition {
     public var isMemoryShort = false
 
     private(set) var window: RecordWindow
-    private var writes: StateWrites
+    private var writes = StateWrites()
     private var shares = MemberShares()
     /// The next batch, if the group's fixed delay has not passed for it.
-    private(set) var undueBatch: (maxTimestamp: Int64, dueMs: Int64)?
-    /// The end of the last batch with a future timestamp, and the wall time of its first read.
-    private var futureBatch: (endOffset: Int64, readAtMs: Int64)?
+    private(set) var undueBatch: (batch: IndexedBatch, dueMs: Int64)?
+    private(set) var arrivals = ArrivalTimes()
+    /// The offset after the last record for which a new load would derive a longer delay.
+    private var shortenedDelaysEnd: Int64 = 0
     /// The number of unfinished offsets that the log start offset has passed.
     private(set) var expiredCount: Int64 = 0
     /// The number of records written to the dead-letter topic.
@@ -66,8 +67,11 @@ public struct SharePartition {
         }
         self.window = window
         batches = BatchIndex(startOffset: window.startOffset)
-        writes = StateWrites(storedRanges: stored.count)
-        writes.recount(window)
+        if let budget,
+            stored.count(where: { $0.offsets.upperBound > window.startOffset }) > budget.used
+        {
+            writes.joinStretches(of: window)
+        }
     }
 
     /// The first unfinished offset.
@@ -79,10 +83,20 @@ public struct SharePartition {
     /// The approximate memory use in bytes.
     public var memoryBytes: Int { window.memoryBytes + batches.memoryBytes }
 
-    /// Whether discarding the share-partition would lose no lock, backoff, write or dead letter.
+    /// Whether discarding the share-partition would lose no lock, write or dead letter, and restart
+    /// no wait. A load also restarts the waits that have already ended.
     public var isIdle: Bool {
         shares.count == 0 && writes.isIdle && window.lockedCount == 0 && !hasDeadLetters
-            && (settings.backoffMs == 0 || window.runs.total(.waiting) == 0)
+            && (settings.backoffMs == 0 || window.runs.deliveredCount == 0)
+            && shortenedDelaysEnd <= window.startOffset
+    }
+
+    /// The limit on the stored state; `nil` if Kafka's window bounds it. That takes a while after
+    /// the extensions are disabled.
+    var budget: RangeBudget? {
+        let budget = RangeBudget(window.runs, limit: settings.maxStoredRanges)
+        let isNeeded = settings.countsOnlyLocks || window.runs.gapCount > settings.maxRecordLocks
+        return isNeeded ? budget : nil
     }
 
     // MARK: Configs, time and the log start
@@ -95,8 +109,16 @@ public struct SharePartition {
             batches = BatchIndex(startOffset: window.startOffset)
             undueBatch = nil
         }
+        if settings.countsOnlyLocks, budget == nil { writes.joinStretches(of: window) }
         self.settings = settings
         revision += 1
+    }
+
+    /// Records the end of the readable log, so that the fixed delays of all batches with future
+    /// timestamps run concurrently.
+    public mutating func noteLogEnd(_ offset: Int64, now: ClockReading) {
+        guard settings.delayMs > 0, offset > startOffset else { return }
+        arrivals.note(startOffset..<offset, delayMs: settings.delayMs, nowMs: now.monotonicMs)
     }
 
     /// The monotonic time in ms of the next call of `advance` or `takeWrite`; `Int64.max` for none.
@@ -167,6 +189,7 @@ public struct SharePartition {
         shares.remove(member)
         revision += 1
         guard releasing else { return false }
+        window.forgetSkips(heldBy: member)
         let held = window.offsets(heldBy: member)
         for offsets in held { revokeLocks(offsets, nowMs: now.monotonicMs) }
         return !held.isEmpty
@@ -189,7 +212,7 @@ public struct SharePartition {
         if tracked >= settings.lookAheadRecords { return .lookAhead }
         // Each share-partition may track as much as in Kafka, so that none stops the others.
         if isMemoryShort, tracked >= settings.maxRecordLocks { return .memory }
-        return writes.isAtRangeLimit && readOffset >= window.endOffset && tracked > 0
+        return budget?.isExhausted == true && readOffset >= window.endOffset && tracked > 0
             ? .storedRanges : nil
     }
 
@@ -202,10 +225,13 @@ public struct SharePartition {
         _ batch: IndexedBatch, records: [InspectedRecord]?, now: ClockReading
     ) -> Bool {
         if settings.delayMs > 0, records?.isEmpty != true {
-            let from = delayStart(of: batch, now)
+            let from = arrivals.writeTime(of: batch, now: now)
+            if from < batch.maxTimestamp {
+                shortenedDelaysEnd = max(shortenedDelaysEnd, batch.offsets.upperBound)
+            }
             let dueMs = now.dueMs(forWall: from.saturatingSum(settings.delayMs))
             guard dueMs == 0 else {
-                undueBatch = (batch.maxTimestamp, dueMs)
+                undueBatch = (batch, dueMs)
                 return false
             }
         }
@@ -216,7 +242,7 @@ public struct SharePartition {
         if next < batch.offsets.lowerBound {
             // When the log is read again, members may hold records whose batch has been compacted
             // away. They are finished too, because a release would make them ready without a batch.
-            window.finish(next..<batch.offsets.lowerBound, in: .deliverable, nowMs: now.monotonicMs)
+            skip(next..<batch.offsets.lowerBound, in: .deliverable, now)
             next = batch.offsets.lowerBound
         }
         var open = next..<next
@@ -239,17 +265,6 @@ public struct SharePartition {
         return true
     }
 
-    /// Returns the wall time in ms from which a batch's fixed delay counts. A future timestamp is
-    /// replaced with the time of the first read, so that it cannot stop the partition for long.
-    private mutating func delayStart(of batch: IndexedBatch, _ now: ClockReading) -> Int64 {
-        if let known = futureBatch, known.endOffset == batch.offsets.upperBound {
-            return known.readAtMs
-        }
-        guard batch.maxTimestamp > now.wallMs else { return batch.maxTimestamp }
-        futureBatch = (batch.offsets.upperBound, now.wallMs)
-        return now.wallMs
-    }
-
     /// Finishes available records whose batches compaction has removed since they were read.
     public mutating func dropCompacted(_ offsets: Range<Int64>, now: ClockReading) {
         skip(offsets, now)
@@ -257,8 +272,16 @@ public struct SharePartition {
         revision += 1
     }
 
-    private mutating func skip(_ offsets: Range<Int64>, _ now: ClockReading) {
-        if !offsets.isEmpty { window.finish(offsets, in: .available, nowMs: now.monotonicMs) }
+    private mutating func skip(
+        _ offsets: Range<Int64>, in states: RecordRun.States = .available, _ now: ClockReading
+    ) {
+        guard !offsets.isEmpty else { return }
+        let before = budget?.used
+        window.finish(offsets, in: states, nowMs: now.monotonicMs)
+        // The stored state must shrink with the budget that accounts for it.
+        if let before, let budget, budget.used < before {
+            writes.joinStretches(of: window, in: offsets)
+        }
     }
 
     // MARK: Acquiring
@@ -290,10 +313,10 @@ public struct SharePartition {
     /// Returns the records that `request` would acquire from the batches that have been read.
     public func select(_ request: AcquireRequest) -> Selection {
         var limits = Selector.Limits(target: min(request.maxRecords, freeLocks))
+        limits.budget = budget
         limits.maximum = shares.maxRecordsPerFetch(maxLocks: settings.maxRecordLocks)
         if settings.countsOnlyLocks {
             limits.maximum = min(limits.maximum, freeLocks)
-            limits.avoidsNewRanges = writes.isAtRangeLimit
         } else if freeLocks <= 0 {
             limits.target = min(request.maxRecords, window.endOffset - firstReadyOffset)
             limits.endOffset = window.endOffset
@@ -364,7 +387,7 @@ public struct SharePartition {
     /// Returns the next write for the share coordinator, unless one is in flight or none is due.
     /// The owner must report its result with `writeFinished`.
     public mutating func takeWrite(now: ClockReading) -> StateWrite? {
-        writes.take(window, joinsFinished: settings.countsOnlyLocks, nowMs: now.monotonicMs)
+        writes.take(window, joinsFinished: budget != nil, nowMs: now.monotonicMs)
     }
 
     /// Applies the result of the write in flight. After a failure, acknowledged records are
@@ -388,8 +411,37 @@ public struct SharePartition {
                 }
             }
         }
-        writes.recount(window)
         revision += 1
+    }
+
+    // MARK: Operators
+
+    /// Applies an operator's command to one record. Returns whether its result is that of the next
+    /// write that `takeWrite` returns; otherwise it has succeeded.
+    ///
+    /// - Throws: INVALID_RECORD_STATE with the reason why the command does not apply.
+    public mutating func perform(
+        _ command: RecordCommand, at offset: Int64, logEndOffset: Int64
+    ) throws(ShareError) -> Bool {
+        if let problem = problem(with: command, at: offset, logEndOffset: logEndOffset) {
+            throw ShareError(.invalidRecordState, "The record at offset \(offset) \(problem).")
+        }
+        revision += 1
+        guard command == .skip else {
+            window.update(offset..<offset + 1, in: .only(.waiting)) { $0.makeAvailable(from: 0) }
+            shortenedDelaysEnd = max(shortenedDelaysEnd, offset + 1)
+            return false
+        }
+        let run = window.runs.run(atOrAfter: offset)
+        if run.state == .acquired { window.noteSkip(of: offset, heldBy: run.holder) }
+        window.update(offset..<offset + 1, in: .all) {
+            $0.state = .finishing
+            $0.deliveryCount = max(1, $0.deliveryCount)
+            writes.add(
+                StoredRange($0.offsets, .archived, deliveryCount: $0.deliveryCount),
+                isAcknowledgement: false)
+        }
+        return true
     }
 
     // MARK: Dead letters

@@ -53,12 +53,17 @@ public struct ShareSettings: Equatable, Sendable {
     public var lookAheadRecords: Int64 = 50_000
     /// `martlet.share.fairness.enable`
     public var isFair = false
+    /// The limit of the `RangeBudget`.
+    var maxStoredRanges = RangeBudget.maxRanges
 
     /// Creates the default settings.
     public init() {}
 
     /// Reads a group's configs. Values outside the broker's bounds are clamped.
-    public init(group: some ConfigValues, broker: some ConfigValues) {
+    ///
+    /// - Parameter stateTopic: the configs that are set on `__share_group_state`.
+    public init(group: some ConfigValues, broker: some ConfigValues, stateTopic: some ConfigValues)
+    {
         func bounded(_ key: BoundedGroupKey) -> Int64 {
             let value = group.numberIfSet(key.group) ?? broker.number(key.broker)
             return min(max(value, broker.number(key.min)), broker.number(key.max))
@@ -83,6 +88,9 @@ public struct ShareSettings: Equatable, Sendable {
         maxHeaderDelayMs = group.numberIfSet(.martletShareDelayMaxMs) ?? maxHeaderDelayMs
         lookAheadRecords = group.numberIfSet(.martletShareLookAheadRecords) ?? lookAheadRecords
         isFair = group.flagIfSet(.martletShareFairnessEnable) == true
+        if let bytes = stateTopic.numberIfSet(.maxMessageBytes) {
+            maxStoredRanges = min(maxStoredRanges, bytes / RangeBudget.bytesPerRange)
+        }
     }
 
     private static func offsetReset(_ text: String) -> OffsetReset {

@@ -19,11 +19,14 @@ extension SharePartition {
         let available = max(
             0, unfinished - status.inFlight - status.deadLettersPending - runs.total(.finishing))
         let unread = max(0, logEndOffset - readOffset)
-        status.waiting = min(
-            available, runs.total(.waiting) + status.blockedByKey + (mayReadAhead ? 0 : unread))
+        let withheld = withheldCount(below: mayReadAhead ? logEndOffset : batches.endOffset)
+        let limited = withheld + (mayReadAhead ? 0 : unread)
+        status.waiting = min(available, runs.total(.waiting) + status.blockedByKey + limited)
         status.ready = available - status.waiting
         if freeLocks <= 0, status.ready > 0, !mayAcquire(below: logEndOffset) {
             status.limit = .recordLocks
+        } else if withheld > 0 {
+            status.limit = .storedRanges
         } else if unread > 0 {
             status.limit = readAheadLimit
         }
@@ -31,7 +34,8 @@ extension SharePartition {
         let oldest = runs.first
         let batch = batches.batch(containing: oldest.start)
         status.oldestDeliveryCount = Int64(oldest.deliveryCount)
-        if let timestamp = batch?.maxTimestamp ?? undueBatch?.maxTimestamp, timestamp >= 0 {
+        if let known = batch ?? undueBatch?.batch, known.maxTimestamp >= 0 {
+            let timestamp = arrivals.writeTime(of: known, now: now)
             status.oldestAgeMs = max(0, now.wallMs.saturatingDifference(timestamp))
         }
         status.oldestState =
@@ -41,5 +45,19 @@ extension SharePartition {
             case .acquired, .acknowledging, .finishing, .finished: .acquired
             case .archiving: .deadLetter
             }
+    }
+
+    /// Counts the ready records below `end` that the range budget keeps from being delivered.
+    private func withheldCount(below end: Int64) -> Int64 {
+        guard let budget, budget.isExhausted else { return 0 }
+        var count: Int64 = 0
+        window.runs.visit(.only(.ready)) { run in
+            guard run.start < end else { return false }
+            if budget.allowance(for: run, in: window.runs) == 0 {
+                count += min(run.end, end) - run.start
+            }
+            return true
+        }
+        return count
     }
 }

@@ -45,7 +45,7 @@ public struct SharePartitionStatus: Equatable, Sendable {
     public var inFlight: Int64 = 0
     /// The number of records that can be delivered without waiting for a time or a key.
     public var ready: Int64 = 0
-    /// The number of records that wait for a backoff, a delay, a key or the look-ahead.
+    /// The number of records that wait for a backoff, a delay, a key or a limit.
     public var waiting: Int64 = 0
     /// The part of `waiting` that waits for an earlier record with the same key.
     public var blockedByKey: Int64 = 0

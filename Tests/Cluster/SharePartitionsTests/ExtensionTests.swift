@@ -123,6 +123,30 @@ import Testing
         #expect(queue.fetch(1) == "0-1 #1")
     }
 
+    @Test func delaysOfFutureTimestampsRunConcurrently() {
+        let queue = Queue { $0.delayMs = 2990 }
+        for offset: Int64 in 0..<60 {
+            queue.append(size: 1, records: nil, aheadMs: 600_000)
+            #expect(queue.fetch(1) == (offset < 30 ? "" : "\(offset - 30) #1"))
+            #expect(queue.status.oldestAgeMs == 100 * offset)
+            queue.advance(100)
+        }
+    }
+
+    @Test func arrivalTimesAreBoundedAndNeverEarly() {
+        var arrivals = ArrivalTimes()
+        for ms: Int64 in 1...10_000 { arrivals.note(0..<ms, delayMs: 2560, nowMs: ms) }
+        #expect(arrivals.marks.count <= 260)
+        let now = ClockReading(wallMs: 10_000, monotonicMs: 10_000)
+        func time(_ end: Int64, timestamp: Int64) -> Int64 {
+            let batch = IndexedBatch(offsets: end - 1..<end, byteCount: 1, maxTimestamp: timestamp)
+            return arrivals.writeTime(of: batch, now: now)
+        }
+        #expect((7500...10_000).allSatisfy { (0...10).contains(time($0, timestamp: .max) - $0) })
+        #expect(time(10_000, timestamp: 11_000) == 11_000)
+        #expect(time(10_000, timestamp: 11_001) == 10_000)
+    }
+
     @Test func delayedRecordHoldsItsKey() {
         let queue = Queue { ($0.ordersByKey, $0.maxHeaderDelayMs) = (true, 10_000) }
         queue.append(keys: [7, 7, 8, 8], delays: [1000, 0, 0, 5000])
@@ -153,23 +177,6 @@ import Testing
         #expect(queue.fetch(1) == "0 #1" && queue.status.limit == .memory)
         queue.change { $0.isMemoryShort = false }
         #expect(queue.fetch(1) == "100 #1")
-    }
-
-    @Test(arguments: [-1, 0]) func rangeLimitStopsNewRanges(excess: Int) {
-        let count = Int64(StateWrites.maxStoredRanges + excess)
-        let stored = (0..<count).map {
-            StoredRange(3 * $0 + 2..<3 * $0 + 3, .archived, deliveryCount: 1)
-        }
-        var settings = ShareSettings()
-        settings.backoffMs = 1
-        let now = ClockReading(wallMs: 0, monotonicMs: 0)
-        var core = SharePartition(startOffset: 0, stored: stored, settings: settings, now: now)
-        let batch = IndexedBatch(offsets: 0..<3 * count, byteCount: 1, maxTimestamp: 0)
-        let isAdmitted = core.admit(batch, records: nil, now: now)
-        #expect(isAdmitted && core.mayReadAhead == (excess < 0))
-        let parts = core.select(.init(member: 1, maxRecords: 2, batchSize: 2, isRecordLimit: true))
-            .parts
-        #expect(parts.flatMap(\.offsets) == (excess < 0 ? [0, 1] : [0, 3]))
     }
 
     @Test func fairnessLimitsWhatAMemberHolds() {

@@ -49,6 +49,7 @@ final class Queue {
         log.append(
             (IndexedBatch(offsets: offsets, byteCount: 100, maxTimestamp: timestamp), records))
         logEnd = offsets.upperBound
+        core.noteLogEnd(logEnd, now: now)
     }
 
     /// Leaves a gap in the log, as compaction does.
@@ -68,6 +69,7 @@ final class Queue {
         now.wallMs += ms
         now.monotonicNs += ms * 1_000_000
         core.advance(now: now, logStartOffset: logStart)
+        core.noteLogEnd(logEnd, now: now)
         write()
     }
 
@@ -141,6 +143,16 @@ final class Queue {
     func disconnect(_ member: ShareMemberID) {
         core.leave(member, releasing: true, now: now)
         write()
+    }
+
+    /// Applies an operator's command. Returns the error message, or an empty string.
+    @discardableResult
+    func perform(_ command: RecordCommand, _ offset: Int64) -> String {
+        do { _ = try core.perform(command, at: offset, logEndOffset: logEnd) } catch {
+            return error.message ?? error.code.name
+        }
+        write()
+        return ""
     }
 
     func change(_ body: (inout SharePartition) -> Void) {

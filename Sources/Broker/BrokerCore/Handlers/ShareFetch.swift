@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
 import SharePartitions
+import ShareStatus
 
 extension API {
     static let shareFetch = API(
@@ -132,6 +133,9 @@ private struct ShareFetchHandler {
         do throws(ShareError) {
             let caller = try ShareCaller(
                 group: request.groupID, member: request.memberID, context, on: loop)
+            if request.shareSessionEpoch == 0, request.memberID == RecordCommand.memberID {
+                return try PendingRecordCommand(named, from: caller).start()
+            }
             let member = try caller.registry.withSessions { sessions throws(ShareError) in
                 try sessions.acknowledge(caller.key, epoch: request.shareSessionEpoch)
             }

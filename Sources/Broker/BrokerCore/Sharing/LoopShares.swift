@@ -35,7 +35,8 @@ struct LoopShares {
         if let known = settings[group] { return known }
         let read = ShareSettings(
             group: view.image.configs[ConfigResource(.group, group)],
-            broker: view.controller.brokerConfigs)
+            broker: view.controller.brokerConfigs,
+            stateTopic: view.image.configs[.topic(TopicName.shareGroupState)])
         settings[group] = read
         return read
     }

@@ -212,7 +212,11 @@ final class ShareLeader {
     func join(_ member: ShareMemberID) {
         guard case .active = phase else { return }
         core.join(member)
-        guard stored.mayBeOutdated else { return }
+        verifyIfOutdated()
+    }
+
+    private func verifyIfOutdated() {
+        guard case .active = phase, stored.mayBeOutdated else { return }
         stored.mayBeOutdated = false
         phase = .verifying
         effects.append(.verifyState(stored, isAwaited: true))
@@ -237,6 +241,16 @@ final class ShareLeader {
 
     /// Registers a request for the result of the next write, in the event that made its change.
     func awaitWrite(_ acknowledger: Acknowledger) { acknowledgers.queued.append(acknowledger) }
+
+    /// Applies an operator's command. Returns whether it is final only after the next write, or
+    /// `nil` if it must be repeated because the stored state is being read.
+    func perform(_ command: RecordCommand, at offset: Int64) throws(ShareError) -> Bool? {
+        verifyIfOutdated()
+        if case .unloaded(let error?) = phase { throw error }
+        guard case .active = phase else { return nil }
+        if core.memberCount == 0 { stored.mayBeOutdated = true }
+        return try core.perform(command, at: offset, logEndOffset: position.end)
+    }
 
     // MARK: The stored state
 
@@ -324,7 +338,9 @@ final class ShareLeader {
         else { return unload(nil) }
         if next.end != position.end { logRevision += 1 }
         position = next
-        if isLoaded { core.advance(now: now, logStartOffset: next.start) }
+        guard isLoaded else { return }
+        core.advance(now: now, logStartOffset: next.start)
+        core.noteLogEnd(next.end, now: now)
     }
 
     /// Returns the event's effects, followed by those for the work that has become due.

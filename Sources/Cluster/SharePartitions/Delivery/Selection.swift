@@ -60,9 +60,8 @@ struct Selector {
         var maximum = Int64.max
         /// The offset from which no record is selected.
         var endOffset = Int64.max
-        /// Whether a first delivery must directly follow a finished record, so that finishing it
-        /// adds no range to the stored state.
-        var avoidsNewRanges = false
+        /// The limit on first deliveries, if any.
+        var budget: RangeBudget?
     }
 
     private let request: AcquireRequest
@@ -80,17 +79,19 @@ struct Selector {
         var selector = Selector(
             request: request, limits: limits, deliveryCountLimit: deliveryCountLimit)
         let end = min(limits.endOffset, batches.endOffset)
+        var budget = limits.budget
         runs.visit(.only(.ready)) { run in
             var run = run
             if run.start >= end || run.cohort != selector.cohort.first?.cohort {
                 guard selector.takeCohort() else { return false }
             }
             let isCut = run.end > end
-            if run.start < end {
-                run.end = min(run.end, end)
+            run.end = min(end, run.start + (budget?.allowance(for: run, in: runs) ?? run.count))
+            if run.start < run.end {
+                budget?.spend(on: run)
                 if run.cohort != 0 {
                     selector.cohort.append(run)
-                } else if !selector.takeNew(run, runs, batches) {
+                } else if !selector.takeNew(run, batches) {
                     return false
                 }
             }
@@ -113,14 +114,7 @@ struct Selector {
     // MARK: First deliveries
 
     /// Selects records that have never been in flight. Returns whether to continue.
-    private mutating func takeNew(_ run: RecordRun, _ runs: RunTable, _ batches: BatchIndex) -> Bool
-    {
-        if limits.avoidsNewRanges {
-            if runs.end(before: run.start) != run.start {
-                add(run.start..<run.start + 1, 1, cohortEnd: run.start + 1)
-            }
-            return wantsMore
-        }
+    private mutating func takeNew(_ run: RecordRun, _ batches: BatchIndex) -> Bool {
         var (end, cohortEnd) = (run.end, run.end)
         let wanted = limits.target - selection.count
         if run.count > wanted, let batch = batches.batch(containing: run.start + wanted - 1) {

@@ -48,10 +48,6 @@ struct StateWrites {
         let isAcknowledgement: Bool
     }
 
-    /// The number of stored ranges at which a share-partition stops reading ahead. The records that
-    /// are already tracked can add as many again, and those in flight 10,000 more. At 20 bytes each
-    /// that is below the 1 MiB that a snapshot may have.
-    static let maxStoredRanges = 15_000
     /// The pause after a failed write, in ms.
     static let retryBackoffMs: Int64 = 200
 
@@ -59,18 +55,11 @@ struct StateWrites {
     private var inFlight: [Change]?
     private var isStartOutdated = false
     private var pausedUntilMs = Int64.min
-    /// An upper bound on the number of stored ranges.
-    private var storedRanges: Int
-
-    init(storedRanges: Int) { self.storedRanges = storedRanges }
 
     private var hasQueued: Bool { isStartOutdated || !queued.isEmpty }
 
     /// Whether all changes are committed.
     var isIdle: Bool { inFlight == nil && !hasQueued }
-
-    /// Whether the stored state has reached `maxStoredRanges`.
-    var isAtRangeLimit: Bool { storedRanges >= Self.maxStoredRanges }
 
     /// The monotonic time in ms at which a paused write can start.
     var retryMs: Int64? { inFlight == nil && hasQueued ? pausedUntilMs : nil }
@@ -78,6 +67,19 @@ struct StateWrites {
     /// Queues a change.
     mutating func add(_ range: StoredRange, isAcknowledgement: Bool) {
         queued.append(Change(range: range, isAcknowledgement: isAcknowledgement))
+    }
+
+    /// Queues changes that store each finished stretch that overlaps `offsets` as one range.
+    mutating func joinStretches(of window: RecordWindow, in offsets: Range<Int64> = 0..<Int64.max) {
+        var next = max(offsets.lowerBound, window.startOffset)
+        while next < min(offsets.upperBound, window.endOffset) {
+            let run = window.runs.run(atOrAfter: next)
+            if run.start > next {
+                // The range is empty because it finishes no record; `take` widens it.
+                add(StoredRange(next..<next, .archived, deliveryCount: 0), isAcknowledgement: false)
+            }
+            next = run.end
+        }
     }
 
     /// Requests a write because the start offset has passed offsets that no member acknowledged.
@@ -99,7 +101,7 @@ struct StateWrites {
             range.offsets = range.offsets.clamped(to: start..<Int64.max)
             if range.state.isFinished {
                 write.finishedCount += Int64(range.offsets.count)
-                if joinsFinished { range = widened(range, in: window) }
+                if joinsFinished || range.offsets.isEmpty { range = widened(range, in: window) }
             }
             if let last = write.ranges.last, last.state == range.state,
                 last.deliveryCount == range.deliveryCount,
@@ -114,7 +116,6 @@ struct StateWrites {
         inFlight = queued
         queued = []
         isStartOutdated = false
-        storedRanges += write.ranges.count
         return write
     }
 
@@ -135,10 +136,5 @@ struct StateWrites {
         queued += changes.filter { !$0.isAcknowledgement }
         if changes.isEmpty { isStartOutdated = true }
         return changes.filter(\.isAcknowledgement)
-    }
-
-    /// Replaces the upper bound on the stored ranges with their number, if it reaches the limit.
-    mutating func recount(_ window: RecordWindow) {
-        if isAtRangeLimit { storedRanges = window.countStoredRanges() }
     }
 }

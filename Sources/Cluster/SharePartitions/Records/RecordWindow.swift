@@ -13,6 +13,9 @@ struct RecordWindow {
     /// The highest delivery count of any record so far.
     private(set) var highestDeliveryCount: Int16 = 1
     private var lastCohort: UInt32 = 0
+    /// The holders of records that an operator has skipped. They may still acknowledge them,
+    /// because a rejection would fail their other acknowledgements too.
+    private var skippedLocks: [Int64: ShareMemberID] = [:]
     /// An empty array whose storage `finish` reuses.
     private var spareOffsets: [Int64] = []
 
@@ -132,23 +135,20 @@ struct RecordWindow {
         var next = offsets.lowerBound
         while next < offsets.upperBound {
             let run = runs.run(atOrAfter: next)
-            guard run.start <= next, run.state == .acquired, run.holder == member else {
-                return false
-            }
-            next = run.end
+            let isHeld = run.start <= next && run.state == .acquired && run.holder == member
+            guard isHeld || skippedLocks[next] == member else { return false }
+            next = isHeld ? run.end : next + 1
         }
         return true
     }
 
-    /// Counts the ranges that the stored state needs if adjacent finished records share one.
-    func countStoredRanges() -> Int {
-        var (count, end) = (0, startOffset)
-        runs.visit(.all) {
-            if $0.start > end { count += 1 }
-            if $0.deliveryCount > 0 { count += 1 }
-            end = $0.end
-            return true
-        }
-        return count
+    /// Records that an operator has skipped a record that `member` holds.
+    mutating func noteSkip(of offset: Int64, heldBy member: ShareMemberID) {
+        skippedLocks[offset] = member
+    }
+
+    /// Forgets the skipped records of a member whose session has ended.
+    mutating func forgetSkips(heldBy member: ShareMemberID) {
+        if !skippedLocks.isEmpty { skippedLocks = skippedLocks.filter { $0.value != member } }
     }
 }

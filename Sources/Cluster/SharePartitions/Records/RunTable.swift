@@ -109,6 +109,10 @@ struct RunTable {
     private var totals = SIMD8<Int64>()
     /// The number of runs.
     private(set) var count = 1
+    /// The number of stretches of finished offsets between the runs.
+    private(set) var gapCount: Int64 = 0
+    /// The number of offsets that have been delivered at least once.
+    private(set) var deliveredCount: Int64 = 0
     /// A lower bound on the next time at which a run's timer is due; `Int64.max` for none.
     private(set) var earliestMs = Int64.max
 
@@ -150,6 +154,13 @@ struct RunTable {
         return block > 0 ? blocks[block - 1].end : nil
     }
 
+    /// Returns how many of the two offsets next to `offsets` are unfinished.
+    func unfinishedNeighbours(of offsets: Range<Int64>) -> Int64 {
+        let (low, high) = (offsets.lowerBound, offsets.upperBound)
+        return (end(before: low) == low ? 1 : 0)
+            + (high == .max || run(atOrAfter: high).start <= high ? 1 : 0)
+    }
+
     /// Calls `body` with the runs in `states`, in offset order, until it returns `false`.
     func visit(_ states: RecordRun.States, _ body: (RecordRun) -> Bool) {
         for index in blocks.indices where blocks[index].states & states.bits != 0 {
@@ -175,7 +186,13 @@ struct RunTable {
             next = piece.end
             guard states.contains(piece.state) else { continue }
             totals[Int(piece.state.rawValue)] -= piece.count
+            if piece.deliveryCount > 0 { deliveredCount -= piece.count }
             change(&piece)
+            if piece.state == .finished {
+                gapCount += unfinishedNeighbours(of: piece.offsets) - 1
+            } else if piece.deliveryCount > 0 {
+                deliveredCount += piece.count
+            }
             totals[Int(piece.state.rawValue)] += piece.count
             if piece.hasTimer { earliestMs = min(earliestMs, piece.timeMs) }
             count -= blocks[block].runs.count
