@@ -50,14 +50,24 @@ extension ClusterSnapshot {
                     effect: status.limit == nil
                         ? "later records with the same key are not delivered until it is finished"
                         : "no further records of the partition are delivered until it is finished",
-                    remedy: status.oldestState == .delayed
-                        ? "raise the limit, or move long delays to a topic of their own"
-                        : "inspect the record, and fix its consumer or let it reject the record",
+                    remedy: Self.remedy(for: status, in: group.id),
                     command: "martlet console-consumer --topic \(id.topic) --partition "
                         + "\(id.partition) --offset \(status.startOffset) --max-messages 1 "
                         + "--formatter-property print.key=true \(connection)")
             }
         }
+    }
+
+    private static func remedy(for status: SharePartitionStatus, in group: String) -> String {
+        // No config raises the limit of stored ranges.
+        let advice =
+            status.oldestState != .delayed
+            ? "inspect the record, and fix its consumer or let it reject the record"
+            : (status.limit == .storedRanges ? "add partitions" : "raise the limit")
+                + ", or move long delays to a topic of their own"
+        return "\(advice); martlet share-groups --group \(Formatting.quoted(group)) --skip-record "
+            + "\(status.topic):\(status.partition):\(status.startOffset) skips the record"
+            + (status.oldestState == .acquired ? "" : ", and --retry-record ends its wait")
     }
 
     /// Returns whether a partition's oldest record holds up others, and has failed or is old.

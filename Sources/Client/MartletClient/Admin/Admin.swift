@@ -77,6 +77,9 @@ public final class Admin: Sendable {
 
     var timeoutMs: Int32 { settings.network.requestTimeout.wholeMilliseconds }
 
+    /// The connection settings, for other clients of the same cluster and user.
+    package var network: NetworkSettings { settings.network }
+
     /// Sends a raw request, for APIs that have no dedicated method. The caller must check the error
     /// codes in the response.
     ///

@@ -1,7 +1,9 @@
 // The state of a share group's records.
 
-import { h, fill, sentence } from './dom.js';
-import { get } from './api.js';
+import { h, fill, button, field, sentence } from './dom.js';
+import { get, post } from './api.js';
+import { change } from './change.js';
+import { command } from './commands.js';
 import { list } from './list.js';
 import { at } from './router.js';
 import { count, counted, duration } from './format.js';
@@ -123,12 +125,95 @@ const columns = [
     { title: 'Oldest record', number: true, rank: 3, cell: (row) => duration(row.age) },
 ];
 
+const recordCommands = {
+    retry: {
+        action: 'Retry now',
+        effect: 'Ends the retry backoff or the header delay of one record.',
+        done: 'The record is due now.',
+    },
+    skip: {
+        action: 'Skip record',
+        effect: 'Finishes one record. It is not delivered again, and no dead letter is written.',
+        done: 'The record was skipped.',
+    },
+};
+
+/**
+ * Opens the dialog that retries or skips a record.
+ * @param {'retry' | 'skip'} verb
+ * @param {string} group
+ * @param {Row | undefined} row the partition whose oldest unfinished record is proposed
+ * @param {() => unknown} then
+ */
+function changeRecord(verb, group, row, then) {
+    const { action, effect, done } = recordCommands[verb];
+    const topic = h('input', { required: true, value: row?.topic, autocomplete: 'off' });
+    const [partition, offset] = [row?.partition, row?.start].map((value) =>
+        h('input', { type: 'number', min: 0, required: true, value }),
+    );
+    const record = () => `${topic.value}:${partition.value}:${offset.value}`;
+    change({
+        title: `${action} in ${group}`,
+        action,
+        isDangerous: verb === 'skip',
+        done,
+        then,
+        fields: [
+            h('p', null, effect),
+            field('Topic', topic),
+            h('div', { class: 'fields' }, field('Partition', partition), field('Offset', offset)),
+        ],
+        command: () => command('share-groups', '--group', group, `--${verb}-record`, record()),
+        submit: () =>
+            post(['groups', group, verb], {
+                topic: topic.value,
+                partition: Number(partition.value),
+                offset: Number(offset.value),
+            }),
+    });
+}
+
+/**
+ * Opens the dialog that redrives dead letters.
+ * @param {string} group
+ * @param {(report: string) => unknown} then
+ */
+function redrive(group, then) {
+    change({
+        title: `Redrive the dead letters of ${group}`,
+        action: 'Redrive',
+        fields: [
+            h(
+                'p',
+                null,
+                'Produces the original of each dead letter that has not been redriven yet to its ' +
+                    'partition again. Every group that reads the topic receives these records.',
+            ),
+        ],
+        command: () => command('share-groups', '--group', group, '--redrive', '--execute'),
+        async submit() {
+            const { redriven, warnings, isComplete } = await post(['groups', group, 'redrive']);
+            const rest = isComplete ? [] : ['More remain: redrive again to continue.'];
+            return [`Redrove ${counted(redriven, 'dead letter')}.`, ...warnings, ...rest].join(' ');
+        },
+        then,
+    });
+}
+
 /**
  * The queue of a share group: totals, blocking records, and a row for each partition.
  * @param {import('./layout.js').Page} page
  */
 export function queue(page) {
     const totals = h('div', { class: 'queue' });
+    const report = h('p', { role: 'status' });
+    const redriving = button(
+        'Redrive dead letters',
+        () => redrive(page.name, (text) => fill(report, text)),
+        { disabled: true },
+    );
+    /** @type {Row | undefined} */
+    let proposed;
     const table = list(page, {
         name: 'partitions',
         find: 'Search topics',
@@ -140,6 +225,9 @@ export function queue(page) {
          */
         async load(query, signal) {
             const response = await get(['groups', page.name, 'queue'], query, signal);
+            proposed =
+                response.blocked[0] ?? response.rows.find((/** @type {Row} */ row) => row.lag);
+            redriving.disabled = !response.deadLetters?.topic;
             // Keeping unchanged content keeps the keyboard focus.
             const next = h('div', { class: 'queue' }, summary(response));
             if (!next.isEqualNode(totals)) fill(totals, [...next.childNodes]);
@@ -148,5 +236,13 @@ export function queue(page) {
         columns,
         empty: () => h('p', null, 'The group has not been assigned any partitions yet.'),
     });
-    return h('div', { class: 'listing' }, totals, table.element);
+    const actions = h(
+        'div',
+        { class: 'actions' },
+        button('Retry a record', () => changeRecord('retry', page.name, proposed, table.refresh)),
+        button('Skip a record', () => changeRecord('skip', page.name, proposed, table.refresh)),
+        redriving,
+    );
+    const header = h('div', { class: 'queue' }, totals, actions, report);
+    return h('div', { class: 'listing' }, header, table.element);
 }

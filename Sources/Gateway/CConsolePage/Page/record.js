@@ -191,6 +191,18 @@ function details(topic, record, form) {
     );
 }
 
+/** Returns a link to the original of a dead letter, or false for any other record. */
+function originalLink({ headers }) {
+    const [topic, partition, offset] = ['topic', 'partition', 'offset'].map((name) => {
+        const value = headers.findLast(({ key }) => key === `__dlq.errors.${name}`)?.value;
+        return (value && textOf(value)) ?? '';
+    });
+    return (
+        /^[\w.-]+:\d+:\d+$/.test(`${topic}:${partition}:${offset}`) &&
+        h('a', { href: at('topics', topic, 'records', partition, offset) }, 'Original record')
+    );
+}
+
 function parts(topic, record, form, actions) {
     return [
         h(
@@ -210,6 +222,7 @@ function parts(topic, record, form, actions) {
                 },
                 'Link to this record',
             ),
+            originalLink(record),
             actions,
         ),
         part(topic, 'Key', record.key, form.as),

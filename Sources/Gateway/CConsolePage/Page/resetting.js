@@ -67,6 +67,8 @@ class OffsetReset {
                         { class: 'badge warn' },
                         `The group has ${counted(members, 'member')}: stop them first.`,
                     ),
+                this.#group.type === 'Share' &&
+                    h('p', null, 'Finished records from the new offset on are delivered again.'),
                 h(
                     'datalist',
                     { id: 'reset-topics' },

@@ -4,10 +4,12 @@ import KafkaText
 import MartletClient
 import ShareStatus
 
-/// The route for the state of a share group's records.
+/// The routes that show and change the state of a share group's records.
 extension ConsoleAPI {
     /// The maximum number of blocked partitions that a response describes.
     private static let maxBlockages = 10
+    /// The time after which a redrive request responds, even if dead letters remain.
+    private static let maxRedriveTime = Duration.seconds(15)
 
     /// A partition of a share group.
     private struct QueueRow {
@@ -30,6 +32,28 @@ extension ConsoleAPI {
 
     func addQueueRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "groups/:group/queue") { try await queue($0) }
+        api.json(.post, "groups/:group/skip") { try await perform(.skip, $0) }
+        api.json(.post, "groups/:group/retry") { try await perform(.retry, $0) }
+        api.json(.post, "groups/:group/redrive") { try await redrive($0) }
+    }
+
+    private func perform(_ command: RecordCommand, _ call: ConsoleCall) async throws -> JSONValue {
+        let id = TopicPartition(
+            topic: try call.body.text("topic"), partition: try call.body.number("partition"))
+        try await admin.perform(
+            command, group: call.name("group"), partition: id,
+            offset: try call.body.number("offset"))
+        return .object([:])
+    }
+
+    private func redrive(_ call: ConsoleCall) async throws -> JSONValue {
+        let outcome = try await DeadLetterRedrive.run(
+            group: call.name("group"), admin, executes: true, until: .now + Self.maxRedriveTime)
+        await snapshots.forget()
+        return .object([
+            "redriven": .integer(outcome.redriven), "isComplete": .boolean(outcome.isComplete),
+            "warnings": .array(outcome.warnings.map { .string($0) }),
+        ])
     }
 
     private func queue(_ call: ConsoleCall) async throws -> JSONValue {
@@ -69,13 +93,11 @@ extension ConsoleAPI {
     /// number of its records, which is null if the topic is missing or hidden. Returns null if the
     /// user may not describe the group's configs.
     private func deadLetters(of group: String) async throws -> JSONValue {
-        let key = "errors.deadletterqueue.topic.name"
-        let resource = ConfigResource.group(group)
-        let result = try await admin.describeConfigs([resource], names: [key])[resource]
-        if case .failure(let error)? = result, error.kafkaError == .groupAuthorizationFailed {
+        let name: String
+        do throws(ClientError) { name = try await admin.deadLetterTopic(of: group) ?? "" } catch {
+            guard error.kafkaError == .groupAuthorizationFailed else { throw error }
             return .null
         }
-        let name = try result?.get().first { $0.name == key }?.value ?? ""
         let topic =
             name.isEmpty ? nil : try await snapshots.current().topics.first { $0.name == name }
         return .object(["topic": .string(name), "records": .integer(topic?.records)])

@@ -1,3 +1,4 @@
+import BlockingAdmin
 import ConsoleCore
 import Hummingbird
 import KafkaText

@@ -1,3 +1,4 @@
+import BlockingAdmin
 import Foundation
 import KafkaText
 import KafkaWire

@@ -27,6 +27,11 @@ struct OffsetReset {
                     let commits = offsets.mapValues { CommittedOffset($0) }
                     return try cluster.call { try await $0.alterGroupOffsets(group, commits) }
                 }
+        /// Returns warnings about the effects of setting a group's offsets.
+        var warnings:
+            @Sendable (AdminSession, String, [TopicPartition: Offset]) throws -> [String] = {
+                _, _, _ in []
+            }
 
         static let consumers = Kind(
             topic: "--topic", allTopics: "--all-topics",
@@ -190,6 +195,7 @@ struct OffsetReset {
             }
         try planner.check(partitions)
         guard let offsets = try planner.offsets(for: partitions, scenario) else { return nil }
+        for text in try kind.warnings(cluster, group, offsets) { console.error("WARN \(text)") }
         if executes {
             _ = try kind.commit(cluster, group, offsets).unwrapped { "Partition \($0)" }
         }

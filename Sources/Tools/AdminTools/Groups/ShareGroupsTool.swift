@@ -9,7 +9,7 @@ enum ShareGroupsTool: Tool {
     static let summary = "List, describe and delete share groups; reset and delete their offsets."
 
     static let options: [OptionSpec] =
-        GroupOptions.leading + [
+        GroupOptions.leading + QueueCommand.options + [
             GroupOptions.group, GroupOptions.allGroups,
             .value(
                 "--topic", label: "topic[:p1,p2]",
@@ -22,9 +22,14 @@ enum ShareGroupsTool: Tool {
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
-        let action = try options.exactlyOne(of: GroupOptions.actions, "Command")
+        let action = try options.exactlyOne(
+            of: GroupOptions.actions + QueueCommand.actions, "Command")
         _ = try options.required("--bootstrap-server")
         try check(options, action)
+        if QueueCommand.actions.contains(action) {
+            let command = try QueueCommand(action, options)
+            return try GroupCommand.share.run(options) { try command.run(options, $0, console) }
+        }
         let reset = action == "--reset-offsets" ? try OffsetReset(options, console, .shares) : nil
         return try GroupCommand.share.run(options) { cluster in
             if action == "--list" { return try list(options, cluster, console) }
@@ -43,8 +48,11 @@ enum ShareGroupsTool: Tool {
     }
 
     private static func check(_ options: ParsedOptions, _ action: String) throws(Failure) {
+        let common = GroupOptions.allowedActions.map { option, actions in
+            (option, option == "--group" ? actions + QueueCommand.actions : actions)
+        }
         let allowed =
-            GroupOptions.allowedActions + [
+            common + [
                 ("--all-groups", ["--list", "--describe", "--delete"]),
                 ("--topic", ["--reset-offsets", "--delete-offsets"]),
                 ("--all-topics", ["--reset-offsets"]),
@@ -59,18 +67,16 @@ enum ShareGroupsTool: Tool {
             guard options.value("--state") == nil else {
                 throw .usage("Option --describe does not take a value for --state.")
             }
-        case "--reset-offsets", "--delete-offsets":
+        case "--list": break
+        default:
             guard options.values("--group").count == 1 else {
                 throw .usage("Option \(action) takes one --group.")
             }
-            guard action == "--reset-offsets" else {
-                _ = try options.required("--topic")
-                return
-            }
+            if action == "--delete-offsets" { _ = try options.required("--topic") }
+            guard action == "--reset-offsets" else { return }
             _ = try options.exactlyOne(of: ["--execute", "--dry-run"], "Option \(action)")
             _ = try options.exactlyOne(
                 of: ["--all-topics", "--from-file", "--topic"], "Option \(action)")
-        default: break
         }
     }
 
@@ -153,10 +159,30 @@ extension OffsetReset.Kind {
         },
         commit: { cluster, group, offsets in
             try cluster.call { try await $0.alterShareGroupOffsets(group, offsets) }
-        })
+        },
+        warnings: { try $0.repeatedRecords(of: $1, resetTo: $2) })
 }
 
 extension AdminSession {
+    /// Returns a warning for each partition in which a forward reset discards acknowledgements.
+    fileprivate func repeatedRecords(
+        of group: String, resetTo targets: [TopicPartition: Offset]
+    ) throws -> [String] {
+        let ids = targets.keys.sorted()
+        // With the ends read first, records that are appended meanwhile do not count as finished.
+        let ends = try offsets(.latest, of: ids)
+        let stored = try call { try await $0.listShareGroupOffsets(group, ids) }
+        return ids.compactMap { id in
+            guard let start = stored[id]?.start.rawValue, let lag = stored[id]?.lag,
+                let end = ends[id]?.rawValue, let target = targets[id]?.rawValue, target > start
+            else { return nil }
+            let count = min(end - start - lag, end - target)
+            guard count > 0 else { return nil }
+            return "The reset delivers up to \(Formatting.count(count, "finished record")) of "
+                + "\(id) again. To skip a single record, use --skip-record instead."
+        }
+    }
+
     fileprivate func listShareGroups(_ states: [String] = []) throws -> [GroupListing] {
         try call { try await $0.listGroups(states: states, types: [GroupType.share.rawValue]) }
             .filter { $0.groupType == .share }

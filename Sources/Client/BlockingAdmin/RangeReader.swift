@@ -1,15 +1,18 @@
 import MartletClient
 
 /// Reads offset ranges from many partitions concurrently.
-struct RangeReader {
-    let consumer: Consumer
+package struct RangeReader {
+    private let consumer: Consumer
+
+    /// Creates a reader that replaces the consumer's assignment with each read.
+    package init(consumer: Consumer) { self.consumer = consumer }
 
     /// Reads the records whose offsets are in the ranges.
     ///
     /// - Parameter take: receives each record, in offset order per partition. Returning `false`
     ///   stops reading that partition.
     /// - Throws: `timedOut` if reading is not finished by `deadline`; any other consumer error.
-    func read(
+    package func read(
         _ ranges: [TopicPartition: Range<Int64>], until deadline: ContinuousClock.Instant,
         _ take: (ConsumerRecord) -> Bool
     ) async throws(ClientError) {
