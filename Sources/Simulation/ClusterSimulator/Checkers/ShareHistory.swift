@@ -1,5 +1,6 @@
 import KafkaRecords
 import KafkaWire
+import ShareStatus
 
 /// One delivery of a record to a share worker, and what became of it. Times are virtual, in ns.
 ///
@@ -56,6 +57,18 @@ struct ShareHistory {
     var deliveries: [Int64: [ShareDelivery]] = [:]
     /// The delivery count in the dead letter of each offset that has one.
     var deadLetters: [Int64: Int16] = [:]
+    /// The command that an operator has sent for each record with a long delay.
+    var commands: [Int64: RecordCommand] = [:]
+
+    /// Returns the first record that is neither delivered, nor delayed beyond the run, nor reported
+    /// as blocked. A report counts if a long delay holds the partition at a limit.
+    func unexplainedOffset(in log: [Record], _ status: SharePartitionStatus?) -> Int64? {
+        if let status, status.limit != nil, status.ready == 0, status.waitsLong(in: log) {
+            return nil
+        }
+        return log.filter { !$0.hasLongDelay }.map(\.offset.rawValue)
+            .first { deliveries[$0] == nil && deadLetters[$0] == nil }
+    }
 
     /// Returns the violations, given the committed records of the final log.
     func check(_ log: [Record]) -> [String] {
@@ -116,6 +129,10 @@ struct ShareHistory {
 
     /// Checks that the record was accepted, rejected or dead-lettered for a reason.
     private func endProblem(_ offset: Int64) -> String? {
+        if commands[offset] == .skip {
+            return deliveries[offset] == nil && deadLetters[offset] == nil
+                ? nil : "was delivered although an operator had skipped it"
+        }
         let verdicts = deliveries[offset, default: []].compactMap(\.verdict?.type)
         if let count = deadLetters[offset] {
             return verdicts.contains(.reject) || count >= plan.deliveryLimit
@@ -127,6 +144,7 @@ struct ShareHistory {
     }
 
     private func delayProblem(_ record: Record) -> String? {
+        guard commands[record.offset.rawValue] == nil else { return nil }
         let header = record.header(SharePlan.deliverAtHeader).flatMap { Int64($0) } ?? 0
         let due = max(
             record.timestamp + plan.delayMs, min(header, record.timestamp + plan.headerDelayMs))
@@ -150,7 +168,20 @@ struct ShareHistory {
     }
 }
 
+extension SharePartitionStatus {
+    /// Returns whether the oldest unfinished record waits and has a long delay.
+    func waitsLong(in log: [Record]) -> Bool {
+        (oldestState == .delayed || oldestState == .backoff)
+            && log.contains { $0.offset.rawValue == startOffset && $0.hasLongDelay }
+    }
+}
+
 extension Record {
+    /// Whether the record is due only after the end of the run.
+    fileprivate var hasLongDelay: Bool {
+        header(SharePlan.deliverAtHeader) == "\(timestamp + SharePlan.longDelayMs)"
+    }
+
     /// Returns the value of the last header with this name, as text.
     func header(_ name: String) -> String? {
         headers.last { $0.key == name }?.value.map {

@@ -2,6 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
+import ShareStatus
 
 /// Runs a share group whose workers are killed and replaced, with plain and transactional
 /// producers. At the end, its lag must reach 0 and its deliveries must obey `ShareHistory`.
@@ -10,6 +11,7 @@ final class ShareScenario: Scenario {
     private let plan: SharePlan
     private let admin: AdminWorkload
     private let client: SimulatedClient
+    private let shareOperator: ShareOperator
     private let transactions: TransactionScenario?
     private let keys: [PartitionKey]
     private var producers: [JobWorkload] = []
@@ -17,6 +19,7 @@ final class ShareScenario: Scenario {
     private var started = 0
     private var histories: [PartitionKey: ShareHistory] = [:]
     private var logs: [PartitionKey: [Record]] = [:]
+    private var statuses: [PartitionKey: SharePartitionStatus] = [:]
     private var isDone = false
 
     /// The time within which the group must finish once all records are written, in ns.
@@ -27,6 +30,7 @@ final class ShareScenario: Scenario {
         self.plan = plan
         admin = AdminWorkload(world)
         client = SimulatedClient(world, "share-admin")
+        shareOperator = ShareOperator(world)
         let count = world.options.partitions
         var keys = (0..<count).map { PartitionKey(topic: SharePlan.topic, partition: $0) }
         transactions = world.options.transactionalProducers > 0 ? TransactionScenario(world) : nil
@@ -69,6 +73,7 @@ final class ShareScenario: Scenario {
     }
 
     private func begin() {
+        if plan.storedRanges > 0 { shareOperator.limitRanges(to: plan.storedRanges) }
         producers = keys.filter { $0.topic == SharePlan.topic }.map { JobWorkload(world, plan, $0) }
         for producer in producers { producer.start() }
         for _ in 0..<plan.workers { addWorker() }
@@ -128,7 +133,14 @@ final class ShareScenario: Scenario {
                 world.scheduler.after(400_000_000) { [self] in awaitGroup(until: deadline) }
             }
             let hasLag = lags != keys.map { _ in 0 }
-            guard isLate || !hasLag else { return retry() }
+            guard isLate || !hasLag else {
+                guard plan.storedRanges > 0 else { return retry() }
+                return readDeadLetters { [self] in
+                    for key in keys { unblock(key) }
+                    client.forgetRoutes()
+                    world.scheduler.after(200_000_000) { [self] in readLogs(until: deadline) }
+                }
+            }
             readDeadLetters { [self] in
                 let violations = keys.flatMap { key in
                     (histories[key]?.check(logs[key] ?? []) ?? []).map { "\(key): \($0)" }
@@ -138,11 +150,36 @@ final class ShareScenario: Scenario {
                         readLogs(until: deadline)
                     }
                 }
-                if hasLag { world.violation("the share group still has the lags \(lags ?? [])") }
+                if hasLag { reportStall(lags: lags ?? []) }
                 for violation in violations.prefix(3) { world.violation(violation) }
                 isDone = true
             }
         }
+    }
+
+    /// Skips or retries a partition's oldest record if it has a long delay. That happens only once
+    /// every ready record is delivered or reported as blocked, so a silent stall never ends.
+    private func unblock(_ key: PartitionKey) {
+        let log = logs[key] ?? []
+        shareOperator.status(of: key) { [self] status in
+            statuses[key] = status
+            guard let status, status.waitsLong(in: log),
+                histories[key]?.unexplainedOffset(in: log, status) == nil
+            else { return }
+            let command: RecordCommand = status.startOffset.isMultiple(of: 2) ? .skip : .retry
+            histories[key]?.commands[status.startOffset] = command
+            shareOperator.send(command, for: status.startOffset, of: key)
+        }
+    }
+
+    private func reportStall(lags: [Int64]) {
+        for key in keys {
+            guard let offset = histories[key]?.unexplainedOffset(in: logs[key] ?? [], statuses[key])
+            else { continue }
+            world.violation(
+                "\(key): offset \(offset) is ready, but neither delivered nor reported as blocked")
+        }
+        world.violation("the share group still has the lags \(lags)")
     }
 
     private func readDeadLetters(then: @escaping () -> Void) {

@@ -32,14 +32,16 @@ final class JobWorkload {
         var builder = RecordBatchBuilder(.init())
         for _ in 0..<world.draw(1...5) {
             number += 1
-            let due = "\(world.wallMs + world.draw(0...2000))"
+            // A record with a long delay has no key, so that only a limit lets it hold up others.
+            let waitsLong = plan.storedRanges > 0 && world.chance(30)
+            let due = "\(world.wallMs + (waitsLong ? SharePlan.longDelayMs : world.draw(0...2000)))"
             let header = RecordHeader(
                 key: SharePlan.deliverAtHeader, value: Array(due.utf8))
             builder.append(
                 timestamp: world.wallMs,
-                key: world.chance(10) ? nil : [UInt8(world.draw(1...plan.keys))],
+                key: waitsLong || world.chance(10) ? nil : [UInt8(world.draw(1...plan.keys))],
                 value: RecordID(producer: UInt16(key.partition), number: number).bytes(padding: 0),
-                headers: world.chance(25) ? [header] : [])
+                headers: waitsLong || world.chance(25) ? [header] : [])
         }
         do throws(CompressionError) {
             return try builder.finish()

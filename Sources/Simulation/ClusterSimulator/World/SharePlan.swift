@@ -14,6 +14,9 @@ struct SharePlan: Sendable {
     var delayMs: Int64 = 0
     var headerDelayMs: Int64 = 0
     var isFair = false
+    /// If not 0, some records are due only after the run, and the stored state has room for this
+    /// many ranges.
+    var storedRanges = 0
     /// The percentage of records that workers release instead of finishing them.
     var releasePercent: Int64 = 10
     /// The configs of the share coordinator.
@@ -27,6 +30,8 @@ struct SharePlan: Sendable {
     static let deadLetterTopic = "dlq.jobs"
     static let lockMs: Int64 = 1000
     static let maxBackoffMs: Int64 = 800
+    /// The header delay of the records that wait until an operator skips or retries them.
+    static let longDelayMs: Int64 = 3_600_000
     static let deliverAtHeader = "martlet.deliver.at"
 
     init() {}
@@ -51,6 +56,8 @@ struct SharePlan: Sendable {
         delayMs = drawn(0, 0, 300)
         headerDelayMs = drawn(0, 1500)
         isFair = drawn(false, false, true)
+        if headerDelayMs > 0 { storedRanges = drawn(0, 0, 2, 5) }
+        if storedRanges > 0 { headerDelayMs = Self.longDelayMs }
     }
 
     /// Whether delivery depends on the nodes' wall clocks.
@@ -99,7 +106,7 @@ struct SharePlan: Sendable {
             + (hasDeadLetters ? ", dead letters" : "") + (ordersByKey ? ", key order" : "")
             + (isFair ? ", fair" : "") + ", backoff \(backoffMs) ms, delay \(delayMs) ms, "
             + "header delay \(headerDelayMs) ms, snapshot after \(updatesPerSnapshot), "
-            + "prune \(pruneMs) ms"
+            + "prune \(pruneMs) ms\(storedRanges > 0 ? ", \(storedRanges) stored ranges" : "")"
     }
 }
 
