@@ -15,7 +15,7 @@ public final class TopologyTest {
     private let commitsAlways: Bool
     package private(set) var tasks: [StreamTask] = []
     /// The storages by task; `nil` unless `usesStorage` is set.
-    private var storages: [TaskID: any StateStorage]?
+    private(set) var storages: [TaskID: any StateStorage]?
     private let globals: GlobalStates
     /// The in-memory log of each partition.
     var logs: [TopicPartition: [ProducerRecord]] = [:]
