@@ -43,6 +43,7 @@ public final class TopologyTest {
         self.now = now
         storages = usesStorage ? [:] : nil
         tasks = makeTasks()
+        for task in tasks { task.context.startClock(at: now) }
     }
 
     private func makeTasks() -> [StreamTask] {
@@ -57,7 +58,6 @@ public final class TopologyTest {
                     memory: 0, faults: faults)
                 task.setTaskCount(Int(partitions))
                 task.setPartitionCounts(counts)
-                task.context.startClock(at: now)
                 return task
             }
         }
@@ -201,6 +201,7 @@ public final class TopologyTest {
                 ends[partition] = Offset(Int64(records.count))
             }
             try task.restored(from: committed, upTo: ends)
+            task.context.startClock(at: now)
         }
         try run()
     }

@@ -16,7 +16,8 @@ public final class StepContext<Key: Sendable, Value: Sendable> {
     /// The partition that the task processes.
     @inlinable public var partition: Int32 { context.partition }
 
-    /// The largest event time so far, in ms since the epoch; `nil` before the first record.
+    /// The largest event time so far, in ms since the epoch; `nil` before the first record. After
+    /// an async step, it is the time at which the current record entered that step.
     @inlinable public var streamTime: Int64? {
         context.streamTime == .min ? nil : context.streamTime
     }
@@ -110,7 +111,8 @@ extension Stream {
     ///
     /// - Parameters:
     ///   - stores: the step's state stores. If there are any, equal keys are routed to one task.
-    ///   - begin: called once per task; returns the function to call with each record.
+    ///   - begin: called once per task, after its stores are restored and its clocks are set;
+    ///     returns the function to call with each record.
     @inlinable public func process<NewKey, NewValue>(
         _ name: String, stores: any StateDeclaration..., key: Format<NewKey>? = nil,
         value: Format<NewValue>? = nil,
@@ -155,10 +157,17 @@ extension Stream {
         let number = flow.add(.step("process", name: name), inputs: [input], states: names) {
             context, number in
             let next: Outlet<NewKey, NewValue> = context.makeOutlet(of: number)
-            let receive = begin(StepContext(next, context, names))
-            // A store that the step first uses for a record must already exist to be restored.
             for store in declared { store.open(in: context) }
-            context.outlet(of: input, Key.self, Value.self).add(receive)
+            var receive: ((Message<Key, Value>) throws -> Void)?
+            let setUp = { if receive == nil { receive = begin(StepContext(next, context, names)) } }
+            // Only `begin` can open a store that the application declares with a type of its own,
+            // and a store must be open to be restored.
+            if declared.count < names.count { setUp() } else { context.pendingSetups.append(setUp) }
+            context.outlet(of: input, Key.self, Value.self).add { message in
+                // An upstream step may send a record during its own setup.
+                if receive == nil { setUp() }
+                try receive?(message)
+            }
         }
         return Stream<NewKey, NewValue>(
             flow: flow, step: number, key: format,

@@ -35,6 +35,8 @@ public final class LiveTimers<Key: Hashable & Sendable> {
     private var waiting = Heap<Scheduled<Key>>()
     /// The number of entries beyond which the heap is rebuilt without the outdated ones.
     private var maxWaiting = 1024
+    /// Whether the heap includes the restored timers.
+    private var isLoaded = false
 
     fileprivate init(
         _ store: TimerStore<Key>, _ context: TaskContext,
@@ -42,7 +44,6 @@ public final class LiveTimers<Key: Hashable & Sendable> {
     ) {
         state = store.state(in: context)
         self.context = context
-        context.afterRestore { try self.rebuild() }
         context.add(StepTimer(store.clock, interval: 0) { try self.fire(upTo: $0, body) })
     }
 
@@ -72,9 +73,11 @@ public final class LiveTimers<Key: Hashable & Sendable> {
         waiting = Heap()
         try state.forEach { row in if let time = row.value { try schedule(row.key, at: time) } }
         maxWaiting = max(1024, 2 * waiting.count)
+        isLoaded = true
     }
 
     private func fire(upTo now: Int64, _ body: (Key, Int64, LiveTimers) throws -> Void) throws {
+        if !isLoaded { try rebuild() }
         // Collect the due timers first, so that one that sets itself again cannot loop forever.
         var due: [Scheduled<Key>] = []
         while let first = waiting.min, first.time <= now {

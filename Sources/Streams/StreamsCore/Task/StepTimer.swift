@@ -50,9 +50,10 @@ extension TaskContext {
         timers.append(timer)
     }
 
-    /// Sets the wall clock and starts the first interval of its timers, without firing any.
+    /// Sets the wall clock, sets up the custom steps and starts their timers, without firing any.
     func startClock(at now: Int64) {
         timeOfDay = now
+        setUpSteps()
         for timer in timers { timer.start(at: now) }
     }
 

@@ -214,6 +214,8 @@ public final class StreamTask {
     public func process(
         upTo limit: Int, isComplete: (TopicPartition) -> Bool = { _ in true }
     ) throws -> Int {
+        // A task that drains before its first record has no wall-clock time yet.
+        if !context.isDraining { context.setUpSteps() }
         for queue in queues {
             queue.isKnownComplete = false
             try queue.retry()
@@ -255,6 +257,7 @@ public final class StreamTask {
     public func advanceStreamTime(to time: Int64) throws {
         // Nothing can be pending before the first record.
         guard context.streamTime > .min, time > context.streamTime else { return }
+        context.setUpSteps()
         context.streamTime = time
         for body in context.clocks { try context.with(RecordOrigin()) { try body(time) } }
         try context.fireTimers(.streamTime, time)
@@ -265,7 +268,7 @@ public final class StreamTask {
 
     /// Fires the wall-clock timers that are due at `timeOfDay`, in ms since the epoch.
     public func advance(to timeOfDay: Int64) throws {
-        context.timeOfDay = timeOfDay
+        context.startClock(at: timeOfDay)
         try context.fireTimers(.timeOfDay, timeOfDay)
     }
 

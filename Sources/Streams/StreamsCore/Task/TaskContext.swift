@@ -16,7 +16,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
 @usableFromInline final class TaskContext {
     @usableFromInline let topology: String
     @usableFromInline let partition: Int32
-    /// The largest event time processed; `.min` before the first record.
+    /// The largest event time processed; `.min` before the first record. While an async step emits
+    /// a result, it is the time at which that record entered the step.
     @usableFromInline var streamTime = Int64.min
     /// The wall-clock time in ms since the epoch, as last passed to the task.
     @usableFromInline var timeOfDay: Int64 = 0
@@ -31,6 +32,8 @@ public enum SkipCause: String, Sendable, CaseIterable {
     /// The callbacks that run before each commit, in topological order.
     @usableFromInline var beforeCommit: [() throws -> Void] = []
     @usableFromInline var whenRestored: [() throws -> Void] = []
+    /// The setups of custom steps that have not run yet, in topological order.
+    @usableFromInline var pendingSetups: [() -> Void] = []
     @usableFromInline var timers: [StepTimer] = []
     private(set) var clocks: [(Int64) throws -> Void] = []
     /// The times that windowed operators need after a restart, by operator name. They are committed
@@ -80,7 +83,7 @@ public enum SkipCause: String, Sendable, CaseIterable {
         (outlets, sources, states) = ([:], [:], [:])
         (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
         currentQueue = nil
-        (asyncSteps, queues) = ([], [])
+        (asyncSteps, queues, pendingSetups) = ([], [], [])
     }
 
     // MARK: Output routing
@@ -198,6 +201,11 @@ public enum SkipCause: String, Sendable, CaseIterable {
     /// Registers `body` to be called once all stores and committed operator times are restored.
     @usableFromInline func afterRestore(_ body: @escaping () throws -> Void) {
         whenRestored.append(body)
+    }
+
+    /// Sets up the custom steps, unless that is done. The stores must have been restored.
+    func setUpSteps() {
+        while !pendingSetups.isEmpty { pendingSetups.removeFirst()() }
     }
 
     @usableFromInline func skip(_ cause: SkipCause) { skipped[cause, default: 0] += 1 }
