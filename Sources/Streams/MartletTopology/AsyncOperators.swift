@@ -4,7 +4,8 @@ public import StreamsCore
 /// order.
 public enum CallOrder: Sendable {
     /// A call starts after the previous call for the same key has completed, so a service sees each
-    /// key's records in order. Records without a key do not wait.
+    /// key's records in order. After a failure, it starts only if the fault rule skips the failed
+    /// record. Records without a key do not wait.
     case byKey
     /// Calls for the same key may overlap. Use it for lookups, especially with few keys.
     case unordered
@@ -34,14 +35,15 @@ extension Stream {
     /// - Parameters:
     ///   - concurrency: the maximum number of calls in flight, over all tasks of this instance.
     ///   - order: whether calls for the same key may overlap.
-    ///   - timeout: how long a call may run before it is cancelled and fails with `CallTimedOut`.
+    ///   - timeout: how long an attempt may run before it is cancelled with `CallTimedOut`.
+    ///   - retry: whether a call that throws or times out is attempted again.
     ///   - format: the format of the new values, as for the synchronous form.
     public func mapValues<NewValue>(
         concurrency: Int, order: CallOrder = .byKey, timeout: Duration = .seconds(60),
-        as format: Format<NewValue>? = nil,
+        retry: CallRetry = .never, as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) async throws -> NewValue
     ) -> Stream<Key, NewValue> {
-        calling("mapValues", concurrency, order, timeout, format) {
+        calling("mapValues", concurrency, order, timeout, retry, format) {
             [try await transform($0.value)]
         }
     }
@@ -50,10 +52,10 @@ extension Stream {
     @_disfavoredOverload
     public func mapValues<NewValue>(
         concurrency: Int, order: CallOrder = .byKey, timeout: Duration = .seconds(60),
-        as format: Format<NewValue>? = nil,
+        retry: CallRetry = .never, as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Key?, Value) async throws -> NewValue
     ) -> Stream<Key, NewValue> {
-        calling("mapValues", concurrency, order, timeout, format) {
+        calling("mapValues", concurrency, order, timeout, retry, format) {
             [try await transform($0.key, $0.value)]
         }
     }
@@ -62,10 +64,10 @@ extension Stream {
     /// Tombstones pass through without a call.
     public func compactMapValues<NewValue>(
         concurrency: Int, order: CallOrder = .byKey, timeout: Duration = .seconds(60),
-        as format: Format<NewValue>? = nil,
+        retry: CallRetry = .never, as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) async throws -> NewValue?
     ) -> Stream<Key, NewValue> {
-        calling("compactMapValues", concurrency, order, timeout, format) {
+        calling("compactMapValues", concurrency, order, timeout, retry, format) {
             try await transform($0.value).map { [$0] } ?? []
         }
     }
@@ -74,11 +76,12 @@ extension Stream {
     /// skipped.
     public func flatMapValues<NewValue>(
         concurrency: Int, order: CallOrder = .byKey, timeout: Duration = .seconds(60),
-        as format: Format<NewValue>? = nil,
+        retry: CallRetry = .never, as format: Format<NewValue>? = nil,
         _ transform: @escaping @Sendable (Value) async throws -> [NewValue]
     ) -> Stream<Key, NewValue> {
-        calling("flatMapValues", concurrency, order, timeout, format, keepsTombstones: false) {
-            try await transform($0.value)
+        calling("flatMapValues", concurrency, order, timeout, retry, format, keepsTombstones: false)
+        {
+            try await transform($0.value).map(Optional.some)
         }
     }
 
@@ -86,9 +89,10 @@ extension Stream {
     /// a call.
     public func filter(
         concurrency: Int, order: CallOrder = .byKey, timeout: Duration = .seconds(60),
+        retry: CallRetry = .never,
         _ isWanted: @escaping @Sendable (Record<Key, Value>) async throws -> Bool
     ) -> Stream {
-        calling("filter", concurrency, order, timeout, nil) {
+        calling("filter", concurrency, order, timeout, retry, nil) {
             try await isWanted($0) ? [$0.value] : []
         }
     }
@@ -96,9 +100,10 @@ extension Stream {
     /// Calls an async function with each record that has a value. This is a terminal step.
     public func forEach(
         concurrency: Int, order: CallOrder = .byKey, timeout: Duration = .seconds(60),
+        retry: CallRetry = .never,
         _ body: @escaping @Sendable (Record<Key, Value>) async throws -> Void
     ) {
-        let _: Stream = calling("forEach", concurrency, order, timeout, nil) {
+        let _: Stream = calling("forEach", concurrency, order, timeout, retry, nil) {
             try await body($0)
             return []
         }
@@ -106,20 +111,31 @@ extension Stream {
 
     private func calling<NewValue>(
         _ what: String, _ concurrency: Int, _ order: CallOrder, _ timeout: Duration,
-        _ format: Format<NewValue>?, keepsTombstones: Bool = true,
-        _ call: @escaping @Sendable (Record<Key, Value>) async throws -> [NewValue]
+        _ retry: CallRetry, _ format: Format<NewValue>?, keepsTombstones: Bool = true,
+        _ call: @escaping @Sendable (Record<Key, Value>) async throws -> [NewValue?]
     ) -> Stream<Key, NewValue> {
-        var problem: String?
+        asyncStep(
+            AsyncCalls(what, concurrency, order, timeout, retry, call), as: format,
+            keepsTombstones: keepsTombstones)
+    }
+}
+
+extension AsyncCalls where Input: Sendable, NewValue: Sendable {
+    /// Validates the parameters of an async operator, and creates the pool that runs its calls.
+    init(
+        _ what: String, _ concurrency: Int, _ order: CallOrder, _ timeout: Duration,
+        _ retry: CallRetry, _ call: @escaping @Sendable (Input) async throws -> [NewValue?]
+    ) {
+        var problem = retry.problem
         if !(1...maxConcurrency).contains(concurrency) {
             problem = "concurrency is \(concurrency), but must be between 1 and \(maxConcurrency)"
         } else if timeout <= .zero {
             problem = "timeout is \(timeout), but must be positive"
         }
-        let pool = CallPool(concurrency: concurrency, timeout: timeout, call)
-        return asyncStep(
-            "async \(what)", as: format, ordersCalls: order == .byKey,
-            keepsTombstones: keepsTombstones, problem: problem,
-            makeRunner: { TaskCalls(pool) })
+        let pool = CallPool(concurrency: concurrency, timeout: timeout, retry: retry, call)
+        self.init("async \(what)", ordersCalls: order == .byKey, problem: problem) {
+            TaskCalls(pool)
+        }
     }
 }
 

@@ -21,9 +21,13 @@ final class CallPool<Input: Sendable, Output: Sendable>: @unchecked Sendable {
         }
     }
 
+    /// An attempt of a call, including the backoff before it.
     private struct Running {
         let call: Call
+        /// The number of the attempt, from 1.
+        let attempt: Int
         let task: Task<Void, Never>
+        /// When the backoff ends.
         let start: ContinuousClock.Instant
     }
 
@@ -32,6 +36,7 @@ final class CallPool<Input: Sendable, Output: Sendable>: @unchecked Sendable {
     /// The number of tasks that have calls, which share the concurrency.
     fileprivate var busyTasks = 0
     private let timeout: Duration
+    private let retry: CallRetry
     private let body: @Sendable (Input) async throws -> Output
     /// The calls that wait only for the number of running calls to drop.
     private var ready = Deque<Call>()
@@ -39,17 +44,26 @@ final class CallPool<Input: Sendable, Output: Sendable>: @unchecked Sendable {
     private var isWatchingTimeouts = false
 
     init(
-        concurrency: Int, timeout: Duration,
+        concurrency: Int, timeout: Duration, retry: CallRetry,
         _ body: @escaping @Sendable (Input) async throws -> Output
     ) {
         self.concurrency = concurrency
         self.timeout = timeout
+        self.retry = retry
         self.body = body
     }
 
     /// Queues a call. The caller holds the lock.
     fileprivate func submit(_ call: Call) {
         ready.append(call)
+        startReadyCalls()
+    }
+
+    /// Starts the next call for a key whose call has ended. The caller holds the lock.
+    fileprivate func release(_ key: [UInt8]?, of owner: TaskCalls<Input, Output>) {
+        // The key's next call is older than the other ready ones, and results are emitted in
+        // order, so it runs first.
+        if let key, let next = owner.takeFollower(of: key) { ready.prepend(next) }
         startReadyCalls()
     }
 
@@ -64,28 +78,54 @@ final class CallPool<Input: Sendable, Output: Sendable>: @unchecked Sendable {
     }
 
     private func startReadyCalls() {
-        while running.count < concurrency, let call = ready.popFirst() {
-            let task = Task.detached { [self] in
-                do { finish(call, .success(try await body(call.input))) } catch {
-                    finish(call, .failure(error))
-                }
-            }
-            running[ObjectIdentifier(call)] = Running(call: call, task: task, start: .now)
-        }
+        while running.count < concurrency, let call = ready.popFirst() { run(call, attempt: 1) }
         guard !isWatchingTimeouts, !running.isEmpty else { return }
         isWatchingTimeouts = true
         Task.detached { [self] in await watchTimeouts() }
     }
 
-    /// Stores a call's result, unless the call has already timed out or was cancelled.
-    private func finish(_ call: Call, _ result: Result<Output, any Error>) {
+    /// Starts an attempt. The caller holds the lock.
+    private func run(_ call: Call, attempt: Int) {
+        let pause = attempt > 1 ? retry.pause(after: attempt - 1) : .zero
+        let task = Task.detached { [self] in
+            do {
+                if pause > .zero { try await Task.sleep(for: pause) }
+                finish(call, attempt, .success(try await body(call.input)))
+            } catch { fail(call, attempt, error) }
+        }
+        running[ObjectIdentifier(call)] = Running(
+            call: call, attempt: attempt, task: task, start: .now + pause)
+    }
+
+    /// Returns `false` if the attempt has ended, timed out or been cancelled. The caller holds the
+    /// lock.
+    private func isRunning(_ call: Call, _ attempt: Int) -> Bool {
+        running[ObjectIdentifier(call)]?.attempt == attempt
+    }
+
+    /// Retries a call whose attempt has failed, or stores the error as its result.
+    private func fail(_ call: Call, _ attempt: Int, _ error: any Error) {
+        guard lock.withLock({ _ in isRunning(call, attempt) }) else { return }
+        // This calls the application, so it must not hold the lock.
+        guard retry.allowsRetry(after: attempt, error) else {
+            return finish(call, attempt, .failure(error))
+        }
+        lock.withLock { _ in if isRunning(call, attempt) { run(call, attempt: attempt + 1) } }
+    }
+
+    /// Stores a call's result, unless the attempt has already timed out or was cancelled.
+    private func finish(_ call: Call, _ attempt: Int, _ result: Result<Output, any Error>) {
         let notify: (@Sendable () -> Void)? = lock.withLock { _ in
-            guard running.removeValue(forKey: ObjectIdentifier(call)) != nil else { return nil }
+            guard isRunning(call, attempt) else { return nil }
+            running[ObjectIdentifier(call)] = nil
             call.result = result
-            // The key's next call is older than the other ready ones, and results are emitted in
-            // order, so it runs first.
-            if let next = call.owner.complete(call) { ready.prepend(next) }
-            startReadyCalls()
+            call.owner.incomplete -= 1
+            // A failed call holds its key until the fault rule has skipped its record.
+            if case .success = result {
+                release(call.key, of: call.owner)
+            } else {
+                startReadyCalls()
+            }
             return call.owner.takeNotification(after: call)
         }
         notify?()
@@ -103,7 +143,7 @@ final class CallPool<Input: Sendable, Output: Sendable>: @unchecked Sendable {
             }
             guard let overdue else { return }
             for late in overdue {
-                finish(late.call, .failure(CallTimedOut(timeout: timeout)))
+                fail(late.call, late.attempt, CallTimedOut(timeout: timeout))
                 late.task.cancel()
             }
         }
@@ -118,8 +158,11 @@ final class TaskCalls<Input: Sendable, Output: Sendable>: CallRunner, @unchecked
     private let pool: CallPool<Input, Output>
     /// The calls whose results have not been taken.
     private var calls = Deque<Call>()
-    private var incomplete = 0
-    /// For each key with a submitted call, the calls that wait for it.
+    /// The number of calls without a result.
+    fileprivate var incomplete = 0
+    /// The key of the call whose result was taken last.
+    private var lastKey: [UInt8]?
+    /// For each key with a submitted or failed call, the calls that wait for it.
     private var followers: [[UInt8]: Deque<Call>] = [:]
     /// The number of keys with at least `maxFollowers` waiting calls.
     private var saturatedKeys = 0
@@ -165,11 +208,13 @@ final class TaskCalls<Input: Sendable, Output: Sendable>: CallRunner, @unchecked
     func takeResult() -> Result<Output, any Error>? {
         pool.lock.withLock { _ in
             guard let result = calls.first?.result else { return nil }
-            calls.removeFirst()
+            lastKey = calls.removeFirst().key
             if calls.isEmpty { pool.busyTasks -= 1 }
             return result
         }
     }
+
+    func skipFailure() { pool.lock.withLock { _ in pool.release(lastKey, of: self) } }
 
     func cancel() {
         let running: [Task<Void, Never>] = pool.lock.withLock { _ in
@@ -186,11 +231,8 @@ final class TaskCalls<Input: Sendable, Output: Sendable>: CallRunner, @unchecked
         pool.lock.withLock { _ in self.notify = notify }
     }
 
-    /// Records a call's completion, and returns the next call for its key. The caller holds the
-    /// lock.
-    fileprivate func complete(_ call: Call) -> Call? {
-        incomplete -= 1
-        guard let key = call.key else { return nil }
+    /// Removes and returns the next call for a key. The caller holds the lock.
+    fileprivate func takeFollower(of key: [UInt8]) -> Call? {
         guard let next = followers[key]?.popFirst() else {
             followers[key] = nil
             return nil

@@ -57,13 +57,14 @@ extension TaskContext {
     /// The input record that is being processed; `nil` in a timer or a commit.
     var currentRecord: ConsumerRecord? { resumedRecord ?? currentQueue?.currentRecord }
 
-    /// Continues the processing of an earlier input record, and applies the fault rule to it if
-    /// `body` throws.
+    /// Continues the processing of an earlier input record at the stream time that it had, and
+    /// applies the fault rule to it if `body` throws.
     func resume(
-        _ record: ConsumerRecord?, _ origin: RecordOrigin, _ body: () throws -> Void
+        _ record: ConsumerRecord?, _ origin: RecordOrigin, at time: Int64, _ body: () throws -> Void
     ) throws {
-        resumedRecord = record
-        defer { resumedRecord = nil }
+        let latest = streamTime
+        (resumedRecord, streamTime) = (record, time)
+        defer { (resumedRecord, streamTime) = (nil, latest) }
         try with(origin, body)
     }
 }
