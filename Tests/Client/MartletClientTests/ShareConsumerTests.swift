@@ -39,6 +39,14 @@ import Testing
                 bootstrap: bootstrap, group: group, topics: [topic], configure: configure)
         }
 
+        func expectNoMembers() async throws {
+            let admin = try Admin(bootstrap: bootstrap)
+            try await eventually {
+                try await admin.describeShareGroups([group])[group]?.get().members == []
+            }
+            await admin.close()
+        }
+
         func expectLag(_ lag: Int64) async throws {
             let admin = try Admin(bootstrap: bootstrap)
             try await eventually {
@@ -139,6 +147,28 @@ import Testing
         try await producer.close()
         #expect(try await next.poll(timeout: .seconds(120)).first?.offset ?? .zero > .zero)
         try await next.close()
+    }
+
+    @Test func deallocationLeavesTheGroupWithoutAccepting() async throws {
+        let queue = try await Queue(["a"])
+        let count = try await queue.consumer { $0.acknowledgementMode = .implicit }
+            .poll(timeout: .seconds(120)).count
+        #expect(count == 1)
+        try await queue.expectNoMembers()
+        let next = try queue.consumer()
+        #expect(try await next.poll(timeout: .seconds(120)).first?.offset == .zero)
+        try await next.close()
+    }
+
+    @Test func iteratorsAndDeliveriesKeepTheConsumerOpen() async throws {
+        let queue = try await Queue(["a"])
+        func receive() async throws -> ShareDelivery? {
+            var iterator = try queue.consumer().makeAsyncIterator()
+            return try await iterator.next()
+        }
+        try await receive()?.enqueue(.accept)
+        try await queue.expectNoMembers()
+        try await queue.expectLag(0)
     }
 
     @Test func cancellationEndsTheIteration() async throws {

@@ -19,6 +19,10 @@ package struct ShareConsumerCore: ClientMachine {
         case acknowledged(AcknowledgementResult)
         /// Locks of this partition could not be renewed automatically, and will expire.
         case renewalFailed(TopicPartition, ClientError)
+        /// The consumer has been retrying a broker or a topic for seconds, and continues.
+        case waiting(subject: String, reason: String)
+        /// The subject of a `waiting` output is available, or is no longer needed.
+        case waitEnded(subject: String)
     }
 
     /// A request of the application for records.
@@ -62,11 +66,13 @@ package struct ShareConsumerCore: ClientMachine {
     private var closers: [UInt64] = []
     private var errors: [ClientError] = []
     private var reportedSecurityFailures = 0
+    private var problems = ShareProblems()
     /// Whether the consumer acquires and delivers no more records.
     package private(set) var isStopped = false
     /// When a closing consumer stops trying to leave its group; `nil` until it is closed.
     private(set) var leaveDeadline: ClientInstant?
-    private var isShutDown = false
+    /// Whether the connections are closed for good.
+    package private(set) var isShutDown = false
     package private(set) var nextWake: ClientInstant?
 
     /// Creates a member that subscribes to `topics`.
@@ -234,6 +240,9 @@ package struct ShareConsumerCore: ClientMachine {
         {
             finishClosing()
         }
+        if !isStopped, !membership.hasEnded {
+            outputs += problems.check(network, maxWait: settings.fetchMaxWait, now)
+        }
         scheduleWake(now)
     }
 
@@ -246,6 +255,7 @@ package struct ShareConsumerCore: ClientMachine {
 
     private mutating func scheduleWake(_ now: ClientInstant) {
         var moments = [locks.nextCheck, leaveDeadline, membership.nextWake(after: now)]
+        moments.append(problems.nextCheck)
         moments += readers.map(\.deadline)
         moments += sessions.values.map(\.notBefore)
         moments += sessions.values.map { $0.inFlight?.reservedUntil }

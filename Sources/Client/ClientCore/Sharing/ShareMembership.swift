@@ -80,7 +80,11 @@ struct ShareMembership {
             }
             let response = try member.takeHeartbeat(
                 of: ShareGroupHeartbeatRequest.self, completion, &network, now)
-            if let assigned = response.assignment { assign(assigned.topicPartitions) }
+            if let assigned = response.assignment {
+                // A topic that leaves the assignment may have been deleted.
+                if assigned.topicPartitions.count < target.count { network.refresh.request() }
+                assign(assigned.topicPartitions)
+            }
             guard target.isEmpty else { return }
             // A new group's partitions are assigned only once their state is initialized, which
             // takes much less time than a heartbeat interval.

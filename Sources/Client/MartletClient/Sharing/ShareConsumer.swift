@@ -16,6 +16,9 @@ import NIOPosix
 /// Each record is locked for one member at a time, and is delivered again unless that member
 /// accepts or rejects it before the lock expires. Any number of tasks may read at once. For a pool
 /// of handlers whose locks are renewed automatically, use ``process(concurrency:_:)``.
+///
+/// An unreachable broker or a missing topic is logged as a warning, and retried. Once the consumer,
+/// its iterators and its deliveries have all been deallocated, it closes in the background.
 public final class ShareConsumer: Sendable {
     let link: ShareLink
 
@@ -56,6 +59,9 @@ public final class ShareConsumer: Sendable {
         link = ShareLink(loop, waiters, settings)
         loop.enter { _, _ in ((), true) }
     }
+
+    // The remembered deliveries retain the link, which would never close otherwise.
+    deinit { link.takePolled() }
 
     private static func check(_ topics: [String]) throws(ClientError) {
         guard topics.isEmpty else { return }
@@ -118,13 +124,8 @@ public final class ShareConsumer: Sendable {
     ///
     /// - Throws: the same errors as `flush`. The consumer is closed in any case.
     public func close() async throws(ClientError) {
-        var failure: ClientError?
-        do { try await link.call { core, id, now in core.close(id: id, now: now) } } catch {
-            failure = error
-        }
-        link.takePolled()
-        await link.loop.stop { core, now in core.shutDown(now: now) }
-        if let failure { throw failure }
+        defer { link.takePolled() }
+        try await link.loop.close(link.waiters)
     }
 
     // MARK: Telemetry

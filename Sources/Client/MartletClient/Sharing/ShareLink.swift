@@ -20,6 +20,18 @@ final class ShareLink: Sendable {
         self.settings = settings
     }
 
+    // The loop's timer and connections retain it, so it would remain a member of its group.
+    deinit {
+        guard !loop.enter({ core, _ in (core.isShutDown, false) }) else { return }
+        Task { [loop, waiters] in
+            do throws(ClientError) { try await loop.close(waiters) } catch {
+                waiters.log.warning(
+                    "an acknowledgement of a deallocated share consumer failed",
+                    metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
     /// Returns up to `count` deliveries, or none after a timeout, a cancellation or `stop`.
     ///
     /// - Parameter renews: whether their locks are renewed automatically.
@@ -58,12 +70,7 @@ final class ShareLink: Sendable {
     func call(
         _ start: (inout ShareConsumerCore, UInt64, ClientInstant) -> Void
     ) async throws(ClientError) {
-        let id = waiters.nextID()
-        let result = await withCheckedContinuation { continuation in
-            waiters.add(continuation, id: id)
-            loop.enter { core, now in (start(&core, id, now), true) }
-        }
-        _ = try result.get()
+        try await loop.call(waiters, start)
     }
 
     /// Remembers deliveries for `acceptPolled`, in the implicit mode.
@@ -83,6 +90,29 @@ final class ShareLink: Sendable {
     /// Accepts the remembered deliveries that are not finished.
     func acceptPolled() {
         for delivery in takePolled() { delivery.enqueueUnlessFinished(.accept) }
+    }
+}
+
+extension ClientLoop<ShareConsumerCore> {
+    fileprivate func call(
+        _ waiters: ShareWaiters, _ start: (inout ShareConsumerCore, UInt64, ClientInstant) -> Void
+    ) async throws(ClientError) {
+        let id = waiters.nextID()
+        let result = await withCheckedContinuation { continuation in
+            waiters.add(continuation, id: id)
+            enter { core, now in (start(&core, id, now), true) }
+        }
+        _ = try result.get()
+    }
+
+    /// Leaves the group and stops the loop, as described at `ShareConsumer.close`.
+    func close(_ waiters: ShareWaiters) async throws(ClientError) {
+        var failure: ClientError?
+        do { try await call(waiters) { core, id, now in core.close(id: id, now: now) } } catch {
+            failure = error
+        }
+        await stop { core, now in core.shutDown(now: now) }
+        if let failure { throw failure }
     }
 }
 
@@ -124,6 +154,8 @@ final class ShareWaiters: Sendable {
                     "partition": "\(result.partition)", "records": "\(result.records.count)",
                     "error": "\(error)",
                 ])
+        case .waiting(let subject, let reason): log.warning("waiting for \(subject): \(reason)")
+        case .waitEnded(let subject): log.info("no longer waiting for \(subject)")
         case .renewalFailed(let partition, let error):
             log.warning(
                 "cannot renew record locks, so the records may be delivered again",
