@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaRecords
+import KafkaText
 import KafkaWire
 
 /// Replays a restored coordinator partition, and computes the records that move consumer groups and
@@ -23,8 +24,8 @@ package final class RestoredPositions {
     }
 
     private let holdsShareState: Bool
-    private let offsets = CommittedOffsetsMachine()
-    private let shares = ShareMachine()
+    let offsets = CommittedOffsetsMachine()
+    let shares = ShareMachine()
     private var replayer = CoordinatorReplay()
 
     /// Creates an empty state for a partition of `__share_group_state` or `__consumer_offsets`.
@@ -101,14 +102,21 @@ package final class RestoredPositions {
     }
 }
 
-/// Replays only the committed offsets of `__consumer_offsets`.
-private final class CommittedOffsetsMachine: CoordinatorMachine {
+/// Replays only the committed offsets and the share groups' partitions of `__consumer_offsets`.
+final class CommittedOffsetsMachine: CoordinatorMachine {
     var outbox = CoordinatorOutbox<GroupRecord, Never>()
     private(set) var store = OffsetStore()
+    private(set) var shareTopics: [UTF8Key: ShareGroupTopics] = [:]
+    private(set) var shareEpochs: [UTF8Key: Int32] = [:]
 
     func replay(_ record: GroupRecord, at offset: Offset, by writer: RecordWriter) {
-        guard case .offsetCommit(let key, let value) = record else { return }
-        store.replay(key, value, at: offset, by: writer)
+        switch record {
+        case .offsetCommit(let key, let value): store.replay(key, value, at: offset, by: writer)
+        case .shareGroup(let key, let value): shareEpochs[UTF8Key(key.groupID)] = value?.epoch
+        case .sharePartitions(let key, let value):
+            shareTopics[UTF8Key(key.groupID)] = value.map { ShareGroupTopics($0) }
+        default: break
+        }
     }
 
     func replay(_ marker: CoordinatorMarker) {

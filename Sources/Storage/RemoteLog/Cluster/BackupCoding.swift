@@ -16,13 +16,18 @@ extension ClusterBackup {
                 throw StoreError(.rejected, "a metadata record cannot be encoded: \(error)")
             }
         }
+        let restore = JSONValue.members([
+            "choices": .strings(choices), "warnings": .strings(warnings),
+            "recoveryPointMs": recoveryPointMs.map { .integer($0) },
+        ])
+        let optional = choices.isEmpty ? [] : [("restore", restore)]
         return [
             ("clusterId", .string(clusterID)), ("metadataOffset", .integer(metadataOffset)),
             ("nextProducerId", .integer(nextProducerID)),
             ("brokers", .array(brokers.map { .integer($0) })),
             ("topics", .array(topics.map(\.json))), ("records", .strings(texts)),
             ("omitted", .strings(omitted)),
-        ]
+        ] + optional
     }
 
     /// Returns the object's content.
@@ -65,6 +70,12 @@ extension ClusterBackup {
             }
         }
         omitted = try root.objects("omitted").compactMap(\.value.string)
+        guard let value = root.value["restore"] else { return }
+        let restore = StoredJSON(key: root.key, value: value)
+        choices = try restore.objects("choices").compactMap(\.value.string)
+        guard !choices.isEmpty else { throw restore.invalid("choices") }
+        warnings = try restore.objects("warnings").compactMap(\.value.string)
+        recoveryPointMs = value["recoveryPointMs"]?.int64
     }
 }
 
@@ -114,13 +125,18 @@ extension ClusterBackup.Partition {
 
 extension ClusterBackup.Source {
     fileprivate var json: JSONValue {
-        .members([
+        let pairs = appended.map {
+            JSONValue.strings([$0.key, $0.value].map { Base64.encode($0) })
+        }
+        return .members([
             "generation": .integer(version.generation), "epoch": .integer(version.epoch.rawValue),
             "brokerEpoch": .integer(version.writer.brokerEpoch),
             "session": .integer(version.writer.session), "sequence": .integer(version.sequence),
             "startOffset": .integer(offsets.lowerBound.rawValue),
             "endOffset": .integer(offsets.upperBound.rawValue),
             "maxTimestamp": .integer(maxTimestamp),
+            "positionLimit": positionLimit.map { .integer($0.rawValue) },
+            "appended": pairs.isEmpty ? nil : .array(pairs),
         ])
     }
 
@@ -135,5 +151,16 @@ extension ClusterBackup.Source {
         self.init(
             version: CatalogVersion(writer: writer, sequence: try object.integer("sequence")),
             offsets: Offset(start)..<Offset(end), maxTimestamp: try object.integer("maxTimestamp"))
+        if object.value["positionLimit"] != nil {
+            let limit: Int64 = try object.integer("positionLimit")
+            guard (0...end).contains(limit) else { throw object.invalid("positionLimit") }
+            positionLimit = Offset(limit)
+        }
+        guard object.value["appended"] != nil else { return }
+        for pair in try object.objects("appended") {
+            let parts = pair.value.array?.compactMap { $0.string.flatMap { Base64.decode($0) } }
+            guard let parts, parts.count == 2 else { throw object.invalid("appended") }
+            appended.append(.init(key: parts[0], value: parts[1]))
+        }
     }
 }

@@ -38,10 +38,22 @@ package struct ClusterBackup: Equatable, Sendable {
         package let offsets: Range<Offset>
         /// The largest timestamp of the last segment; -1 if there is none.
         package let maxTimestamp: Int64
+        /// The end at the recovery point, if it is earlier. No restored position is above it.
+        package var positionLimit: Offset?
+        /// The records that each replica appends after those of the catalog.
+        package var appended: [AppendedRecord] = []
 
         package init(version: CatalogVersion, offsets: Range<Offset>, maxTimestamp: Int64) {
             (self.version, self.offsets, self.maxTimestamp) = (version, offsets, maxTimestamp)
         }
+    }
+
+    /// A record that a restore adds to a coordinator's or the schema registry's topic.
+    package struct AppendedRecord: Equatable, Sendable {
+        package let key: [UInt8]
+        package let value: [UInt8]
+
+        package init(key: [UInt8], value: [UInt8]) { (self.key, self.value) = (key, value) }
     }
 
     package var clusterID: String
@@ -61,6 +73,10 @@ package struct ClusterBackup: Equatable, Sendable {
     /// In a plan, the positions that may be ahead of the restored records, the transactions that
     /// may be incomplete, and their causes. It is empty if the restored cluster is consistent.
     package var warnings: [String] = []
+    /// In a plan, the options that selected its records. Releases without recovery points set none.
+    package var choices: [String] = []
+    /// In a plan, when its recovery point was taken, in ms since 1970.
+    package var recoveryPointMs: Int64?
 
     package init(clusterID: String, metadataOffset: Int64) {
         (self.clusterID, self.metadataOffset) = (clusterID, metadataOffset)

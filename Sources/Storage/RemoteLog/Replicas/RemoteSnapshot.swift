@@ -7,6 +7,8 @@ package struct RemoteSnapshot: Sendable {
     package let bytes: [UInt8]
     /// The first offset of each open transaction.
     package private(set) var openTransactions: [ProducerID: Offset] = [:]
+    /// The producers that have an open transaction or a marker.
+    package private(set) var transactionalProducers: [ProducerID] = []
 
     /// The first offset of the earliest open transaction; `nil` if none is open.
     package var firstOpenOffset: Offset? { openTransactions.values.min() }
@@ -16,6 +18,9 @@ package struct RemoteSnapshot: Sendable {
         do throws(WireError) {
             for producer in try ProducerSnapshot.decode(bytes) {
                 openTransactions[producer.producerID] = producer.currentTxnFirstOffset
+                if producer.currentTxnFirstOffset != nil || producer.coordinatorEpoch >= 0 {
+                    transactionalProducers.append(producer.producerID)
+                }
             }
         } catch {
             throw StoreError(.corrupt, "the producer snapshot in \(key) is invalid: \(error)")

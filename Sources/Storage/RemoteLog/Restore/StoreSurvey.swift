@@ -10,6 +10,10 @@ package struct StoreSurvey {
         package var catalog: Catalog?
         /// The reason that the newest catalog cannot be read.
         package var damage: StoreError?
+        /// The version of the newest catalog, even if `catalog` ignores it.
+        package var newestVersion: CatalogVersion?
+        /// The older catalogs that recovery points name.
+        var pinned: [Catalog] = []
     }
 
     /// How a topic's objects relate to the backup.
@@ -37,12 +41,17 @@ package struct StoreSurvey {
 
     package let objects: ClusterObjects
     /// The newest backup that a running cluster wrote, or else the newest plan of a restore.
-    package let entry: ClusterObjects.Backup?
+    package internal(set) var entry: ClusterObjects.Backup?
     /// The content of `entry`; `nil` if there is none, or if it is damaged.
-    package fileprivate(set) var backup: ClusterBackup?
+    package internal(set) var backup: ClusterBackup?
     /// The reason that `entry` cannot be read.
     package fileprivate(set) var backupDamage: StoreError?
     package internal(set) var topics: [KafkaUUID: Topic] = [:]
+    /// The generation of the last cluster that has run. Later ones are only plans.
+    package fileprivate(set) var startedGeneration: Int32
+    /// That cluster's readable recovery points, newest first, and the others.
+    package internal(set) var points: [Point] = []
+    package internal(set) var damagedPoints: [StoreVerification.Finding] = []
 
     /// The topics, by name and id.
     package var sortedTopics: [Topic] {
@@ -54,12 +63,47 @@ package struct StoreSurvey {
         entry =
             objects.backups.last { !$0.isPlan && objects.owners.contains($0.owner) }
             ?? objects.newestBackup
+        let running = objects.owners.filter(objects.isUsed) + objects.points.map(\.owner)
+        startedGeneration = running.map(\.generation).max() ?? 0
+    }
+
+    /// Makes `catalog` that of its partition.
+    package mutating func replace(_ catalog: Catalog) {
+        let topic = Topic(id: catalog.topicID, name: catalog.topic, state: .inBackup, prefixes: [])
+        let partition = Partition(writer: catalog.version.writer)
+        topics[topic.id, default: topic].partitions[catalog.partition, default: partition].catalog =
+            catalog
+    }
+
+    /// Returns whether both surveys found the same metadata, points and catalogs.
+    package func hasSameContent(as other: StoreSurvey) -> Bool {
+        let versions = [self, other].map { survey in
+            survey.topics.mapValues { $0.partitions.compactMapValues(\.newestVersion) }
+                .filter { !$0.value.isEmpty }
+        }
+        return entry == other.entry && objects.points == other.objects.points
+            && objects.deletions == other.objects.deletions && versions[0] == versions[1]
     }
 
     /// Reads the store, with one request for each partition.
-    package static func load(from client: StoreClient, then: @escaping StoreClient.Then<Self>) {
+    ///
+    /// - Parameters:
+    ///   - ignoresPlans: Whether to ignore the catalogs of restores whose cluster has not started.
+    ///   - attempts: The maximum number of readings while a running cluster replaces its points.
+    package static func load(
+        from client: StoreClient, ignoresPlans: Bool = false, attempts: Int = 3,
+        then: @escaping StoreClient.Then<Self>
+    ) {
+        let finish: StoreClient.Then<Self> = { result in
+            guard attempts > 1, case .success(let survey) = result,
+                !(survey.damagedPoints + survey.shortfalls(in: nil)).isEmpty
+            else { return then(result) }
+            load(from: client, ignoresPlans: ignoresPlans, attempts: attempts - 1, then: then)
+        }
         client.listCluster { result in
-            result.continuing(then) { SurveyLoad(client, StoreSurvey($0), then).start() }
+            result.continuing(then) {
+                SurveyLoad(client, StoreSurvey($0), ignoresPlans: ignoresPlans, finish).start()
+            }
         }
     }
 }
@@ -83,16 +127,18 @@ private final class SurveyLoad {
 
     private let client: StoreClient
     private var survey: StoreSurvey
+    private let ignoresPlans: Bool
     private let then: StoreClient.Then<StoreSurvey>
     private var newest: [BucketLayout: CatalogVersion] = [:]
     /// For each topic, a leader's claim of the greatest generation.
     private var claims: [KafkaUUID: (generation: Int32, key: String)] = [:]
 
     init(
-        _ client: StoreClient, _ survey: StoreSurvey,
+        _ client: StoreClient, _ survey: StoreSurvey, ignoresPlans: Bool,
         _ then: @escaping StoreClient.Then<StoreSurvey>
     ) {
         (self.client, self.survey, self.then) = (client, survey, then)
+        self.ignoresPlans = ignoresPlans
     }
 
     func start() {
@@ -117,7 +163,7 @@ private final class SurveyLoad {
                 }
                 client.list(BucketLayout.partitionsPrefix) { [self] result in
                     result.continuing(then) { listing in
-                        for object in listing { add(object.key) }
+                        add(listing.map(\.key))
                         readCatalogs()
                     }
                 }
@@ -125,14 +171,27 @@ private final class SurveyLoad {
         }
     }
 
+    private func add(_ keys: [String]) {
+        for case let writer? in keys.map({ BucketLayout.parse($0)?.entry.writer })
+        where writer != .restore(generation: writer.generation) {
+            survey.startedGeneration = max(survey.startedGeneration, writer.generation)
+        }
+        for key in keys { add(key) }
+    }
+
     private func add(_ key: String) {
         guard let (layout, entry) = BucketLayout.parse(key), survey.topics[layout.topicID] != nil
         else { return }
         let (id, writer) = (layout.topicID, entry.writer)
-        let known = survey.topics[id]?.partitions[layout.partition]?.writer ?? writer
-        survey.topics[id]?.partitions[layout.partition] = .init(writer: max(known, writer))
+        let known = survey.topics[id]?.partitions[layout.partition]
+        survey.topics[id]?.partitions[layout.partition] = .init(
+            writer: max(known?.writer ?? writer, writer), newestVersion: known?.newestVersion)
         switch entry {
-        case .catalog(let version): newest[layout] = max(newest[layout] ?? version, version)
+        case .catalog(let version):
+            survey.topics[id]?.partitions[layout.partition]?.newestVersion = max(
+                known?.newestVersion ?? version, version)
+            if ignoresPlans, version.generation > survey.startedGeneration { return }
+            newest[layout] = max(newest[layout] ?? version, version)
         case .claim where writer != .restore(generation: writer.generation):
             if writer.generation > claims[id]?.generation ?? -1 {
                 claims[id] = (writer.generation, key)
@@ -156,7 +215,16 @@ private final class SurveyLoad {
                 loader.newest { [self] in done(record($0, of: layout)) }
             }
         } then: { [self] result in
-            result.continuing(then) { classifyTopics() }
+            result.continuing(then) { readPoints() }
+        }
+    }
+
+    private func readPoints() {
+        survey.loadingPoints(from: client) { [self] result in
+            result.continuing(then) { loaded in
+                survey = loaded
+                classifyTopics()
+            }
         }
     }
 

@@ -7,17 +7,21 @@ import LogStorage
 /// only if both readings name it, and orphaned only if neither does.
 package final class StoreVerification {
     /// A difference between the objects and the catalogs.
-    package struct Finding: Equatable {
+    package struct Finding: Equatable, CustomStringConvertible {
         package enum Kind: String {
             case missing, corrupt, orphaned
             /// The object is shorter or longer than its catalog states.
             case wrongSize = "wrong size"
+            /// The object is in a storage class that cannot be read directly.
+            case archived
         }
 
         package let kind: Kind
         /// The object's key; for a damaged catalog or an object with an unknown key, its prefix.
         package let key: String
         package let detail: String
+
+        package var description: String { "\(kind.rawValue): \(key): \(detail)" }
     }
 
     package struct Report {
@@ -38,6 +42,7 @@ package final class StoreVerification {
     private let isDeep: Bool
     private var report = Report()
     private var suspects: [Finding] = []
+    private var archived: Set<String> = []
     /// The partitions that had a complete segment of Martlet but no catalog.
     private var uncataloged: Set<BucketLayout> = []
 
@@ -60,11 +65,18 @@ package final class StoreVerification {
         }
     }
 
-    private func checkTopics(_ survey: StoreSurvey, then: @escaping StoreClient.Then<Report>) {
+    /// Returns the unusable objects of the segments in `survey`, without reading it again.
+    package func damage(in survey: StoreSurvey, then: @escaping StoreClient.Then<[Finding]>) {
         inParallel(selected(survey), limit: Self.parallelTopics) { [self] topic, done in
             check(topic, then: done)
         } then: { [self] result in
-            result.continuing(then) {
+            then(result.map { suspects.filter { $0.kind != .orphaned } })
+        }
+    }
+
+    private func checkTopics(_ survey: StoreSurvey, then: @escaping StoreClient.Then<Report>) {
+        damage(in: survey) { [self] result in
+            result.continuing(then) { _ in
                 guard !suspects.isEmpty else { return then(.success(finish(survey))) }
                 StoreSurvey.load(from: client) { [self] in then($0.map(finish)) }
             }
@@ -72,20 +84,27 @@ package final class StoreVerification {
     }
 
     private func selected(_ survey: StoreSurvey) -> [StoreSurvey.Topic] {
-        survey.sortedTopics.filter { topics?.contains($0.id) ?? true }
+        survey.sortedTopics.filter {
+            // The objects of a deleted topic are not orphans during its grace period.
+            let isRetained = !$0.isLive && survey.objects.retained[$0.id]?.graceMs ?? 0 > 0
+            return !isRetained && topics?.contains($0.id) ?? true
+        }
     }
 
     private func finish(_ survey: StoreSurvey) -> Report {
         var referenced = Set<String>()
+        for catalog in survey.sortedTopics.flatMap(\.liveCatalogs) {
+            referenced.formUnion(catalog.referencedKeys)
+        }
         for topic in selected(survey) {
-            for catalog in topic.liveCatalogs { referenced.formUnion(catalog.referencedKeys) }
             for (index, partition) in topic.partitions where topic.isLive {
                 guard let damage = partition.damage else { continue }
                 let prefix = BucketLayout(topicID: topic.id, partition: index).catalogsPrefix
                 report.findings.append(Finding(damage, key: prefix))
             }
         }
-        report.findings += Self.clusterFindings(survey)
+        report.findings += Self.clusterFindings(survey) + survey.damagedPoints
+        report.findings += survey.shortfalls(in: topics)
         for layout in uncataloged {
             guard let topic = survey.topics[layout.topicID], topic.isLive else { continue }
             let partition = topic.partitions[layout.partition]
@@ -125,13 +144,22 @@ package final class StoreVerification {
 
     private func check(_ topic: StoreSurvey.Topic, then: @escaping StoreClient.Then<Void>) {
         var sizes: [String: Int] = [:]
-        inParallel(topic.prefixes, limit: topic.prefixes.count) { [client] prefix, done in
-            client.list(prefix) { result in
-                done(result.map { for object in $0 { sizes[object.key] = object.size } })
+        // A topic that was restored from a deleted one uses that topic's objects.
+        let named = topic.liveCatalogs.flatMap { $0.segments + $0.abandoned.flatMap(\.segments) }
+        let prefixes = Set(topic.prefixes + named.map { "\($0.key.prefix { $0 != "/" })/" })
+            .sorted()
+        inParallel(prefixes, limit: prefixes.count) { [self] prefix, done in
+            client.list(prefix) { [self] result in
+                result.continuing(done) { objects in
+                    for object in objects { sizes[object.key] = object.size }
+                    archived.formUnion(objects.filter(\.isArchived).map(\.key))
+                    done(.success(()))
+                }
             }
         } then: { [self] result in
             result.continuing(then) {
-                findOrphans(among: sizes.keys.sorted(), of: topic)
+                let own = sizes.keys.filter { key in topic.prefixes.contains { key.hasPrefix($0) } }
+                findOrphans(among: own.sorted(), of: topic)
                 let segments = topic.liveCatalogs.flatMap { catalog in
                     (catalog.segments + catalog.abandoned.flatMap(\.segments)).map {
                         (segment: $0, start: catalog.logStartOffset)
@@ -181,10 +209,10 @@ package final class StoreVerification {
     ) {
         report.segments += 1
         report.bytes += segment.size
-        let absent = segment.objectKeys.filter { sizes[$0] == nil }
+        let absent = segment.objectKeys.filter { sizes[$0] == nil || archived.contains($0) }
         for key in absent {
-            let detail = "offsets \(segment.used.lowerBound) to \(segment.used.upperBound - 1)"
-            suspects.append(Finding(kind: .missing, key: key, detail: detail))
+            let kind: Finding.Kind = sizes[key] == nil ? .missing : .archived
+            suspects.append(Finding(kind: kind, key: key, detail: segment.usedText))
         }
         guard absent.isEmpty else { return then(.success(())) }
         guard isDeep || segment.isCompressed else {
@@ -192,7 +220,7 @@ package final class StoreVerification {
             return then(.success(()))
         }
         SegmentManifest.load(segmentKey: segment.key, from: client) { [self] result in
-            passing(result, segment.manifestKey, then) { manifest in
+            passing(result, segment.manifestKey, of: segment, then) { manifest in
                 let described = manifest.segment
                 guard described.offsets == segment.offsets, described.size == segment.size,
                     described.indexes == segment.indexes
@@ -219,7 +247,7 @@ package final class StoreVerification {
         let before = suspects.count
         for (key, size) in [(segment.logKey, logBytes), (segment.indexesKey, indexesBytes)] {
             guard let found = sizes[key], found != size else { continue }
-            let detail = "it has \(found) bytes instead of \(size)"
+            let detail = "it has \(found) bytes instead of \(size) (\(segment.usedText))"
             suspects.append(Finding(kind: .wrongSize, key: key, detail: detail))
         }
         return suspects.count == before
@@ -240,7 +268,7 @@ package final class StoreVerification {
                     return next
                 }
             } then: { [self] result in
-                passing(result, segment.logKey, then) {
+                passing(result, segment.logKey, of: segment, then) {
                     finishIndexes(indexes, of: segment, then: then)
                 }
             }
@@ -252,28 +280,29 @@ package final class StoreVerification {
         then: @escaping StoreClient.Then<Void>
     ) {
         let compared = indexes.tryMap { indexes throws(StoreError) in try indexes.finish() }
-        passing(compared, segment.indexesKey, then) {
+        passing(compared, segment.indexesKey, of: segment, then) {
             client.producerSnapshot(of: segment) { [self] result in
-                passing(result, segment.indexesKey, then) { _ in then(.success(())) }
+                passing(result, segment.indexesKey, of: segment, then) { _ in then(.success(())) }
             }
         }
     }
 
     /// Passes a value to `next`. Damage becomes a finding about `key`, and ends the check.
     private func passing<Value>(
-        _ result: Result<Value, StoreError>, _ key: String, _ then: StoreClient.Then<Void>,
-        _ next: (Value) -> Void
+        _ result: Result<Value, StoreError>, _ key: String, of segment: RemoteSegment,
+        _ then: StoreClient.Then<Void>, _ next: (Value) -> Void
     ) {
         guard case .failure(let error) = result, error.isDamage else {
             return result.continuing(then, next)
         }
-        suspects.append(Finding(error, key: key))
+        let described = StoreError(error.kind, "\(error) (\(segment.usedText))")
+        suspects.append(Finding(described, key: key))
         then(.success(()))
     }
 }
 
 extension StoreVerification.Finding {
-    fileprivate init(_ error: StoreError, key: String) {
+    init(_ error: StoreError, key: String) {
         self.init(
             kind: error.kind == .notFound ? .missing : .corrupt, key: key, detail: error.description
         )
@@ -285,6 +314,11 @@ extension StoreSurvey.Topic {
     package var isLive: Bool { state != .deleted && state != .unknown }
 
     fileprivate var liveCatalogs: [Catalog] {
-        isLive ? partitions.sorted { $0.key < $1.key }.compactMap(\.value.catalog) : []
+        let sorted = isLive ? partitions.sorted { $0.key < $1.key }.map(\.value) : []
+        return sorted.compactMap(\.catalog) + sorted.flatMap(\.pinned)
     }
+}
+
+extension RemoteSegment {
+    fileprivate var usedText: String { "offsets \(used.lowerBound) to \(used.upperBound - 1)" }
 }

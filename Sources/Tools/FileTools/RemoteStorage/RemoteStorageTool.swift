@@ -36,6 +36,14 @@ enum RemoteStorageTool: Tool {
             ExpiredRecords.option, label: "keep|delete",
             help: "Required if a topic's retention would delete restored records at once: keep "
                 + "makes its retention unlimited."),
+        .value(
+            RestoreLimit.option, label: "point|consistent|uploaded",
+            help: "Where partitions end: at the recovery point; also later where that keeps the "
+                + "cluster consistent (the default); or at the last upload, which can skip work."),
+        .value(
+            IncompleteSegments.option, label: "truncate|keep",
+            help: "Required if objects are missing, short or archived: truncate ends a partition "
+                + "before them, and keep ends it at its last complete segment."),
         .flag(
             "--new-plan",
             help: "Replace the store's cluster even if an earlier restore is incomplete or a "

@@ -1,4 +1,5 @@
 import BrokerCore
+import KafkaText
 import KafkaWire
 import RemoteLog
 import ToolSupport
@@ -17,6 +18,7 @@ enum StoreReports {
             console.print("Cluster: \(owner.clusterID), generation \(token.generation)")
         }
         console.print("Metadata backup: \(backupText(survey))")
+        console.print(pointText(survey.points.first?.takenMs))
         var rows: [[String]] = []
         for topic in survey.sortedTopics where name == nil || topic.name == name {
             let label = topic.name ?? topic.id.description
@@ -41,7 +43,7 @@ enum StoreReports {
         let report = try store.run {
             StoreVerification($0, topics: ids, isDeep: options.has("--deep")).run(survey, then: $1)
         }
-        for finding in report.findings { console.print(line(finding)) }
+        for finding in report.findings { console.print(finding.description) }
         let orphans = report.findings.count { $0.kind == .orphaned }
         let damaged = report.findings.count - orphans
         console.print(
@@ -58,28 +60,42 @@ enum StoreReports {
                 "In a running cluster, uploads in progress and objects within "
                     + "martlet.remote.delete.delay.ms of their expiry count as orphans.")
         }
+        if damaged > 0 {
+            console.print(
+                "Recover these objects, or copy archived ones to a readable storage class. To "
+                    + "restore what exists, pass \(IncompleteSegments.option) to restore.")
+        } else if topic == nil {
+            let inherited = survey.points.first?.content.metadata.warnings
+            warn(try inherited ?? store.warnings(withoutPoint: survey), console)
+        }
         return damaged > 0 ? 1 : orphans + report.unadoptedObjects > 0 ? orphansCode : 0
     }
 
-    /// Prints the missing and damaged objects of a plan's topics, and throws if there are any.
-    static func checkObjects(of plan: ClusterBackup, _ store: NodeStore, _ console: Console) throws
-    {
+    /// Throws if a plan's topics have missing or damaged objects.
+    static func checkObjects(of plan: ClusterBackup, _ store: NodeStore) throws {
         let (survey, ids) = (try store.survey(), Set(plan.topics.map(\.id)))
         let report = try store.run { StoreVerification($0, topics: ids).run(survey, then: $1) }
         // The plan reports a missing metadata backup itself.
-        let damaged = report.findings.filter {
-            $0.kind != .orphaned && !$0.key.hasPrefix(ClusterObjects.prefix)
-        }
-        guard !damaged.isEmpty else { return }
-        for finding in damaged { console.print(line(finding)) }
-        throw Failure(
-            "The dry run found \(Formatting.count(damaged.count, "missing or damaged object")). A "
-                + "restore would fail, or leave records that cannot be read.",
-            remedy: "Repair the store, or omit the affected topics with --exclude-topic.")
+        try RestoreDraft.check(
+            report.findings.filter {
+                $0.kind != .orphaned && !$0.key.hasPrefix(ClusterObjects.prefix)
+            })
     }
 
-    private static func line(_ finding: StoreVerification.Finding) -> String {
-        "\(finding.kind.rawValue): \(finding.key): \(finding.detail)"
+    /// Prints the reasons that a restored cluster may skip work, if there are any.
+    static func warn(_ warnings: [String], _ console: Console) {
+        guard !warnings.isEmpty else { return }
+        console.print("Warning: a cluster that is restored from these objects may skip work:")
+        for warning in warnings { console.print("- \(warning)") }
+        console.print(
+            "Before an application resumes, reset its position to a time before the last restored "
+                + "record of each partition that it writes.")
+    }
+
+    /// Describes the recovery point that was taken at `takenMs` (ms since 1970).
+    static func pointText(_ takenMs: Int64?) -> String {
+        let time = takenMs.map { "\(ISOInstant(milliseconds: $0).text()), \(age($0)) ago" }
+        return "Recovery point: \(time ?? "none")"
     }
 
     /// Returns the time since `timestamp` (ms since 1970); `-` for no timestamp.

@@ -28,6 +28,10 @@ final class LostCluster {
     var quorum: String?
     /// Whether segments get the ids that Apache Kafka gives them.
     var isKafka = false
+    /// The generation and the sequence number of the next catalogs.
+    var generation: Int32 = 0
+    var sequence: Int64 = 1
+    private var pointCount: Int64 = 0
     private var random = SplitMix64(seed: 1)
 
     init(brokers: [Int32] = [1]) throws {
@@ -124,10 +128,10 @@ final class LostCluster {
                 try upload(try #require(try log.exportSegment(at: base)), topic, layout))
         }
         edit(&segments)
-        let writer = WriterID(generation: 0, epoch: Self.epoch, brokerEpoch: 9)
+        let writer = WriterID(generation: generation, epoch: Self.epoch, brokerEpoch: 9)
         let catalog = Catalog(
             topic: topic, topicID: id, partition: partition,
-            version: CatalogVersion(writer: writer, sequence: 1), writtenMs: 1000,
+            version: CatalogVersion(writer: writer, sequence: sequence), writtenMs: 1000,
             logStartOffset: Offset(start),
             epochs: [EpochStart(epoch: Self.epoch, startOffset: Offset(start))], segments: segments,
             isBackup: isBackup)
@@ -164,6 +168,36 @@ final class LostCluster {
         try put(segment.indexesKey, indexes)
         try put(segment.manifestKey, manifest.bytes)
         return segment
+    }
+
+    /// Adds a tiered topic with a segment for each list of batches.
+    @discardableResult
+    func tier(_ topic: String, _ segments: [[[UInt8]]]) throws -> Catalog {
+        try upload(topic, addTopic(topic), segments)
+    }
+
+    /// Adds a compacted topic with one segment.
+    @discardableResult
+    func backUp(_ topic: String, _ batches: [[UInt8]]) throws -> Catalog {
+        let configs = Self.tiered.merging(["cleanup.policy": "compact"]) { $1 }
+        return try upload(topic, addTopic(topic, configs), [batches], isBackup: true)
+    }
+
+    /// Writes a recovery point with an end for each topic, and returns its key.
+    @discardableResult
+    func takePoint(_ ends: [(Catalog, Int64)]) throws -> String {
+        var point = RecoveryPoint(metadata: backup, topics: [:])
+        for (catalog, end) in ends {
+            let pinned = catalog.isBackup ? catalog.version : nil
+            point.topics[catalog.topicID] = [
+                .init(offsets: .zero..<Offset(end), lastEpoch: Self.epoch, pinned: pinned)
+            ]
+        }
+        pointCount += 1
+        let entry = ClusterObjects.Point(
+            owner: Self.token, offset: 100, sequence: pointCount, takenMs: 1000)
+        try put(entry.key, point.encoded())
+        return entry.key
     }
 
     // MARK: The tool
@@ -224,6 +258,9 @@ final class LostCluster {
         try image.replay(BootstrapRecords.activation(of: records))
         return image
     }
+
+    /// Returns the log end offset of a restored replica.
+    func end(_ topic: String) throws -> Int64 { try log(topic).logEndOffset.rawValue }
 
     /// Opens a restored replica as its node does at startup.
     func log(_ topic: String, on node: Int32 = 1) throws -> PartitionLog {

@@ -16,6 +16,9 @@ package struct ClusterRestore<Store: SynchronousStore> {
         package var clusterID: String?
         package var excludedTopics: [String] = []
         package var expiredRecords: ExpiredRecords?
+        package var limit = RestoreLimit.consistent
+        /// `nil` to fail if the restore needs an unusable object.
+        package var incomplete: IncompleteSegments?
     }
 
     package var options = Options()
@@ -60,42 +63,52 @@ package struct ClusterRestore<Store: SynchronousStore> {
     // MARK: The plan
 
     /// Returns the plan that `createPlan` would store, and changes nothing.
-    package func previewPlan(using random: inout some RandomNumberGenerator) throws -> StoredPlan {
-        try draft(after: nil, &random).stored
+    package func previewPlan(using random: inout some RandomNumberGenerator) throws -> RestoreDraft
+    {
+        try draft(of: store.survey(ignoresPlans: true), after: nil, &random)
     }
 
     /// Takes the store from the lost cluster, and stores a plan.
     ///
-    /// The first draft finds errors before the store is changed; the second reads the catalogs
-    /// after they were fenced.
+    /// The first draft finds errors before the store is changed. A second one is needed if a
+    /// surviving node has written to the store before it was fenced.
     package func createPlan(using random: inout some RandomNumberGenerator) throws -> StoredPlan {
-        let first = try draft(after: nil, &random)
-        try first.stored.fence(first.survey, store)
-        let second = try draft(after: first.stored, &random)
-        let stored = second.stored
-        // A skipped replica relies on the claim of each partition (`NodeRestore`).
-        if stored.plan.sourceCount != first.stored.plan.sourceCount {
-            try stored.fence(second.survey, store)
+        var draft = try previewPlan(using: &random)
+        try draft.checkObjects()
+        try draft.stored.fence(draft.survey, store)
+        let fenced = try store.survey(ignoresPlans: true)
+        if !fenced.hasSameContent(as: draft.survey) {
+            draft = try self.draft(of: fenced, after: draft.stored, &random)
+            try draft.checkObjects()
+            // A skipped replica relies on the claim of each partition (`NodeRestore`).
+            try draft.stored.fence(draft.survey, store)
         }
-        try stored.writeAdopted(second.survey, second.adopted, store)
-        try stored.publish(deleted: second.deleted, store)
-        return stored
+        try draft.stored.writeCatalogs(draft.survey, draft.version, store)
+        try draft.stored.publish(deleted: draft.deleted, store)
+        return draft.stored
     }
 
-    /// A plan that is not stored yet.
-    private struct Draft {
-        let stored: StoredPlan
-        let survey: StoreSurvey
-        /// The version of the catalogs in `survey` that were built from Apache Kafka's segments.
-        let adopted: CatalogVersion
-        /// The deleted topics that still have objects.
-        let deleted: [KafkaUUID]
+    /// Returns a version above those that an interrupted restore has left. Concurrent restores
+    /// share a writer, and must not write to the same key.
+    private static func catalogVersion(
+        generation: Int32, _ survey: StoreSurvey, _ random: inout some RandomNumberGenerator
+    ) -> CatalogVersion {
+        let writer = WriterID.restore(generation: generation)
+        let versions = survey.topics.values.flatMap(\.partitions.values).compactMap(\.newestVersion)
+        let last = versions.filter { $0.writer == writer }.max()?.sequence ?? 0
+        let step = Int64.random(in: 1..<1_000_000_000, using: &random)
+        return CatalogVersion(writer: writer, sequence: last.saturatingSum(step))
     }
 
-    private func draft(after earlier: StoredPlan?, _ random: inout some RandomNumberGenerator)
-        throws -> Draft
-    {
-        let listed = try store.survey()
+    private func draft(
+        of listed: StoreSurvey, after earlier: StoredPlan?,
+        _ random: inout some RandomNumberGenerator
+    ) throws -> RestoreDraft {
+        guard options.limit != .point || !listed.points.isEmpty else {
+            throw RestoreError(
+                "The remote store \(store.location) has no readable recovery point.",
+                remedy: "Omit \(RestoreLimit.option) to restore the uploaded records.")
+        }
         guard let previous = listed.objects.owners.last, previous.generation < .max else {
             throw RestoreError(
                 "No Martlet cluster owns the remote store \(store.location).",
@@ -106,13 +119,10 @@ package struct ClusterRestore<Store: SynchronousStore> {
         let token = OwnerToken(generation: previous.generation + 1, id: .random(using: &random))
         let entry =
             earlier?.entry ?? ClusterObjects.Backup(owner: token, offset: 0, writtenMs: nowMs)
-        // Concurrent restores share a writer, and must not write to the same key.
-        let adopted = CatalogVersion(
-            writer: .restore(generation: entry.owner.generation),
-            sequence: .random(in: 1..<1_000_000_000_000, using: &random))
+        let version = Self.catalogVersion(generation: entry.owner.generation, listed, &random)
         let untiered = Set(listed.backup?.topics.filter { !$0.isUploaded }.map(\.id) ?? [])
         let survey = try store.run {
-            listed.adopting(as: adopted, ignoring: untiered, from: $0, then: $1)
+            listed.adopting(as: version, ignoring: untiered, from: $0, then: $1)
         }
         let isSingle = options.replacesSoleBroker && survey.backup?.brokers.count ?? 1 == 1
         let planner = RestorePlanner(
@@ -121,21 +131,15 @@ package struct ClusterRestore<Store: SynchronousStore> {
             staticConfigs: staticConfigs)
         let clusterID = options.clusterID ?? "\(KafkaUUID.random(using: &random))"
         let planned = try planner.plan(clusterID: clusterID, using: &random)
-        var plan = planned.plan
-        try validate(StoredPlan(plan: plan, entry: entry))
-        let controller = try controller(of: StoredPlan(plan: plan, entry: entry))
-        try ExpiredRecords.apply(
-            options.expiredRecords, to: &plan, survey, controller,
-            nowMs: entry.writtenMs)
-        return Draft(
-            stored: StoredPlan(plan: plan, entry: entry), survey: survey, adopted: adopted,
+        var draft = RestoreDraft(
+            plan: planned.plan, entry: entry, survey: survey, version: version,
             deleted: planned.deleted)
-    }
-}
-
-extension ClusterBackup {
-    /// The number of partitions that are restored from a catalog.
-    fileprivate var sourceCount: Int {
-        topics.reduce(0) { $0 + $1.partitions.count { $0.source != nil } }
+        try validate(draft.stored)
+        let controller = try controller(of: draft.stored)
+        try draft.selectRecords(until: options.limit, incomplete: options.incomplete, store)
+        try ExpiredRecords.apply(
+            options.expiredRecords, to: &draft.plan, draft.survey, controller,
+            nowMs: entry.writtenMs)
+        return draft
     }
 }

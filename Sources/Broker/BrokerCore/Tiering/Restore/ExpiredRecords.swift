@@ -8,7 +8,7 @@ import RemoteLog
 ///
 /// The restored cluster would delete their only copy when it starts. The cause may be a long outage
 /// or a default retention that differs from the lost cluster's, so the operator must choose.
-package enum ExpiredRecords: String {
+package enum ExpiredRecords: String, CaseIterable {
     case keep, delete
 
     package static let option = "--expired-records"

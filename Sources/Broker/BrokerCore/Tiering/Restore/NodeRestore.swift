@@ -41,7 +41,8 @@ package final class NodeRestore {
             RestoredPositions.Topic(
                 name: topic.name, id: topic.id,
                 ends: topic.partitions.map {
-                    topic.isReadOnly ? .max : $0.source?.offsets.upperBound.rawValue ?? 0
+                    let end = $0.source.map { $0.positionLimit ?? $0.offsets.upperBound }
+                    return topic.isReadOnly ? .max : end?.rawValue ?? 0
                 })
         }
         context = ReplicaRestore.Context(
@@ -94,7 +95,10 @@ package final class NodeRestore {
         loads[index] = (loads[index].bytes + bytes, loads[index].count + 1)
         let (name, directory) = (replica.name, directories[index])
         let path = "\(directory)/\(name)"
-        ReplicaRestore.run(name, from: catalog, epoch: replica.epoch, in: path, context) {
+        ReplicaRestore.run(
+            name, from: catalog, appending: replica.source.appended, epoch: replica.epoch, in: path,
+            context
+        ) {
             [self] result in
             switch result {
             case .failure(let error): skip(replica, path, loader, after: error, then: then)

@@ -10,8 +10,8 @@ import RemoteLog
 /// all nodes build the same log.
 ///
 /// A tiered log starts empty after its last segment, like a new follower; any other is copied
-/// whole. Abort markers for the open transactions follow, and then the corrections of groups'
-/// positions.
+/// whole. Abort markers for the open transactions follow, and then the plan's records and the
+/// corrections of groups' positions.
 final class ReplicaRestore {
     /// The parts of a restore that all replicas share.
     struct Context {
@@ -31,20 +31,23 @@ final class ReplicaRestore {
         let correctedPositions: Int
     }
 
-    private static let correctionsPerBatch = 100
+    private static let recordsPerBatch = 100
 
     private let context: Context
     private let catalog: Catalog
+    private let appended: [ClusterBackup.AppendedRecord]
     private let epoch: LeaderEpoch
     private let log: PartitionLog
     /// `nil` unless the partition belongs to the group or share coordinator.
     private let positions: RestoredPositions?
 
     private init(
-        _ name: TopicPartition, _ catalog: Catalog, epoch: LeaderEpoch, in path: String,
+        _ name: TopicPartition, _ catalog: Catalog, _ appended: [ClusterBackup.AppendedRecord],
+        epoch: LeaderEpoch, in path: String,
         _ context: Context
     ) throws(StoreError) {
         (self.context, self.catalog, self.epoch) = (context, catalog, epoch)
+        self.appended = appended
         let kind = InternalTopic(named: name.topic)
         positions = kind.map { RestoredPositions(holdsShareState: $0 == .shareGroups) }
         let config = Self.config(of: name.topic, context.controller)
@@ -58,11 +61,13 @@ final class ReplicaRestore {
 
     /// Creates the replica's directory at `path`. Its files are durable when `then` is called.
     static func run(
-        _ name: TopicPartition, from catalog: Catalog, epoch: LeaderEpoch, in path: String,
+        _ name: TopicPartition, from catalog: Catalog,
+        appending appended: [ClusterBackup.AppendedRecord], epoch: LeaderEpoch, in path: String,
         _ context: Context, then: @escaping StoreClient.Then<Outcome>
     ) {
         do throws(StoreError) {
-            try ReplicaRestore(name, catalog, epoch: epoch, in: path, context).start(then: then)
+            try ReplicaRestore(name, catalog, appended, epoch: epoch, in: path, context).start(
+                then: then)
         } catch {
             then(.failure(error))
         }
@@ -131,6 +136,17 @@ final class ReplicaRestore {
         try positions?.replay(bytes, from: catalog.logStartOffset)
     }
 
+    private func append(records: [(key: [UInt8], value: [UInt8]?)]) throws {
+        for start in stride(from: 0, to: records.count, by: Self.recordsPerBatch) {
+            var builder = RecordBatchBuilder(
+                .init(baseOffset: log.logEndOffset, partitionLeaderEpoch: epoch))
+            for (key, value) in records[start...].prefix(Self.recordsPerBatch) {
+                builder.append(timestamp: context.nowMs, key: key, value: value)
+            }
+            try append(builder.finish())
+        }
+    }
+
     private func finish() throws -> Outcome {
         try log.endCopy(at: catalog.endOffset, epochs: catalog.epochs)
         try log.deleteRecords(before: catalog.logStartOffset)
@@ -144,16 +160,9 @@ final class ReplicaRestore {
                     timestamp: context.nowMs, baseOffset: log.logEndOffset,
                     partitionLeaderEpoch: epoch))
         }
+        try append(records: appended.map { ($0.key, $0.value) })
         let corrections = positions?.corrections(for: context.topics) ?? []
-        for start in stride(from: 0, to: corrections.count, by: Self.correctionsPerBatch) {
-            var builder = RecordBatchBuilder(
-                .init(baseOffset: log.logEndOffset, partitionLeaderEpoch: epoch))
-            for record in corrections[start...].prefix(Self.correctionsPerBatch) {
-                let (key, value) = (try record.encodedKey(), try record.encodedValue())
-                builder.append(timestamp: context.nowMs, key: key, value: value)
-            }
-            try append(builder.finish())
-        }
+        try append(records: corrections.map { (try $0.encodedKey(), try $0.encodedValue()) })
         let offsets = log.logStartOffset..<log.logEndOffset
         try log.close()
         return Outcome(

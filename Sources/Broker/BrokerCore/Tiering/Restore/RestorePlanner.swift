@@ -194,7 +194,8 @@ struct RestorePlanner {
         return ["\(Self.tieringKey)=false of topic \(topic.name): it has segments in the store"]
     }
 
-    private static func source(_ catalog: Catalog) -> ClusterBackup.Source {
+    /// Returns the source that consists of a whole catalog.
+    static func source(_ catalog: Catalog) -> ClusterBackup.Source {
         ClusterBackup.Source(
             version: catalog.version, offsets: catalog.logStartOffset..<catalog.endOffset,
             maxTimestamp: catalog.segments.last?.maxTimestamp ?? -1)

@@ -47,13 +47,13 @@ package struct StoredPlan {
         try Self.put(claims, store)
     }
 
-    /// Writes the catalogs that `StoreSurvey.adopting` has built as `version`.
-    func writeAdopted(
+    /// Writes the catalogs that this restore has built as `version`.
+    func writeCatalogs(
         _ survey: StoreSurvey, _ version: CatalogVersion, _ store: some SynchronousStore
     ) throws {
         let all = plan.topics.compactMap { survey.topics[$0.id] }.flatMap(\.partitions.values)
-        let adopted = all.compactMap(\.catalog).filter { $0.version == version }
-        let encodings = adopted.map { CatalogEncoding($0) }
+        let built = all.compactMap(\.catalog).filter { $0.version == version }
+        let encodings = built.map { CatalogEncoding($0) }
         try Self.put(encodings.flatMap(\.newPages), store)
         try Self.put(encodings.map { (key: $0.key, bytes: $0.bytes) }, store)
     }

@@ -11,8 +11,8 @@ package protocol SynchronousStore {
 
 extension SynchronousStore {
     /// Reads the store's contents. Throws if no cluster has written to it.
-    package func survey() throws -> StoreSurvey {
-        let survey = try run { StoreSurvey.load(from: $0, then: $1) }
+    package func survey(ignoresPlans: Bool = false) throws -> StoreSurvey {
+        let survey = try run { StoreSurvey.load(from: $0, ignoresPlans: ignoresPlans, then: $1) }
         guard !survey.objects.owners.isEmpty || !survey.topics.isEmpty else {
             let prefixes = try run { $0.listFolders("", then: $1) }
             let shown = prefixes.prefix(10).joined(separator: ", ")

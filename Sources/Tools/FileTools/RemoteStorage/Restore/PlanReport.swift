@@ -20,13 +20,15 @@ extension StoredPlan {
         console.print(
             "Cluster \(plan.clusterID), generation \(owner.generation): "
                 + "\(Formatting.count(plan.topics.count, "topic")) on "
-                + "\(Formatting.brokers(plan.brokers)).\n")
+                + "\(Formatting.brokers(plan.brokers)).")
+        console.print(StoreReports.pointText(plan.recoveryPointMs) + "\n")
         console.write(
             TextColumns.table(["TOPIC", "PARTITION", "START", "END", "AGE", "REPLICAS"], rows))
         console.print("\nNot restored:")
         console.print("- the records from each partition's END on; AGE is that of its last record")
         for item in plan.omitted { console.print("- \(item)") }
         console.print()
+        StoreReports.warn(plan.warnings, console)
         console.flush()
     }
 }

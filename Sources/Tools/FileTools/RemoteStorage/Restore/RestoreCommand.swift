@@ -22,6 +22,8 @@ struct RestoreCommand {
     private var brokers: [Int32]?
     private var credentials: [MetadataRecord] = []
     private var expiredRecords: ExpiredRecords?
+    private var limit: RestoreLimit?
+    private var incomplete: IncompleteSegments?
     /// Returns whether a node is running at an address.
     var isListening: (HostPort) -> Bool = { $0.acceptsConnections() }
 
@@ -34,13 +36,9 @@ struct RestoreCommand {
     /// Parses the options.
     init(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
         (self.store, self.options, self.console) = (store, options, console)
-        if let text = options.value(ExpiredRecords.option) {
-            expiredRecords = ExpiredRecords(rawValue: text)
-            guard expiredRecords != nil else {
-                throw Failure.usage(
-                    "\(ExpiredRecords.option) expects keep or delete, not '\(text)'.")
-            }
-        }
+        expiredRecords = try choice(ExpiredRecords.option)
+        limit = try choice(RestoreLimit.option)
+        incomplete = try choice(IncompleteSegments.option)
         if let text = options.value("--brokers") {
             let parts = text.split(separator: ",")
             let ids = Set(parts.compactMap { Int32(String($0).trimmed) }.filter { $0 >= 0 })
@@ -57,6 +55,17 @@ struct RestoreCommand {
         }
     }
 
+    private func choice<Choice: CaseIterable & RawRepresentable<String>>(
+        _ option: String
+    ) throws(Failure) -> Choice? {
+        guard let text = options.value(option) else { return nil }
+        guard let choice = Choice(rawValue: text) else {
+            let names = Choice.allCases.map(\.rawValue).joined(separator: " or ")
+            throw Failure.usage("\(option) expects \(names), not '\(text)'.")
+        }
+        return choice
+    }
+
     private var restore: ClusterRestore<NodeStore> {
         var restore = ClusterRestore(
             store: store, nodeID: node.nodeID, staticConfigs: store.config.staticConfigs,
@@ -67,6 +76,7 @@ struct RestoreCommand {
         restore.options.excludedTopics = options.values("--exclude-topic")
         restore.options.expiredRecords =
             expiredRecords ?? (options.has("--dry-run") ? .delete : nil)
+        (restore.options.limit, restore.options.incomplete) = (limit ?? .consistent, incomplete)
         restore.validate = { stored in
             try checkBroker(
                 in: stored.plan,
@@ -78,15 +88,7 @@ struct RestoreCommand {
 
     func run() throws {
         var random = SystemRandomNumberGenerator()
-        guard !options.has("--dry-run") else {
-            let objects = try store.run { $0.listCluster(then: $1) }
-            var stored = try options.has("--new-plan") ? nil : StoredPlan.newest(in: objects, store)
-            if try stored?.hasStarted(objects, store) == true { stored = nil }
-            let planned = try stored ?? restore.previewPlan(using: &random)
-            planned.print(console)
-            try StoreReports.checkObjects(of: planned.plan, store, console)
-            return console.print("This was a dry run: nothing was changed.")
-        }
+        guard !options.has("--dry-run") else { return try dryRun(&random) }
         let voters = try initialVoters()
         var directories = try RestoredDirectories(node.directories, fileSystem)
         let quorum = quorumID(voters)
@@ -109,6 +111,28 @@ struct RestoreCommand {
                 directoryID: id ?? .random(using: &random))
         }
         try printSummary(report, stored)
+    }
+
+    private func dryRun(_ random: inout some RandomNumberGenerator) throws {
+        let objects = try store.run { $0.listCluster(then: $1) }
+        if !options.has("--new-plan"), let stored = try StoredPlan.newest(in: objects, store),
+            try !stored.hasStarted(objects, store), hasChoices(of: stored.plan)
+        {
+            stored.print(console)
+            if incomplete == nil { try StoreReports.checkObjects(of: stored.plan, store) }
+        } else {
+            let draft = try restore.previewPlan(using: &random)
+            draft.stored.print(console)
+            try draft.checkObjects()
+        }
+        console.print("This was a dry run: nothing was changed.")
+    }
+
+    /// Returns whether the options that select records are absent, or those of `plan`.
+    private func hasChoices(of plan: ClusterBackup) -> Bool {
+        [RestoreLimit.option, IncompleteSegments.option].allSatisfy { option in
+            options.value(option).map { plan.choices.contains("\(option) \($0)") } ?? true
+        }
     }
 
     /// A single node needs no quorum option. With `controller.quorum.bootstrap.servers`, its
@@ -189,7 +213,7 @@ struct RestoreCommand {
         guard brokers ?? plan.brokers == plan.brokers,
             options.value("--cluster-id") ?? plan.clusterID == plan.clusterID,
             !plan.topics.contains(where: { excluded.contains($0.name) }),
-            expiredRecords?.contradicts(plan) != true
+            expiredRecords?.contradicts(plan) != true, hasChoices(of: plan)
         else {
             throw Failure(
                 "A restore of cluster \(plan.clusterID) on \(Formatting.brokers(plan.brokers)) has "

@@ -1,0 +1,69 @@
+import KafkaRecords
+import KafkaText
+import RemoteLog
+
+/// The schema IDs in a restored `_schemas` topic.
+///
+/// The lost registry may have issued further IDs, which clients have cached. The restore reserves
+/// them with a soft-deleted schema, above whose ID any registry continues.
+struct RestoredSchemas {
+    static let topic = "_schemas"
+    /// The subject of the reservations.
+    static let subject = "_martlet-reserved-ids"
+    /// The number of IDs that are reserved for each generation. An earlier restore's reservation
+    /// may not have been uploaded.
+    static let idGap = 10_000
+
+    private let generation: Int32
+    private var ids: Set<Int> = []
+    /// The highest ID of each context, by the context's prefix in a subject.
+    private var highest: [UTF8Key: Int] = [UTF8Key(""): 0]
+
+    /// - Parameter generation: That of the restored cluster.
+    init(generation: Int32) { self.generation = generation }
+
+    private var gap: Int { Self.idGap * Int(generation) }
+
+    /// Applies a record of the topic. Like the registry, it skips a malformed one.
+    mutating func replay(_ record: Record) {
+        guard let json = record.value.flatMap(JSONValue.init(ifValid:)), json["schema"] != nil,
+            let subject = json["subject"]?.string, let id = json["id"]?.integer, id <= Int32.max
+        else { return }
+        let name = subject.dropFirst().prefix { $0 != ":" }
+        let context = UTF8Key(subject.hasPrefix(":.") && name != "." ? ":\(name):" : "")
+        ids.insert(id)
+        highest[context] = max(highest[context] ?? 0, id)
+    }
+
+    /// Returns whether a key or value starts with an ID that only the lost registry can have known.
+    func lacksSchema(of field: [UInt8]?) -> Bool {
+        guard let field, field.count >= 5, field[0] == 0 else { return false }
+        let id = field[1..<5].reduce(0) { $0 << 8 | Int($1) }
+        return !ids.contains(id) && highest.values.contains { id > $0 && id < $0 + gap }
+    }
+
+    /// The records that reserve IDs, one for each context that has IDs to spare.
+    var reservations: [ClusterBackup.AppendedRecord] {
+        highest.filter { $0.value + gap < Int32.max }.sorted { $0.key < $1.key }.map {
+            context, id in
+            let subject = JSONValue.string(context.string + Self.subject)
+            let key: JSONValue = [
+                "keytype": .string("SCHEMA"), "subject": subject, "version": .integer(generation),
+                "magic": .integer(1),
+            ]
+            let schema = #"{"type":"record","name":"MartletRestore\#(generation)","fields":[]}"#
+            let value: JSONValue = [
+                "subject": subject, "version": .integer(generation), "id": .integer(id + gap),
+                "schema": .string(schema), "deleted": .boolean(true),
+            ]
+            return .init(key: key.bytes, value: value.bytes)
+        }
+    }
+}
+
+extension JSONValue {
+    /// Returns `nil` if the bytes are not JSON.
+    init?(ifValid bytes: [UInt8]) {
+        do throws(DataError) { self = try JSONValue(parsing: bytes) } catch { return nil }
+    }
+}
