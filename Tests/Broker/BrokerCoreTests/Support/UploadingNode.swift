@@ -1,4 +1,5 @@
 import KafkaProtocol
+import KafkaRecords
 import KafkaWire
 import LogStorage
 import RemoteLog
@@ -58,6 +59,33 @@ final class UploadingNode {
     var segmentWrites: Int { requests.filter { $0.writes(".log") }.count }
 
     func produce(_ count: Int) throws { try node.connect().produceSegments(count, to: "t") }
+
+    /// Runs one pass of the cleaner.
+    func clean() {
+        let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
+        node.carryOut(cleaner.round(node.view, now: node.clock.now.wallMs))
+    }
+
+    /// Produces one segment in a transaction, and returns the request that aborts it.
+    func openTransaction() throws -> EndTxnRequest {
+        let client = node.connect()
+        _ = try client.call(
+            FindCoordinatorRequest(keyType: 1, coordinatorKeys: ["x"]), version: 4)
+        let producer = try client.call(
+            InitProducerIDRequest(transactionalID: "x", transactionTimeoutMs: 60_000), version: 4)
+        try #require(producer.errorCode == 0)
+        let options = RecordBatchBuilder.Options(
+            producerID: ProducerID(producer.producerID), producerEpoch: producer.producerEpoch,
+            baseSequence: 0, isTransactional: true)
+        let batch = try TestRecords.batch([String(repeating: "x", count: 600)], options)
+        var request = TestClient.produceRequest(batch, to: "t")
+        request.transactionalID = "x"
+        try #require(
+            try client.call(request, version: 12).responses[0].partitionResponses[0].errorCode == 0)
+        return EndTxnRequest(
+            transactionalID: "x", producerID: producer.producerID,
+            producerEpoch: producer.producerEpoch, committed: false)
+    }
 
     func run(seconds: Int64) { node.run(ms: seconds * 1000, step: 250) }
 

@@ -32,11 +32,6 @@ import Testing
         }
     }
 
-    private func clean() {
-        let cleaner = NodeCleaner(environment: test.node.controller.environment, seed: 1)
-        test.node.carryOut(cleaner.round(test.node.view, now: test.node.clock.now.wallMs))
-    }
-
     /// Returns the keys of the records in the newest catalog, with `-` before a tombstone.
     private func storedKeys() throws -> [String] {
         try test.catalog.segments.flatMap { segment in
@@ -55,7 +50,7 @@ import Testing
         try produce("a", "b", "c", "d", "b", "e")
         test.run(seconds: 3)
         test.stores.requests = []
-        clean()
+        test.clean()
         if restarts { try test.kill() }
         test.run(seconds: 8)
         #expect(try storedKeys() == ["a", "c", "d", "b", "e"] && test.uploaded == 0..<6)
@@ -75,7 +70,7 @@ import Testing
         try produce("-a")
         for key in ["d", "e", "f"] {
             try produce(key)
-            clean()
+            test.clean()
             test.run(seconds: 1)
         }
         try test.kill()

@@ -125,27 +125,11 @@ import Testing
     @Test func openTransactionStopsUploads() throws {
         let test = try UploadingNode()
         try test.produce(2)
-        let client = test.node.connect()
-        _ = try client.call(
-            FindCoordinatorRequest(keyType: 1, coordinatorKeys: ["x"]), version: 4)
-        let producer = try client.call(
-            InitProducerIDRequest(transactionalID: "x", transactionTimeoutMs: 60_000), version: 4)
-        try #require(producer.errorCode == 0)
-        let options = RecordBatchBuilder.Options(
-            producerID: ProducerID(producer.producerID), producerEpoch: producer.producerEpoch,
-            baseSequence: 0, isTransactional: true)
-        let batch = try TestRecords.batch([String(repeating: "x", count: 600)], options)
-        var request = TestClient.produceRequest(batch, to: "t")
-        request.transactionalID = "x"
-        try #require(
-            try client.call(request, version: 12).responses[0].partitionResponses[0].errorCode == 0)
+        let end = try test.openTransaction()
         try test.produce(3)
         test.run(seconds: 5)
         #expect(try test.uploaded == 0..<2)
-        let end = EndTxnRequest(
-            transactionalID: "x", producerID: producer.producerID,
-            producerEpoch: producer.producerEpoch, committed: false)
-        try #require(try client.call(end).errorCode == 0)
+        try #require(try test.node.connect().call(end).errorCode == 0)
         test.run(seconds: 3)
         #expect(try test.uploaded == 0..<5)
     }

@@ -242,7 +242,10 @@ private final class PointCapture {
 
     private func checkProgress(of part: Pending, _ end: Offset) throws(StoreError) {
         let cell = part.leader.cell
-        let isReplicated = cell.locked { $0.highWatermark >= end }
+        let isReplicated = cell.locked { replica in
+            let last = replica.log.closedSegments(endingAbove: end - 1, limit: 1).first
+            return replica.highWatermark >= last?.offsets.upperBound ?? end
+        }
         let unreplicated = "its last records are not replicated; check its in-sync replicas"
         guard let reason = isReplicated ? part.replica.persistentFailure : unreplicated else {
             return

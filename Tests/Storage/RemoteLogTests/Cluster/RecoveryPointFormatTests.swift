@@ -1,0 +1,57 @@
+import KafkaText
+import KafkaWire
+import RemoteLog
+import Testing
+
+/// Tests the stored form of recovery points.
+@Suite struct RecoveryPointFormatTests {
+    /// An object of format version 1, which every later release must read.
+    private let sample = Array(
+        """
+        {"version":1,"clusterId":"c","metadataOffset":42,"nextProducerId":1000,"brokers":[1],\
+        "topics":[{"name":"t","id":"AAAAAAAAAAEAAAAAAAAAAg","configs":{},\
+        "partitions":[{"replicas":[1],"leaderEpoch":3},{"replicas":[1],"leaderEpoch":3}]}],\
+        "records":[],"omitted":[],"ends":[{"id":"AAAAAAAAAAEAAAAAAAAAAg","partitions":[[5,20,\
+        3],[0,7,2,0,3,11,1,4]]}],"crc32c":3494515624}
+        """.utf8)
+
+    @Test func readsAndWritesTheSample() throws {
+        let point = try RecoveryPoint(decoding: sample, key: "k")
+        let id = try #require(point.metadata.topics.first?.id)
+        let writer = WriterID(generation: 0, epoch: LeaderEpoch(3), brokerEpoch: 11, session: 1)
+        let expected: [RecoveryPoint.Partition?] = [
+            .init(offsets: Offset(5)..<Offset(20), lastEpoch: LeaderEpoch(3)),
+            .init(
+                offsets: Offset(0)..<Offset(7), lastEpoch: LeaderEpoch(2),
+                pinned: CatalogVersion(writer: writer, sequence: 4)), nil,
+        ]
+        #expect((0..<3).map { point[BucketLayout(topicID: id, partition: $0)] } == expected)
+        #expect(try point.encoded() == sample)
+    }
+
+    @Test func sizeIsLimited() throws {
+        let point = try RecoveryPoint(decoding: sample, key: "k", limit: sample.count)
+        #expect(try point.encoded(limit: sample.count).count == sample.count)
+        #expect(throws: StoreError.self) { try point.encoded(limit: sample.count - 1) }
+        #expect(throws: StoreError.self) {
+            try RecoveryPoint(decoding: sample, key: "k", limit: sample.count - 1)
+        }
+    }
+
+    @Test(arguments: [
+        "{}", "[0,1]", "[2,1,0]", "[-1,1,0]", "[0,1,0,null]", "[0,1,2147483648]",
+        "[0,1,0,0,0,0,0,-1]",
+    ])
+    func rejectsMalformedPartitions(text: String) throws {
+        #expect(RecoveryPoint.Partition(try JSONValue(parsing: text)) == nil)
+    }
+
+    @Test func orderIgnoresClocks() {
+        let owner = OwnerToken(generation: 0, id: .zero)
+        let entries = [(0, 0, 900), (5, 1, 800), (5, 2, 700), (10, 2, 600)].map {
+            ClusterObjects.Point(owner: owner, offset: $0, sequence: $1, takenMs: $2)
+        }
+        let objects = ClusterObjects(entries.reversed().map { ListedObject(key: $0.key, size: 0) })
+        #expect(objects.pointOrigins == [entries[0]] && objects.points == Array(entries[1...]))
+    }
+}
