@@ -1,9 +1,11 @@
-"""The console, `doctor` and `share-groups` show why a queue is stuck, and the guide's quick start works."""
+"""The console, `doctor` and `share-groups` explain and unblock a stuck queue, and the guide's quick start works."""
 
 import json
 import subprocess
 
 import pytest
+from confluent_kafka import AcknowledgeType, ShareConsumer, TopicPartition
+from confluent_kafka.admin import AdminClient
 from playwright.sync_api import expect
 
 from console_fixtures import ConsoleNode, check_looks, new_user, shared_browser  # noqa: F401
@@ -87,6 +89,109 @@ def test_console_shows_the_queue(node, stuck, user):
     page.keyboard.press("Escape")
     page.get_by_role("link", name="Dead letters").click()
     page.get_by_role("heading", level=1, name="dlq.invoices").wait_for()
+
+
+def work(node, name, count, verdict=lambda record: AcknowledgeType.ACCEPT):
+    """Runs a worker of the group and topic `name` until it has acknowledged `count` records, and returns them."""
+    worker = ShareConsumer({
+        "bootstrap.servers": node.bootstrap, "group.id": name, "share.acknowledgement.mode": "explicit",
+        "fetch.wait.max.ms": 50})
+    worker.subscribe([name])
+    records = []
+
+    def poll():
+        for record in worker.poll(0.1):
+            records.append(record)
+            worker.acknowledge(record, verdict(record))
+        assert not any(worker.commit_sync(120).values())
+        return len(records) >= count
+
+    try:
+        wait_for(poll, f"{count} records", 120)
+    finally:
+        worker.close()
+    wait_for(lambda: "Empty" in operate(node, name, "--describe", "--state").stdout, "an empty group", 120)
+    return records
+
+
+def operate(node, name, *arguments, check=True):
+    return martlet(node, "share-groups", "--group", name, *arguments, check=check)
+
+
+def failed_queue(node, name, verdicts, config=None):
+    """Creates a queue whose records have each been delivered once, and acknowledged as their values state."""
+    create_topic(node, name)
+    create_topic(node, f"dlq.{name}", config={"errors.deadletterqueue.group.enable": "true"})
+    configure_group(node, name, {
+        "martlet.share.retry.backoff.ms": HOUR, "martlet.share.retry.backoff.max.ms": HOUR,
+        "share.record.lock.duration.ms": HOUR, "errors.deadletterqueue.topic.name": f"dlq.{name}"} | (config or {}))
+    node.produce(name, *[
+        {"key": f"k{offset}", "value": value, "headers": {"trace": f"t{offset}"}}
+        for offset, value in enumerate(verdicts)])
+    work(node, name, len(verdicts), lambda record: AcknowledgeType[record.value().decode()])
+    wait_for(lambda: lags(node, name) == [str(verdicts.count("RELEASE"))], "the dead letters", 120)
+
+
+def contents(records):
+    return [(one.offset(), one.key(), one.value(), one.headers()) for one in records]
+
+
+FAILURES = ["RELEASE", "RELEASE", "REJECT", "ACCEPT"]
+RETRIED_AND_REDRIVEN = [(1, b"k1", b"RELEASE", [("trace", b"t1")]), (4, b"k2", b"REJECT", [("trace", b"t2")])]
+
+
+def test_commands_skip_retry_and_redrive(node):
+    failed_queue(node, "mail", FAILURES)
+    reset = operate(node, "mail", *"--reset-offsets --topic mail --to-offset 1 --dry-run".split())
+    assert "up to 2 finished records of mail-0 again" in reset.stderr
+    assert operate(node, "mail", "--skip-record", "mail:0:0").stdout == "Offset 0 of mail-0 was skipped.\n"
+    again = operate(node, "mail", "--skip-record", "mail:0:0", check=False)
+    assert again.returncode == 1 and "already finished" in again.stderr
+    operate(node, "mail", "--retry-record", "mail:0:1")
+    assert [operate(node, "mail", "--redrive", mode).stdout for mode in ("--dry-run", "--execute", "--execute")] == [
+        "Would redrive 1 dead letter.\n", "Redrove 1 dead letter.\n", "Redrove 0 dead letters.\n"]
+    assert contents(work(node, "mail", 2)) == RETRIED_AND_REDRIVEN
+    assert lags(node, "mail") == ["0"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("copies", [0, 1])
+def test_redrive_of_many_letters_reports_those_without_an_original(node, copies):
+    name = f"bulk{copies}"
+    failed_queue(node, name, ["REJECT"] * 2500, {"errors.deadletterqueue.copy.record.enable": bool(copies)})
+    # A duplicate, a dead letter of another group, and one that names a topic that the group does not read.
+    origin = {"group": name, "topic": name, "partition": "0", "offset": "2499"}
+    node.produce(f"dlq.{name}", *[
+        {"value": "REJECT", "headers": {f"__dlq.errors.{key}": value for key, value in (origin | change).items()}}
+        for change in ({}, {"group": "other", "offset": "7"}, {"topic": f"dlq.{name}"})])
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    for deletion in admin.delete_records([TopicPartition(name, 0, 1)]).values():
+        deletion.result(60)
+    done = operate(node, name, "--redrive", "--execute", "--json", check=False)
+    assert done.returncode == 1 and "Nothing is produced" in done.stderr
+    assert json.loads(done.stdout) == {"redriven": 2499 + copies, "withoutHeaders": copies, "omitted": 2 - copies}
+    keys = [record.key().decode() for record in work(node, name, 2499 + copies)]
+    assert keys == [f"k{offset}" for offset in range(1 - copies, 2500)]
+
+
+@pytest.mark.slow
+def test_console_skips_retries_and_redrives(node, user):
+    failed_queue(node, "parcels", FAILURES)
+    page = user.open("groups/parcels", "parcels")
+    expect(page.get_by_role("button", name="Redrive dead letters")).to_be_enabled()
+    check_looks(user, "queue-commands")
+    user.button("Skip a record")
+    expect(page.get_by_label("Command", exact=True)).to_contain_text("--skip-record parcels:0:0")
+    user.confirm("Skip record")
+    user.button("Retry a record")
+    user.fill("Offset", 1)
+    user.confirm("Retry now")
+    user.button("Redrive dead letters")
+    user.confirm("Redrive")
+    expect(page.get_by_text("Redrove 1 dead letter.")).to_be_visible()
+    assert contents(work(node, "parcels", 2)) == RETRIED_AND_REDRIVEN
+    user.open("topics/dlq.parcels/records/0/0").get_by_role("link", name="Original record").click()
+    expect(page.get_by_text("Partition 0, offset 2,")).to_be_visible()
 
 
 def test_the_quick_start(shell):  # noqa: F811

@@ -16,6 +16,7 @@ from cluster import KAFKA_HOME, Apache, Martlet
 from confluent_kafka import AcknowledgeType
 from martlet_server import wait_for
 from messages import Connection, load_apis
+from share_queues import configure_group, martlet
 from test_golden import GOLDEN
 
 APIS = load_apis()
@@ -206,6 +207,35 @@ def test_kafka_continues_from_martlets_directory_and_back(new_cluster) -> None:
     node.software = Martlet()
     node.start(SECONDS)
     assert offsets(node, "a:b")["jobs-0"][1] == 0
+    cluster.stop()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("successor", [Martlet, pytest.param(Apache, marks=needs_kafka)])
+def test_state_at_the_range_limit_is_reported_and_can_be_continued(new_cluster, successor) -> None:
+    snapshots = {"share.coordinator.snapshot.update.records.per.snapshot": 10}
+    cluster = new_cluster(1, **SETTINGS | UNREPLICATED | snapshots)
+    cluster.start(SECONDS)
+    node = cluster.node(1)
+    create_jobs(cluster, 1, 1)
+    configure_group(cluster, "g", {"martlet.share.delay.max.ms": 86_400_000})
+    producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
+    for _ in range(40_001):
+        producer.produce("jobs", b"later", headers={"martlet.deliver.at": str(2**62)})
+        producer.produce("jobs", b"now")
+    producer.produce("jobs", b"later", headers={"martlet.deliver.at": str(2**62)})
+    assert producer.flush(SECONDS) == 0
+    first = [one[2] for one in consume(cluster.bootstrap, "g", ["jobs"], 40_001)]
+    assert first == list(range(0, 80_001, 2))
+    assert "the limit of stored offset ranges" in martlet(cluster, "doctor", "--seconds", 1, check=False).stdout
+    configure_group(cluster, "g", {"martlet.share.delay.max.ms": 0})
+    node.stop(SECONDS)
+    node.software = successor()
+    node.start(SECONDS)
+    rest = [one[2] for one in consume(cluster.bootstrap, "g", ["jobs"], 40_003)]
+    assert sorted(first + rest) == list(range(80_004))
+    skip = martlet(cluster, "share-groups", "--group", "g", "--skip-record", "jobs:0:1", check=False)
+    assert ("cannot skip single records" if successor is Apache else "already finished") in skip.stderr
     cluster.stop()
 
 

@@ -86,6 +86,15 @@ import Testing
         #expect(DoctorReport(snapshot).findings.map(\.check) == [])
     }
 
+    @Test func rangeLimitHasARemedyThatExists() throws {
+        var snapshot = DoctorChecksTests.healthy
+        Self.block(&snapshot) {
+            ($0.oldestState, $0.limit, $0.blockedByKey) = (.delayed, .storedRanges, 0)
+        }
+        let remedy = try #require(DoctorReport(snapshot).findings.first).finding.remedy
+        #expect(remedy.hasPrefix("add partitions") && remedy.contains("--skip-record orders:0:17"))
+    }
+
     @Test func namesTheBlockingRecord() throws {
         var snapshot = DoctorChecksTests.healthy
         Self.block(&snapshot) { ($0.oldestState, $0.oldestDeliveryCount) = (.backoff, 2) }

@@ -1,6 +1,9 @@
-import ClusterSimulator
+import KafkaRecords
 import KafkaWire
+import ShareStatus
 import Testing
+
+@testable import ClusterSimulator
 
 /// Share groups on three brokers, with faults.
 @Suite struct ShareWorldTests {
@@ -11,6 +14,28 @@ import Testing
         #expect(outcome.operations > 5 && outcome.faults > 0)
         let again = try #require(SimulationOptions(arguments: options.arguments))
         #expect(Simulation.run(again).traceHash == outcome.traceHash)
+    }
+
+    @Test func groupAtItsRangeLimitReportsItAndDrains() throws {
+        let seed = try #require((UInt64(1)...200).first { SharePlan(seed: $0).storedRanges == 2 })
+        #expect(Simulation.run(SimulationOptions(seed: seed, shape: .shares)).violations == [])
+    }
+
+    @Test func undeliveredRecordNeedsAReportedLimit() {
+        let due = RecordHeader(
+            key: SharePlan.deliverAtHeader, value: Array("\(SharePlan.longDelayMs)".utf8))
+        let log = [
+            Record(offset: Offset(0), timestamp: 0, key: nil, value: nil, headers: [due]),
+            Record(offset: Offset(1), timestamp: 0, key: nil, value: nil, headers: []),
+        ]
+        let history = ShareHistory(plan: SharePlan())
+        var status = SharePartitionStatus(topic: SharePlan.topic, partition: 0)
+        status.oldestState = .delayed
+        #expect(history.unexplainedOffset(in: log, status) == 1)
+        status.limit = .storedRanges
+        #expect(history.unexplainedOffset(in: log, status) == nil)
+        status.ready = 1
+        #expect(history.unexplainedOffset(in: log, status) == 1)
     }
 
     #if DEBUG || PLANTED_BUGS
