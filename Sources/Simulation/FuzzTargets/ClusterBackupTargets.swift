@@ -17,6 +17,10 @@ private func fuzzClusterBackup(_ input: RawSpan) {
         let again = ClusterObjects([ListedObject(key: mark.key, size: 0)])
         require(again.marks == [mark], "a mark changed in a round trip")
     }
+    for (id, retained) in objects.retained {
+        let again = ClusterObjects(retained.entries.map { .init(key: $0.key(of: id), size: 0) })
+        require(again.retained[id] == retained, "a retained topic changed in a round trip")
+    }
     if let history = HistoryConfig(text) {
         require(history.next(id: .zero).term > history.term, "a term did not advance")
     }

@@ -188,7 +188,7 @@ import Testing
 
     /// The second half follows the recovery procedure in docs/operations/restore.md.
     @Test func leaderThatLostItsLogKeepsTheUploadedSegments() throws {
-        let test = try UploadingNode()
+        let test = try UploadingNode(broker: ["martlet.remote.resume.enable": "false"])
         try test.produce(5)
         test.run(seconds: 3)
         let uploaded = try test.catalog.segments
@@ -273,7 +273,7 @@ import Testing
     }
 
     @Test func emptyLeaderKeepsSegmentsWhoseNewestCatalogIsLost() throws {
-        let test = try UploadingNode()
+        let test = try UploadingNode(broker: ["martlet.remote.resume.enable": "false"])
         try test.produce(3)
         test.run(seconds: 6)
         let older = test.stores.objects.filter { $0.key.contains("/catalog-") }

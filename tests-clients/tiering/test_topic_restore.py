@@ -1,0 +1,137 @@
+"""One topic is restored from the remote store into a running cluster."""
+
+import datetime
+import os
+import re
+import shutil
+import subprocess
+import time
+
+import confluent_kafka
+import pytest
+
+import tiered
+from martlet_server import BINARY, wait_for
+from share_queues import create_topic, martlet
+from tiered import EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS
+
+TOPIC = "events"
+# The size of the topic whose deletion is undone.
+MEGABYTES = int(os.environ.get("MARTLET_UNDELETE_MEGABYTES", "2"))
+
+
+@pytest.fixture
+def settings(tmp_path):
+    return tiered.in_directory(tmp_path / "store") | {
+        "martlet.remote.upload.interval.ms": 500, "martlet.remote.deleted.topic.retention.ms": 3_600_000,
+        "auto.create.topics.enable": "false", "transaction.state.log.num.partitions": 1}
+
+
+def remote_storage(node, *arguments, code=0):
+    command = [BINARY, "remote-storage", *arguments, *node.command()[2:]]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=180, check=False)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout + done.stderr
+
+
+def restore(node, *arguments, code=0):
+    return remote_storage(
+        node, "restore-topic", "--bootstrap-server", node.bootstrap, "--topic", TOPIC, *arguments, code=code)
+
+
+def fill(cluster, replicas=1):
+    create_topic(cluster, TOPIC, 2, replicas, SMALL_SEGMENTS)
+    tiered.write(cluster, TOPIC, range(60), 2)
+    tiered.await_offsets(cluster, TOPIC, LATEST_TIERED, 59, 2)
+
+
+def test_a_deleted_topic_is_readable_without_a_download(new_server, settings, tmp_path):
+    node, size, count = new_server(**settings), 50_000, MEGABYTES * 10
+    create_topic(node, TOPIC, 2, config={"remote.storage.enable": "true", "local.retention.bytes": 1})
+    tiered.write(node, TOPIC, range(count), 2, size)
+    tiered.await_offsets(node, TOPIC, LATEST_TIERED, count - 1, 2, seconds=600)
+    martlet(node, "topics", "--delete", "--topic", TOPIC)
+    store = tmp_path / "store"
+    segments = set(store.glob(f"{TOPIC}-*/*/*.log"))
+
+    start = time.monotonic()
+    assert "stay where they are" in restore(node)
+    print(f"restored {MEGABYTES} MB in {time.monotonic() - start:.2f} s")
+    assert tiered.offsets(node, TOPIC, EARLIEST_LOCAL) == [count] * 2
+    assert set(store.glob(f"{TOPIC}-*/*/*.log")) <= segments
+    tiered.write(node, TOPIC, range(count, count + 5), 2, size)
+    tiered.check(node, TOPIC, range(count + 5), 2, size)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("config", [{}, {"internal.segment.bytes": 100}, {"cleanup.policy": "compact"}])
+def test_a_transaction_that_is_open_at_the_time_is_aborted(new_server, settings, config):
+    node = new_server(**settings)
+    create_topic(node, TOPIC, config={"remote.storage.enable": "true"} | config)
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "a", "log_level": 0})
+    producer.init_transactions(60)
+    until = int(time.time()) + 1800
+    for records in [[("whole", until)], [("first", until), ("second", until + 1)]]:
+        producer.begin_transaction()
+        for key, seconds in records:
+            producer.produce(TOPIC, "v", key, timestamp=seconds * 1000)
+            assert producer.flush(60) == 0
+        producer.commit_transaction(60)
+    tiered.await_offsets(node, TOPIC, LATEST_TIERED, 4)
+
+    text = datetime.datetime.fromtimestamp(until, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.000")
+    assert "from offset 2 of partition 0 is open" in restore(node, "--as", "copy", "--until", text)
+    producer.begin_transaction()
+    producer.produce("copy", "v", "later")
+    producer.commit_transaction(60)
+    consumer = confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": "unused", "log_level": 0})
+    consumer.assign([confluent_kafka.TopicPartition("copy", 0, 0)])
+    assert [message.key() for message in consumer.consume(2, 60)] == [b"whole", b"later"]
+    consumer.close()
+
+
+@pytest.mark.slow
+def test_an_excluded_topic_is_restored_later(new_server, settings, tmp_path):
+    node = new_server(**settings)
+    fill(node)
+    assert "Choose another name with --as" in restore(node, code=1)
+    assert "no such records" in restore(node, "--as", "copy", "--until", "2001-01-01T00:00:00.000", code=1)
+    node.kill()
+    shutil.rmtree(node.folder / "data")
+    remote_storage(node, "restore", "--exclude-topic", TOPIC)
+    node.start()
+    wait_for(lambda: len(list((tmp_path / "store").glob("martlet/cluster/metadata/0000000001.*/*"))) > 1, "backup", 60)
+    assert "expire at once" in restore(node, "--dry-run", "--topic-config", "retention.ms=1")
+    assert not list((tmp_path / "store").glob("martlet/cluster/retained/*/*"))
+    assert "are copied" in restore(node)
+    tiered.check(node, TOPIC, range(60), 2)
+
+
+@pytest.mark.slow
+def test_a_restored_topic_survives_the_loss_of_the_cluster(new_server, settings):
+    node = new_server(**settings)
+    fill(node)
+    martlet(node, "topics", "--delete", "--topic", TOPIC)
+    restore(node)
+    tiered.write(node, TOPIC, range(60, 70), 2)
+    martlet(node, "remote-storage", "backup")
+    node.kill()
+    shutil.rmtree(node.folder / "data")
+    remote_storage(node, "restore")
+    node.start()
+    tiered.check(node, TOPIC, range(70), 2)
+    deleted = re.search(r"(\S+) \(deleted", restore(node, "--as", "copy", code=1))[1]
+    restore(node, "--as", "copy", "--topic-id", deleted)
+    tiered.check(node, "copy", range(60), 2)
+
+
+@pytest.mark.slow
+def test_a_restored_topic_is_replicated(new_cluster, settings):
+    cluster = new_cluster(**settings)
+    fill(cluster, replicas=3)
+    martlet(cluster, "topics", "--delete", "--topic", TOPIC)
+    restore(cluster.nodes[0])
+    wait_for(lambda: not martlet(cluster, "topics", "--describe", "--under-replicated-partitions").stdout, "ISR", 60)
+    cluster.nodes[0].stop()
+    tiered.write(cluster, TOPIC, range(60, 70), 2)
+    tiered.check(cluster, TOPIC, range(70), 2)
