@@ -111,6 +111,12 @@ def await_offsets(
     wait_for(has_reached, f"offset {at_least} for timestamp {timestamp} of {topic}", seconds, interval=0.1)
 
 
+def back_up(cluster: Any) -> None:
+    """Waits until a recovery point covers everything that was acknowledged."""
+    command = [BINARY, "remote-storage", "backup", "--bootstrap-server", cluster.bootstrap]
+    subprocess.run(command, timeout=300, check=True)
+
+
 def configure(cluster: Any, topic: str, config: dict[str, Any]) -> None:
     """Sets configs of a topic."""
     entries = [ConfigEntry(key, str(text), incremental_operation=AlterConfigOpType.SET) for key, text in config.items()]

@@ -133,8 +133,7 @@ def write_archive(folder: pathlib.Path, archive: pathlib.Path) -> None:
         tiered.await_offsets(node, "payments", tiered.LATEST, 2 * TRANSACTIONS)
         commit(node, [confluent_kafka.TopicPartition("events", 0, COMMITTED)])
         registry(url, "/subjects/events-value/versions", {"schema": SCHEMA})
-        for topic in (*TOPICS, "__consumer_offsets", "_schemas"):
-            await_upload(node, topic)
+        tiered.back_up(node)
         lose_disks([node])
 
         succeed(node, "restore")

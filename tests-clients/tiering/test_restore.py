@@ -99,9 +99,7 @@ def fill(cluster, node, replicas, url):
             "--add-config", f"plugin.password={PASSWORD}")
     martlet(cluster, "configs", "--alter", "--entity-type", "users", "--entity-name", "alice",
             "--add-config", f"SCRAM-SHA-256=[password={PASSWORD}]")
-    await_upload(cluster, TOPIC, PARTITIONS)
-    await_upload(cluster, "__consumer_offsets")
-    await_upload(cluster, "_schemas")
+    tiered.back_up(cluster)
     wait_for(lambda: "user alice" in remote_storage(node, "restore", "--dry-run").stdout, "backup", 120, interval=0.1)
 
 
@@ -133,6 +131,8 @@ def assert_restored(cluster, url):
     tiered.write(cluster, TOPIC, range(COUNT, COUNT + 20), PARTITIONS)
     tiered.check(cluster, TOPIC, range(COUNT + 20), PARTITIONS)
     assert json.loads(registry(url, "/schemas/ids/1")["schema"]) == json.loads(SCHEMA)
+    assert registry(url, "/subjects") == ["events-value"]
+    assert registry(url, "/subjects/other-value/versions", {"schema": '"long"'})["id"] == 10_002
     await_upload(cluster, TOPIC, PARTITIONS)
 
 

@@ -85,10 +85,7 @@ def restore_after_losing_all_disks(cluster):
     consumer = group(cluster)
     consumer.commit(offsets=[confluent_kafka.TopicPartition(TOPIC, 0, COUNT // 2)], asynchronous=False)
     consumer.close()
-    for topic in TOPIC, "__consumer_offsets":
-        tiered.configure(cluster, topic, {"martlet.remote.upload.interval.ms": 100})
-    tiered.await_offsets(cluster, TOPIC, tiered.LATEST_TIERED, COUNT - 1, PARTITIONS)
-    tiered.await_offsets(cluster, "__consumer_offsets", tiered.LATEST_TIERED, 0)
+    tiered.back_up(cluster)
     for node in cluster.nodes:
         node.kill()
         shutil.rmtree(node.folder / "data")
