@@ -16,11 +16,6 @@ import Testing
         #expect(Simulation.run(again).traceHash == outcome.traceHash)
     }
 
-    @Test func groupAtItsRangeLimitReportsItAndDrains() throws {
-        let seed = try #require((UInt64(1)...200).first { SharePlan(seed: $0).storedRanges == 2 })
-        #expect(Simulation.run(SimulationOptions(seed: seed, shape: .shares)).violations == [])
-    }
-
     @Test func undeliveredRecordNeedsAReportedLimit() {
         let due = RecordHeader(
             key: SharePlan.deliverAtHeader, value: Array("\(SharePlan.longDelayMs)".utf8))

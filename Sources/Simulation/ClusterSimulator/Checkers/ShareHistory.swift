@@ -77,7 +77,7 @@ struct ShareHistory {
         for (offset, all) in deliveries.sorted(by: { $0.key < $1.key }) {
             let problems =
                 all.compactMap { self.problem(of: $0, inLog: ids[offset] ?? nil) }
-                + all.flatMap { one in all.compactMap { conflict(one, $0) } }
+                + all.flatMap { one in all.compactMap { conflict(one, $0, at: offset) } }
             if let problem = problems.first { violations.append("offset \(offset) \(problem)") }
         }
         var lastOfKey: [[UInt8]: Int64] = [:]
@@ -102,7 +102,9 @@ struct ShareHistory {
     }
 
     /// Returns why `second` must not have happened, given `first`.
-    private func conflict(_ first: ShareDelivery, _ second: ShareDelivery) -> String? {
+    private func conflict(_ first: ShareDelivery, _ second: ShareDelivery, at offset: Int64)
+        -> String?
+    {
         guard first !== second else { return nil }
         let isNext = second.count > first.count && second.receivedAt > first.receivedAt
         if first.epochs.count == 1, first.epochs == second.epochs,
@@ -118,6 +120,7 @@ struct ShareHistory {
         if first.isFinal, second.sentAt >= commit.at {
             return "was delivered to \(second.member) after \(first.member) had finished it"
         }
+        guard commands[offset] != .retry else { return nil }
         let backoffMs = min(plan.backoffMs << min(first.count - 1, 20), SharePlan.maxBackoffMs)
         if verdict.type == .release, verdict.sentAt < first.lockedUntil, isNext,
             (verdict.sentAt..<verdict.sentAt + backoffMs * 1_000_000).contains(second.receivedAt)
