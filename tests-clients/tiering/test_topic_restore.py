@@ -27,6 +27,13 @@ def settings(tmp_path):
         "auto.create.topics.enable": "false", "transaction.state.log.num.partitions": 1}
 
 
+@pytest.fixture
+def node(new_server, settings):
+    server = new_server(**settings)
+    server.start()
+    return server
+
+
 def remote_storage(node, *arguments, code=0):
     command = [BINARY, "remote-storage", *arguments, *node.command()[2:]]
     done = subprocess.run(command, capture_output=True, text=True, timeout=180, check=False)
@@ -45,8 +52,8 @@ def fill(cluster, replicas=1):
     tiered.await_offsets(cluster, TOPIC, LATEST_TIERED, 59, 2)
 
 
-def test_a_deleted_topic_is_readable_without_a_download(new_server, settings, tmp_path):
-    node, size, count = new_server(**settings), 50_000, MEGABYTES * 10
+def test_a_deleted_topic_is_readable_without_a_download(node, tmp_path):
+    size, count = 50_000, MEGABYTES * 10
     create_topic(node, TOPIC, 2, config={"remote.storage.enable": "true", "local.retention.bytes": 1})
     tiered.write(node, TOPIC, range(count), 2, size)
     tiered.await_offsets(node, TOPIC, LATEST_TIERED, count - 1, 2, seconds=600)
@@ -65,8 +72,7 @@ def test_a_deleted_topic_is_readable_without_a_download(new_server, settings, tm
 
 @pytest.mark.slow
 @pytest.mark.parametrize("config", [{}, {"internal.segment.bytes": 100}, {"cleanup.policy": "compact"}])
-def test_a_transaction_that_is_open_at_the_time_is_aborted(new_server, settings, config):
-    node = new_server(**settings)
+def test_a_transaction_that_is_open_at_the_time_is_aborted(node, config):
     create_topic(node, TOPIC, config={"remote.storage.enable": "true"} | config)
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "a", "log_level": 0})
     producer.init_transactions(60)
@@ -91,8 +97,7 @@ def test_a_transaction_that_is_open_at_the_time_is_aborted(new_server, settings,
 
 
 @pytest.mark.slow
-def test_an_excluded_topic_is_restored_later(new_server, settings, tmp_path):
-    node = new_server(**settings)
+def test_an_excluded_topic_is_restored_later(node, tmp_path):
     fill(node)
     assert "Choose another name with --as" in restore(node, code=1)
     assert "no such records" in restore(node, "--as", "copy", "--until", "2001-01-01T00:00:00.000", code=1)
@@ -108,8 +113,7 @@ def test_an_excluded_topic_is_restored_later(new_server, settings, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_restored_topic_survives_the_loss_of_the_cluster(new_server, settings):
-    node = new_server(**settings)
+def test_a_restored_topic_survives_the_loss_of_the_cluster(node):
     fill(node)
     martlet(node, "topics", "--delete", "--topic", TOPIC)
     restore(node)
@@ -128,6 +132,7 @@ def test_a_restored_topic_survives_the_loss_of_the_cluster(new_server, settings)
 @pytest.mark.slow
 def test_a_restored_topic_is_replicated(new_cluster, settings):
     cluster = new_cluster(**settings)
+    cluster.start()
     fill(cluster, replicas=3)
     martlet(cluster, "topics", "--delete", "--topic", TOPIC)
     restore(cluster.nodes[0])

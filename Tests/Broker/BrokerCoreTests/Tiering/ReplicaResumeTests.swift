@@ -39,6 +39,11 @@ import Testing
             cluster.roll(id, backTo: disk)
             try cluster.start(id)
         }
+        try topic.run(ms: 3000)
+        let election = ElectLeadersRequest(
+            electionType: 1, topicPartitions: [.init(topic: "t", partitions: [0])], timeoutMs: 1000)
+        let elected = try cluster.ask(1, election).replicaElectionResults[0].partitionResult[0]
+        try #require(elected.errorCode == 0)
         try topic.awaitSync(of: replicas)
         #expect(try topic.values(0..<6) == (0..<6).map { "7:\($0)" })
         // The producer's state is restored too, so its retry is a duplicate.
