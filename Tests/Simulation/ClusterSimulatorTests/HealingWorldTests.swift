@@ -17,6 +17,12 @@ import Testing
         #expect(outcome.faults > 0)
     }
 
+    /// In these worlds, a former leader has expired more than its successor, and a replica
+    /// withdraws after its fault has ended.
+    @Test(arguments: [8487, 10944] as [UInt64]) func lateEffectsAreNoViolations(seed: UInt64) {
+        #expect(Simulation.run(SimulationOptions(seed: seed, shape: .healing)).violations == [])
+    }
+
     @Test func seedsAreDeterministic() throws {
         let options = try #require(worlds(with: .overlap, count: 1).first)
         let again = try #require(SimulationOptions(arguments: options.arguments))

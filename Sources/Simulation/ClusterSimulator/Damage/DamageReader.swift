@@ -27,9 +27,10 @@ final class DamageReader {
     }
 
     /// Starts at the leader's earliest offset, as a new consumer group does.
-    func readFromEarliest() {
+    func readFromEarliest(notBelow start: Int64 = 0) {
+        let again = { [self] in readFromEarliest(notBelow: start) }
         guard let image = checker.partition(of: ledger.topic), image.leader >= 0 else {
-            return retry(readFromEarliest)
+            return retry(again)
         }
         let query = ListOffsetsRequest.ListOffsetsPartition(
             partitionIndex: key.partition, currentLeaderEpoch: image.leaderEpoch, timestamp: -2)
@@ -37,13 +38,13 @@ final class DamageReader {
             replicaID: -1, topics: [.init(name: key.topic, partitions: [query])])
         client.call(request, version: 6, to: .node(image.leader)) { [self] response in
             let result = response?.message.topics.first?.partitions.first
-            guard let result, result.errorCode == 0 else { return retry(readFromEarliest) }
+            guard let result, result.errorCode == 0 else { return retry(again) }
             if let offset = ledger.retainedOffset(below: result.offset) {
                 world.violation(
                     "\(key): node \(image.leader) returns the earliest offset \(result.offset), so "
                         + "a consumer skips offset \(offset)")
             }
-            read(from: result.offset)
+            read(from: max(result.offset, start))
         }
     }
 

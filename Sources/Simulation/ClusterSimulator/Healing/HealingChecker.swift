@@ -107,9 +107,14 @@ final class HealingChecker: DamageRules {
         node.process?.view.topicsByName.flatMap { $0.partitions.compactMap { $0 } }.first
     }
 
+    /// Returns the log start offset of a node's replica.
+    func logStart(on node: SimulatedNode) -> Offset {
+        replica(on: node)?.locked { $0.log.logStartOffset } ?? .zero
+    }
+
     /// Returns the acknowledged offsets that a replica must retain, but has no intact record for.
     func missingOffsets(in files: ReplicaFiles, on node: SimulatedNode) -> [Int64] {
-        let start = replica(on: node)?.locked { $0.log.logStartOffset } ?? .zero
+        let start = logStart(on: node)
         let records = files.batches.flatMap { $0.decoded?.records ?? [] }
         let offsets = DamageChecker.offsets(of: records.filter { $0.offset >= start })
         var newest: [UInt16: Int64] = [:]

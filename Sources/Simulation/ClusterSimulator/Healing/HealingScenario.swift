@@ -82,19 +82,24 @@ final class HealingScenario: Scenario {
     func readAll() {
         for node in checker.brokers {
             readers += 1
-            readToEnd(on: node.id, SimulatedClient(world, "final-on-\(node.id)"))
+            readToEnd(on: node, SimulatedClient(world, "final-on-\(node.id)"))
         }
     }
 
     /// Repeats a read that an election or retention has interrupted.
-    private func readToEnd(on node: Int32, _ client: SimulatedClient) {
-        DamageReader(checker.ledger, checker, client, replica: node) { [self] position in
+    ///
+    /// A former leader may have expired records that its successor retains, because their segments
+    /// end at different offsets. As in Kafka, consumers read those from the leader.
+    private func readToEnd(on node: SimulatedNode, _ client: SimulatedClient) {
+        let start = checker.logStart(on: node).rawValue
+        checker.checkStart(start, on: node.id)
+        DamageReader(checker.ledger, checker, client, replica: node.id) { [self] position in
             guard position < checker.ledger.end, world.violations.isEmpty else {
                 return readers -= 1
             }
             world.scheduler.after(Self.pollNs) { [self] in readToEnd(on: node, client) }
         }
-        .readFromEarliest()
+        .readFromEarliest(notBelow: start)
     }
 
     var isChecked: Bool { readers == 0 }

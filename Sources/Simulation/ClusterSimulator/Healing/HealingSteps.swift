@@ -40,15 +40,19 @@ struct HealingSteps {
 
     /// The steps that end a fault, and wait for three equal replicas that accept writes.
     var recovery: [HealingStep] {
-        [
+        let healed = HealingStep.expect(withinMs: Self.recoveryMs) {
+            checker.obstacle.map { "not healed: \($0)" }
+        }
+        return [
             .run {
                 world.trace.record(world.scheduler.now, "the fault ends")
                 faults.end()
                 checker.awaitScrub()
             },
             write(withinMs: Self.recoveryMs, "after the fault"),
-            .expect(withinMs: Self.recoveryMs) { checker.obstacle.map { "not healed: \($0)" } },
-            .run(checker.recordRecovery), .pause(ms: 0...500),
+            healed, .run(checker.recordRecovery), .pause(ms: 0...500),
+            // A late effect of the fault, such as a withdrawal, must not overlap the next one.
+            healed,
         ]
     }
 
