@@ -13,7 +13,7 @@ public enum PartitionMetadataFile {
 
     /// Parses the topic ID from the file's bytes. Like Kafka, it accepts versions above 0 to allow
     /// downgrades.
-    private static func decode(_ bytes: [UInt8], _ path: String) throws(LogError) -> KafkaUUID {
+    static func decode(_ bytes: [UInt8], _ path: String) throws(LogError) -> KafkaUUID {
         var values: [Substring: (text: String, line: Int)] = [:]
         for (index, line) in String(fileBytes: bytes).textLines.enumerated() {
             let text = line.filter { $0 != " " && $0 != "\t" }

@@ -13,6 +13,17 @@ import Testing
 
     /// Stops both replicas cleanly, and restarts the last leader without its record.
     private func coldStart(hasDirectory: Bool, hasWatermark: Bool = true) throws -> TestCluster {
+        try coldStart { disk in
+            if hasDirectory {
+                try disk.replaceFile("/data/t-0" + segment, with: [])
+            } else {
+                try disk.removeTree("/data/t-0")
+            }
+            if !hasWatermark { try disk.remove("/data/replication-offset-checkpoint") }
+        }
+    }
+
+    private func coldStart(after damage: (MemoryFileSystem) throws -> Void) throws -> TestCluster {
         let cluster = try TestCluster.withRecord()
         for id: Int32 in [3, 2] {
             cluster[id].leave()
@@ -20,12 +31,7 @@ import Testing
             cluster[id].stop()
             cluster.kill(id)
         }
-        if hasDirectory {
-            try cluster.disks[2]?.replaceFile("/data/t-0" + segment, with: [])
-        } else {
-            try cluster.disks[2]?.removeTree("/data/t-0")
-        }
-        if !hasWatermark { try cluster.disks[2]?.remove("/data/replication-offset-checkpoint") }
+        try damage(#require(cluster.disks[2]))
         try cluster.start(2)
         try cluster.runUntilServing()
         return cluster
@@ -39,6 +45,17 @@ import Testing
         try cluster.run { cluster.recordPartition?.isr.count == 2 }
         #expect(try cluster[3].connect().fetch("t").map(\.text) == ["kept"])
         #expect(!cluster[1].reports.all.contains { $0.contains("unclean") })
+    }
+
+    @Test func replicaWithAWrongTopicIDIsNotElected() throws {
+        let text = "version: 0\ntopic_id: BBBBBBBBBBBBBBBBBBBBBA"
+        let cluster = try coldStart {
+            try $0.replaceFile("/data/t-0/partition.metadata", with: Array(text.utf8))
+        }
+        #expect(cluster.recordPartition?.leader == -1)
+        try cluster.start(3)
+        try cluster.run { cluster.recordPartition?.isr.count == 2 }
+        #expect(try cluster[3].connect().fetch("t").map(\.text) == ["kept"])
     }
 
     @Test func recoveryPointRevealsALoss() throws {

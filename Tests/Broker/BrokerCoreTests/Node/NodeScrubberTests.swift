@@ -99,6 +99,17 @@ private final class ScrubbedNode {
         #expect(test.waitMs == .max && test.status.totals.bytes == 0)
     }
 
+    @Test(arguments: [("partition.metadata", 30), ("leader-epoch-checkpoint", 4)], [false, true])
+    func rewritesAStateFile(file: (name: String, position: Int), isMissing: Bool) throws {
+        let test = try ScrubbedNode()
+        let (files, path) = (test.node.fileSystem, "/data/b-0/\(file.name)")
+        let original = try #require(try files.readFile(path, limit: 99))
+        if isMissing { try files.remove(path) } else { try test.flip(path, at: file.position) }
+        for request in ["1", "2"] { try test.scrub(request) }
+        #expect(test.logged("\(path) failed verification") == 1)
+        #expect(try files.afterPowerCut().readFile(path, limit: 99) == original)
+    }
+
     @Test func keepsToTheRateAndAppliesAChangeAtOnce() throws {
         let test = try ScrubbedNode(["bytes.per.second": "100000"], valueBytes: 100_000)
         // The pass ends before the pause that follows its last read.

@@ -118,10 +118,7 @@ final class LocalPartitions {
     private func handle(_ result: LogOperationResult) {
         switch result {
         case .opened(let plan, let opened?): startup.adopt(opened, plan)
-        case .opened(let plan, nil):
-            removals.removeUnserved(
-                plan.load, in: plan.directory,
-                "belongs to a deleted topic with the same name, or has records but no topic ID")
+        case .opened(let plan, nil): startup.removeForeign(plan)
         case .created(let plan, let log): reconciler.adopt(log, plan)
         case .discarded(let plan): removals.finishDiscard(plan)
         case .failed(.open(let plan), .corrupt(let reason)) where startup.hasOtherCopy(plan):

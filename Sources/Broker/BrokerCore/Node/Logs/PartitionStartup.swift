@@ -106,6 +106,20 @@ final class PartitionStartup {
             "is damaged, and is copied again from its leader: \(reason)")
     }
 
+    /// Removes a log that lacks its topic's ID. That ID may be damaged, so no election may rely on
+    /// the empty log that replaces it.
+    func removeForeign(_ plan: PlannedOpen) {
+        let number = plan.load.name.topicPartition.partition
+        if let partition = metadata.image.topics[plan.topic.id]?[number],
+            partition.reliesOnPast(of: context.nodeID)
+        {
+            hasLostRecords = true
+        }
+        removals.removeUnserved(
+            plan.load, in: plan.directory,
+            "belongs to a deleted topic with the same name, or has records but no topic ID")
+    }
+
     private func recordIfIntact(_ log: PartitionLog, _ plan: PlannedOpen) {
         let name = log.topicPartition
         guard plan.topic[name.partition]?.isReplicated == true else { return }

@@ -57,7 +57,9 @@ final class ScrubPass {
             return []
         }
         var wakes: [WaitTicket] = []
-        let hasMore = view.topic(named: partition.topic)?[partition.partition]?.locked { replica in
+        let cell = view.topic(named: partition.topic)?[partition.partition]
+        if let cell, end == nil { verifyStateFiles(of: cell) }
+        let hasMore = cell?.locked { replica in
             guard replica.isServing else { return false }
             return advance(replica.log, after: result) { finding, base in
                 count(finding.path, finding.reason)
@@ -70,6 +72,27 @@ final class ScrubPass {
         }
         if hasMore != true { nextLog() }
         return wakes
+    }
+
+    /// Rewrites the damaged ones from memory. A result counts only if the log has not changed them.
+    private func verifyStateFiles(of cell: PartitionCell) {
+        for file in cell.locked({ $0.isServing ? $0.log.stateFiles : [] }) {
+            let read = Result { () throws(FileError) in
+                try file.damage(in: environment.fileSystem)
+            }
+            if read == .success(nil) { continue }
+            do throws(FileError) {
+                try cell.betweenFlushes { () throws(FileError) in
+                    let log = cell.enter().log
+                    defer { cell.leave() }
+                    guard log.stateFiles.contains(file), let reason = try read.get() else { return }
+                    count(file.path, reason)
+                    try log.rewrite(file)
+                }
+            } catch {
+                fail(error)
+            }
+        }
     }
 
     /// Reads without any lock. Returns whether the segment has more.
