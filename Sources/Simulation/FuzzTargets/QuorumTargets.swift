@@ -3,11 +3,28 @@ import KafkaProtocol
 import KafkaWire
 import MetadataQuorum
 
-/// Fuzz targets for the files of a metadata quorum member, and the image built from them.
+/// Fuzz targets for the files of a metadata quorum member, the image built from them, and the log
+/// reports that it receives.
 let quorumTargets = [
     FuzzTarget("quorum-state", fuzzQuorumState), FuzzTarget("snapshot", fuzzSnapshot),
     FuzzTarget("metadata-image", fuzzImage), FuzzTarget("committed-offset", fuzzCommittedOffset),
+    FuzzTarget("log-report", fuzzLogReports),
 ]
+
+/// Checks the log reports in the body of an AlterPartition request, and their comparison.
+private func fuzzLogReports(_ bytes: RawSpan) {
+    guard let request = try? AlterPartitionRequest(decoding: bytes.toArray(), version: 3)
+    else { return }
+    let reports = request.topics.flatMap(\.partitions).compactMap(LogReport.init).prefix(8)
+    for report in reports {
+        let again = LogReport(report.encoded(partition: 0))
+        require(again == report, "a log report changed in a round trip: \(report)")
+        for other in reports where other.refutes(report) {
+            require(!report.refutes(other), "two logs refute each other: \(report), \(other)")
+            require(!report.extends(other), "\(report) continues \(other), which refutes it")
+        }
+    }
+}
 
 private func fuzzCommittedOffset(_ bytes: RawSpan) {
     guard let offset = CommittedOffsetFile.decode(bytes.toArray()) else { return }

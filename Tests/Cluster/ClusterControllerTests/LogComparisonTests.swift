@@ -222,6 +222,15 @@ private struct Outage {
         #expect(try outage.electUnclean() == 3)
     }
 
+    /// Broker 3 has missed an unclean election, after which the offsets restarted below its own.
+    @Test func staleEmptiedLogDoesNotBeatAnEligibleOne() throws {
+        var outage = try Outage()
+        for id: Int32 in [1, 2] { try outage.recover(id, end: 5, committed: 5) }
+        try outage.restart(3)
+        try outage.send(outage.request(3, end: 10, committed: 10, epochs: []))
+        #expect(try outage.leader() == 1 && outage.uncleanElections == 0)
+    }
+
     @Test func outdatedReportsAreIgnored() throws {
         var outage = try Outage()
         try outage.recover(2, end: 10)

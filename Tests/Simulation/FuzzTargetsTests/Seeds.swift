@@ -27,6 +27,7 @@ enum Seeds {
         all["quorum-member"] = memberSeeds
         all["client-metrics"] = metricsSeeds
         all["server-flight"] = try Corpus.inputs(of: "server-flight")
+        all["log-report"] = try Corpus.inputs(of: "log-report")
         all["peer-connection"] = peerSeeds
         all["amqp-frames"] = amqpFrames
         all["amqp-message"] = amqpMessages

@@ -47,7 +47,16 @@ struct LogComparison {
     private func isShort(_ broker: Int32) -> Bool {
         guard let report = reports[broker] else { return false }
         return report.condition.contains(.shortened)
-            || reports.values.contains { $0.refutes(report) }
+            || reports.contains { refutes(($0.key, $0.value), (broker, report)) }
+    }
+
+    /// Returns whether `log` shows that `other` lacks committed records. A log that retention has
+    /// emptied has no leader epoch, so its offsets may predate an unclean election. Unless it was
+    /// among the last in sync, they do not outweigh the records of a replica that was.
+    private func refutes(_ log: Log, _ other: Log) -> Bool {
+        let mayBeStale = log.report.epochs.isEmpty && !partition.reliesOnPast(of: log.broker)
+        let isCurrent = !other.report.epochs.isEmpty && partition.reliesOnPast(of: other.broker)
+        return log.report.refutes(other.report) && !(mayBeStale && isCurrent)
     }
 
     /// The logs that are known to have all committed records.
@@ -80,7 +89,7 @@ struct LogComparison {
         if PlantedBug.electedShortest.isPlanted {
             return logs.min { $0.report.end < $1.report.end }
         }
-        let unrefuted = logs.filter { log in !logs.contains { $0.report.refutes(log.report) } }
+        let unrefuted = logs.filter { log in !logs.contains { refutes($0, log) } }
         let former = unrefuted.filter { partition.reliesOnPast(of: $0.broker) }
         guard let base = latest(of: complete) ?? latest(of: former) else {
             return latest(of: unrefuted)

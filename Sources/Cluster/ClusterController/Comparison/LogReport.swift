@@ -52,7 +52,7 @@ package struct LogReport: Equatable, Sendable {
     }
 
     /// Decodes a report, or returns `nil` if `data` is not one.
-    init?(_ data: AlterPartitionRequest.PartitionData) {
+    package init?(_ data: AlterPartitionRequest.PartitionData) {
         let pairs = data.newIsrWithEpochs
         guard data.leaderRecoveryState == Self.marker, 2...Self.maxEpochs + 2 ~= pairs.count
         else { return nil }
@@ -78,7 +78,7 @@ package struct LogReport: Equatable, Sendable {
 
     /// Returns whether this log equals `other` or continues it. Two logs with the same leader epoch
     /// at an offset are equal up to it.
-    func extends(_ other: LogReport) -> Bool {
+    package func extends(_ other: LogReport) -> Bool {
         guard end >= other.end else { return false }
         if !other.epochs.isEmpty, let shared = epochs.last(where: { $0.start < other.end }) {
             return shared.epoch == other.lastEpoch
@@ -87,7 +87,7 @@ package struct LogReport: Equatable, Sendable {
     }
 
     /// Returns whether this log shows that `other` lacks committed records.
-    func refutes(_ other: LogReport) -> Bool {
+    package func refutes(_ other: LogReport) -> Bool {
         highWatermark > other.end && isNotOlder(than: other)
     }
 
