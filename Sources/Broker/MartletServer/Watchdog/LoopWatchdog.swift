@@ -35,6 +35,8 @@ final class LoopWatchdog: @unchecked Sendable {
     private var lastCheckMs: Int64 = 0
     /// The directories that were logged as stalled.
     private var reported: [String] = []
+    /// The voters whose failure was logged during this incident.
+    private var failedVoters: Set<BrokerID> = []
 
     init(
         _ node: NodeShell, on eventLoop: any EventLoop, peers: PeerShell, clients: ClientListeners,
@@ -45,10 +47,7 @@ final class LoopWatchdog: @unchecked Sendable {
         self.peers = peers
         self.clients = clients
         self.log = log
-        peers.answered = { [unowned self] id, outcome in
-            let response = try? outcome.decoded(AssignReplicasToDirsResponse.self).get()
-            broker.responded(BrokerID(Int32(id)), response, now: clock.now)
-        }
+        peers.answered = { [unowned self] in responded(BrokerID(Int32($0)), $1) }
         timer = try WatchdogTimer { [self] in execute { [self] in check() } }
     }
 
@@ -74,6 +73,17 @@ final class LoopWatchdog: @unchecked Sendable {
         node.whileLoopsRun { eventLoop.execute(work) }
     }
 
+    private func responded(_ voter: BrokerID, _ outcome: PeerOutcome) {
+        switch outcome.decoded(AssignReplicasToDirsResponse.self) {
+        case .success(let response): broker.responded(voter, response, now: clock.now)
+        case .failure(let error):
+            broker.responded(voter, nil, now: clock.now)
+            guard failedVoters.insert(voter).inserted else { return }
+            let reason = "voter \(voter): \(error.description)"
+            report(.controller(.requestFailed(api: "AssignReplicasToDirs", reason: reason)))
+        }
+    }
+
     private func check() {
         let (view, now) = (node.view, clock.now)
         guard let periodMs = view.watchdogMs else {
@@ -85,6 +95,7 @@ final class LoopWatchdog: @unchecked Sendable {
         let blockedMs = measure(periodMs: periodMs, now: now)
         isChecking.store(!suspects.isEmpty, ordering: .relaxed)
         timer?.expire(afterMs: suspects.isEmpty ? periodMs : Self.intervalMs)
+        if suspects.isEmpty { failedVoters = [] }
         if blockedMs < view.stallMs { recover(view) }
         let (wasStalled, id) = (!broker.directories.isEmpty, view.settings.nodeID)
         let effects = broker.step(blockedMs: blockedMs, view, now: now) { [self] response in
@@ -97,7 +108,7 @@ final class LoopWatchdog: @unchecked Sendable {
         // If the first loop is running, it logs the stall.
         guard !wasStalled, suspects[0] != nil else { return }
         reported = broker.directories
-        for path in reported { report(.diskStalled(path, ms: blockedMs)) }
+        for path in reported { report(.stall(.diskStalled(path, ms: blockedMs))) }
     }
 
     /// Returns the longest time for which a loop has been blocked, in ms. A pause of the process
@@ -127,10 +138,12 @@ final class LoopWatchdog: @unchecked Sendable {
 
     private func recover(_ view: BrokerView) {
         node.wake(broker.end(view), except: nil)
-        for path in exchange(&reported, with: []) { report(.diskRecovered(path, isWritable: true)) }
+        for path in exchange(&reported, with: []) {
+            report(.stall(.diskRecovered(path, isWritable: true)))
+        }
     }
 
-    private func report(_ event: StallEvent) {
-        logQueue.async { [log] in log.report(.stall(event)) }
+    private func report(_ event: NodeEvent) {
+        logQueue.async { [log] in log.report(event) }
     }
 }
