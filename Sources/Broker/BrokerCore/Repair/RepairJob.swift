@@ -89,10 +89,9 @@ final class RepairJob {
         guard let next = untried.first(where: { $0 == source }) ?? untried.first else {
             return then(allSourcesFailed(offsets), now)
         }
-        if let repair = work.repair, repair.isWide, next != source, offsets != repair.offsets {
-            (input, source) = (.otherSource, next)
-            return then(0, now)
-        }
+        // The compacted part starts again only once another source has shown that it gets further.
+        let startsAgain =
+            next != source && work.repair.map { $0.isWide && offsets != $0.offsets } == true
         let wasInSync = next.isInSync(cell, loop.view)
         let maxBytes = max(1, min(Int32(clamping: bytes), settings.fetchMaxBytes))
         next.read(cell, from: offsets.lowerBound, maxBytes: maxBytes, on: loop, now: now) {
@@ -104,7 +103,8 @@ final class RepairJob {
                 reports.countFetched(records.count)
                 fetchedBytes += records.count
                 source = next
-                input = .records(records, isInSync: wasInSync && next.isInSync(cell, loop.view))
+                let isInSync = wasInSync && next.isInSync(cell, loop.view)
+                input = startsAgain ? .otherSource : .records(records, isInSync: isInSync)
             }
             then(0, now)
         }

@@ -91,7 +91,7 @@ extension TestNode {
     }
 
     /// One source may have dropped the tombstone of a record that the other still has.
-    @Test func compactedPartComesFromOneSource() throws {
+    @Test(arguments: [false, true]) func compactedPartComesFromOneSource(waits: Bool) throws {
         let configs = ["cleanup.policy": "compact", "internal.segment.bytes": "300"]
         let topic = try ReplicatedTopic(replicas: [3, 1, 2], configs: configs) {
             TestStores(own: MemoryStore())
@@ -110,8 +110,15 @@ extension TestNode {
         #expect(try compacted.count < topic.contents(3).count)
         try topic.flip(5, on: 3)
         try topic.flip(0, on: 2)
+        if waits { cluster.kill(1) }
         try topic.report(0, on: 2)
-        try cluster.run { topic.repairs(2).isEmpty }
+        if waits {
+            // An offline source must not make the repair discard the part that it has copied.
+            try cluster.run(ms: 60_000) { topic.repairs(2).first?.state == .blocked }
+            #expect(try #require(topic.repairs(2).first).bytesDone > 0)
+            try cluster.start(1)
+        }
+        try cluster.run(ms: 60_000) { topic.repairs(2).isEmpty }
         #expect(try topic.contents(2) == compacted)
     }
 
