@@ -388,7 +388,8 @@ let testTargets: [Target] = [
         ["KafkaText", "MartletHTTPClient", "NIOCore", "NIOHTTP1", "NIOPosix", "TestSupport"]),
     tests(
         "Storage/LogStorage",
-        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"]),
+        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"],
+        data: ["Golden"]),
     tests(
         "Storage/RemoteLog",
         [

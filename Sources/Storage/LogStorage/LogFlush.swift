@@ -141,6 +141,10 @@ extension PartitionLog {
             files.append(try fileSystem.open(SnapshotFiles.path(offset, in: directory), .create))
         }
         if active.size > 0 || unsynced.names { files.append(try active.file()) }
+        // Recovery compares the batches at gaps with their index entries.
+        if hasUnrecordedGaps, active.size > 0, active.baseOffset < manifest.gaps.denseFrom {
+            files.append(try active.loadedIndexes().offset.file.finish())
+        }
         return files
     }
 

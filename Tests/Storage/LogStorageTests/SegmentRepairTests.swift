@@ -5,11 +5,12 @@ import Testing
 @testable import LogStorage
 
 /// Drives repairs as a broker does, with another log as the source.
-private struct Repairer {
+struct Repairer {
     let log: PartitionLog
     /// Without a source, every loss is accepted.
     let source: PartitionLog?
     var isInSync = true
+    var isOnlyReplica = false
     private(set) var fetchedBytes = 0
     private(set) var kept: SetAside?
 
@@ -40,6 +41,7 @@ private struct Repairer {
     /// Returns a complete repair, or `nil` if none is needed.
     mutating func write(_ segment: Offset, isWide: Bool = false) throws -> SegmentRepair? {
         guard let repair = try log.planRepair(of: segment, isWide: isWide) else { return nil }
+        repair.isOnlyReplica = isOnlyReplica
         while true {
             switch try repair.step() {
             case .again: break
@@ -52,7 +54,7 @@ private struct Repairer {
                 if !repair.isSealed { return try write(segment, isWide: isWide) }
             case .needs(let offsets, _):
                 guard let source else {
-                    repair.acceptLoss()
+                    try repair.acceptLoss(in: log)
                     continue
                 }
                 let read = try source.read(
@@ -277,6 +279,46 @@ private struct Repairer {
         // This rebuilds the transaction index from the batches alone, as a new follower does.
         try repairer.repairAll(rewrites: true)
         #expect(try repairer.log.committedRecords().map(\.offset.rawValue) == Array(12...18))
+    }
+
+    /// Each character is a batch of one producer: data, a commit or an abort. The second is lost.
+    @Test(arguments: [("dc", [0]), ("dcda", [0]), ("dddc", [0, 2]), ("ddda", []), ("ddd", [])])
+    func acceptedLossKeepsTheOutcomeOfATransaction(history: String, committed: [Int]) throws {
+        let files = try disk { log in
+            var producer = TestProducer(id: 1, isTransactional: true)
+            for kind in history {
+                if kind == "d" {
+                    try log.append(testBatch([TestRecord("k", "v")], by: producer))
+                    producer.sequence += 1
+                } else {
+                    let marker = try testMarker(commit: kind == "c", of: producer)
+                    try log.append(marker, origin: .coordinator)
+                }
+            }
+        }
+        var repairer = Repairer(try TestLog.open(files, clean: true), from: nil)
+        let (garbage, second) = ([UInt8(0xAA)], try bytes(repairer.log)[0].count)
+        try unsafe repairer.log.active.file().write(garbage.span.bytes, at: second + 63)
+        try repairer.repairAll()
+        try #require(repairer.kept != nil)
+        let follower = try TestLog.open(TestLog.fileSystem())
+        for batch in try bytes(repairer.log) {
+            _ = try unsafe follower.appendReplicated(batch.span.bytes)
+        }
+        for log in [repairer.log, follower] {
+            #expect(try log.committedRecords().map { Int($0.offset.rawValue) } == committed)
+        }
+    }
+
+    @Test func segmentIsNotExportedUntilItsIndexIsRepaired() throws {
+        var repairer = Repairer(try TestLog.open(abortThenCommit(), clean: true), from: nil)
+        let log = repairer.log
+        let export = try #require(try log.exportSegment(at: Offset(8)))
+        log.suspect(file: TestLog.path(8, .transactionIndex), reason: "wrong", rewrites: true)
+        #expect(!log.isCurrent(export))
+        #expect(throws: LogError.self) { try log.exportSegment(at: Offset(8)) }
+        try repairer.repairFindings()
+        #expect(try log.exportSegment(at: Offset(8))?.transactionIndex != nil)
     }
 
     @Test func outdatedEpochCheckpointDoesNotRejectIdenticalBatches() throws {

@@ -102,7 +102,8 @@ final class RepairWork: @unchecked Sendable {
         switch input {
         case .records(let bytes, let isInSync):
             if let reason = repair.offer(bytes, isInSync: isInSync) { return .rejected(reason) }
-        case .acceptedLoss: repair.acceptLoss()
+        case .acceptedLoss:
+            try withLog { log throws(FileError) in try repair.acceptLoss(in: log) }
         case .retry: repair.isOnlyReplica = view.partition(ReplicaKey(cell))?.replicas.count == 1
         case .narrow, .otherSource, nil: break
         }

@@ -50,8 +50,10 @@ final class CleanedSegmentWriter {
     /// recovery completes the replacement.
     ///
     /// While any file is still in the `cleaned` state, recovery deletes the files of both states.
-    func seal() throws(FileError) {
+    /// - Parameter end: the base offset of the next segment.
+    func seal(end: Offset) throws(FileError) {
         try writePending()
+        try segment.noteEnd(at: end)
         for index in try segment.finishIndexes() { try index.sync() }
         try segment.file().sync()
         // All directory entries must be durable before the first rename. Otherwise a power failure

@@ -372,7 +372,7 @@ public final class CleanerWork {
         sometimes(.segmentEmptied, when: writer.count == 0)
         try Self.io { () throws(FileError) in
             try raiseGapLimit()
-            try writer.seal()
+            try writer.seal(end: end(of: groups[group].upperBound - 1))
         }
         state = .waiting(group: group)
         return .needsLock

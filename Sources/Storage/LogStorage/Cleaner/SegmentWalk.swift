@@ -18,6 +18,7 @@ struct SegmentWalk {
     private(set) var position = 0
     private let file: any StorageFile
     private var order: BatchOrder
+    private var shifts: ShiftCheck
 
     init(
         _ segment: CleanerSegment, _ order: BatchOrder, in directory: String,
@@ -29,11 +30,25 @@ struct SegmentWalk {
         self.order = order
         let path = self.path
         file = try CleanerWork.io { () throws(FileError) in try fileSystem.open(path, .read) }
+        shifts = try CleanerWork.io { () throws(FileError) in
+            ShiftCheck(try OffsetIndex(ofSegment: segment.baseOffset, in: directory, fileSystem))
+        }
         try checkEnd()
     }
 
-    private func checkEnd() throws(CleanerError) {
-        guard isAtEnd, !order.isComplete else { return }
+    private mutating func reject(
+        _ find: (inout ShiftCheck) throws(FileError) -> ShiftCheck.Shift?
+    ) throws(CleanerError) {
+        let shift = try CleanerWork.io { () throws(FileError) in try find(&shifts) }
+        if let shift { throw .corrupt(path: path, reason: shift.reason) }
+    }
+
+    private mutating func checkEnd() throws(CleanerError) {
+        guard isAtEnd else { return }
+        let end = order.end
+        if order.isComplete {
+            return try reject { check throws(FileError) in try check.finish(at: end) }
+        }
         let error = order.missingRecords(after: path)
         throw .corrupt(path: error.path, reason: error.message)
     }
@@ -60,7 +75,10 @@ struct SegmentWalk {
         return bytes.count
     }
 
-    func close() { file.close() }
+    func close() {
+        file.close()
+        shifts.index.file.closeFile()
+    }
 
     private func read(_ count: Int) throws(CleanerError) -> [UInt8] {
         try CleanerWork.io { () throws(FileError) in
@@ -93,9 +111,12 @@ struct SegmentWalk {
                 throw .corrupt(path: path, reason: "\(error)")
             }
             guard let batch else { return batches.position }
+            let (start, next) = (position + batch.range.lowerBound, order.next)
             guard order.accept(batch.header) else {
-                let reason = order.invalidBatch(at: position + batch.range.lowerBound)
-                throw .corrupt(path: path, reason: reason)
+                throw .corrupt(path: path, reason: order.invalidBatch(at: start))
+            }
+            try reject { check throws(FileError) in
+                try check.accept(batch.header, at: start, from: next)
             }
             guard try body(span.extracting(batch.range), batch.header) else {
                 return batch.range.upperBound

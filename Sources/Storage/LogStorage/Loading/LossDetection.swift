@@ -8,7 +8,9 @@ extension SegmentLoader {
         let copies = [LogManifest.name.text, LogManifest.copyName.text]
         guard copies.contains(where: names.contains) else { return }
         do throws(FileError) {
-            (manifest, ignoredFiles) = try LogManifest.read(in: directory, fileSystem)
+            let found = try LogManifest.read(in: directory, fileSystem)
+            manifest = found.manifest
+            ignoredFiles += found.skipped
         } catch {
             throw .io(error)
         }

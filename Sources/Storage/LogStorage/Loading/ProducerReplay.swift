@@ -135,7 +135,8 @@ struct ProducerReplay {
         return staging.commit(to: &table)
     }
 
-    private static func marker(
+    /// Returns `nil` for a control batch that is not a transaction marker.
+    static func marker(
         _ header: RecordBatchHeader, _ bytes: RawSpan, at position: Int
     ) -> TransactionEnd? {
         do throws(WireError) {

@@ -32,7 +32,8 @@ struct SegmentLoader {
         do throws(FileError) {
             names = try fileSystem.list(directory)
             if names.contains(where: RepairCommit.isTrace) {
-                try RepairCommit(directory: directory, fileSystem: fileSystem).recover(among: names)
+                let commit = RepairCommit(directory: directory, fileSystem: fileSystem)
+                if let fault = try commit.recover(among: names) { ignoredFiles.append(fault) }
                 names = try fileSystem.list(directory)
             }
             if let restart = names.lazy.compactMap({ RestartCommit($0) }).first {

@@ -47,7 +47,8 @@ struct SegmentRecovery {
             // No gap that compaction has left reaches into the next segment.
             let end = loader.manifest == nil ? nil : segments.dropFirst(index + 1).first?.baseOffset
             let scan = SegmentScan(
-                segment: segments[index], trustedBelow: loader.trustedBelow,
+                segment: segments[index], end: end, shift: try shift(in: segments[index], end),
+                trustedBelow: loader.trustedBelow,
                 denseFrom: min(loader.gaps.denseFrom, end ?? Offset(.max)),
                 largestBatch: loader.config.maxMessageBytes)
             let isWhole = try scan.run(&found, &aside)
@@ -60,6 +61,16 @@ struct SegmentRecovery {
         segments.removeSubrange(index...)
         producers = found.producers
         epochs = found.epochs
+    }
+
+    /// Compares a segment's durable gaps with its index, before the scan replaces that.
+    private func shift(in segment: LogSegment, _ end: Offset?) throws(FileError)
+        -> ShiftCheck.Shift?
+    {
+        let (base, limit) = (segment.baseOffset, loader.gaps.denseFrom)
+        guard loader.manifest != nil, base < limit else { return nil }
+        let index = try OffsetIndex(ofSegment: base, in: loader.directory, loader.fileSystem)
+        return try segment.firstShift(in: index, below: limit, end: end)
     }
 
     /// Returns whether the segment validly follows the segments recovered so far.
@@ -96,6 +107,11 @@ struct SegmentScan {
     }
 
     let segment: LogSegment
+    /// The base offset of the next segment, if the log has one and a manifest.
+    let end: Offset?
+    /// A batch that contradicts the old index. The scan follows the index, so that reads still
+    /// detect the batch, and the log does not end after it.
+    let shift: ShiftCheck.Shift?
     /// Batches below this offset are known to be durable, so their CRC is not checked.
     let trustedBelow: Offset
     /// A batch that leaves a gap at or above this offset is damaged.
@@ -118,6 +134,8 @@ struct SegmentScan {
             try aside.copyEnd(
                 of: segment, from: valid, behind: found.next, largestBatch: largestBatch)
             try segment.cut(to: valid)
+        } else if let end, end <= denseFrom {
+            try segment.noteEnd(at: end)
         }
         try segment.finishIndexes()
         segment.closeFiles()
@@ -136,6 +154,10 @@ struct SegmentScan {
         _ header: RecordBatchHeader, _ bytes: RawSpan, at offset: Int, position: Int,
         _ found: inout Found
     ) throws(FileError) {
+        var header = header
+        if let shift, shift.position == position {
+            header.baseOffset = shift.indexed - Int64(header.lastOffsetDelta)
+        }
         try segment.note(header, at: position)
         if !header.isDense(from: found.next) { found.hasGaps = true }
         found.next = header.nextOffset

@@ -73,15 +73,23 @@ struct RepairCommit {
         try fileSystem.syncDirectory(directory)
     }
 
-    /// Completes or undoes the repairs that a crash has interrupted.
-    func recover(among names: [String]) throws(FileError) {
+    /// Completes or undoes the repairs that a crash has interrupted. Returns why a damaged commit
+    /// was ignored; the segment's marker then starts the repair again.
+    func recover(among names: [String]) throws(FileError) -> String? {
         // Without a manifest, another program has opened the log, and may have changed it.
         let isCurrent = [LogManifest.name.text, LogManifest.copyName.text].contains {
             names.contains($0)
         }
         let bytes = isCurrent ? try fileSystem.readFile(path(Self.name), limit: 1 << 28) : nil
-        // If the commit is damaged, the segment's marker starts the repair again.
-        try complete(bytes.flatMap { try? LogManifest.parse($0, path: path(Self.name)) })
+        var manifest: LogManifest?
+        var fault: String?
+        do throws(LogDirectoryError) {
+            if let bytes { manifest = try LogManifest.parse(bytes, path: path(Self.name)) }
+        } catch {
+            fault = error.description
+        }
+        try complete(manifest)
         for name in names where Self.isStaging(name) { try fileSystem.removeTree(path(name)) }
+        return fault
     }
 }

@@ -38,13 +38,19 @@ final class RepairedSegments {
     /// Loads the producers that precede the first batch, unless earlier damage hides them.
     func loadProducers(from source: SnapshotSource) throws(FileError) {
         do throws(FileError) {
-            let bytes = try source.read()
-            guard let states = try? ProducerSnapshot.decode(bytes) else { return missBatches() }
-            for state in states { producers.store(state) }
+            for state in try decode(source.read()) { producers.store(state) }
         } catch {
             guard error.isLostData || error.isDamage else { throw error }
             producerFault = error
             missBatches()
+        }
+    }
+
+    private func decode(_ snapshot: [UInt8]) throws(FileError) -> [ProducerState] {
+        do {
+            return try ProducerSnapshot.decode(snapshot)
+        } catch {
+            throw .damage(in: directory, "the rebuilt producer snapshot is invalid: \(error)")
         }
     }
 
@@ -69,7 +75,7 @@ final class RepairedSegments {
         guard header.hasProducerID else { return }
         // An index entry that starts too late would expose aborted records. Bytes have no padding.
         if let producerFault, header.isControl,
-            (try? unsafe TransactionEnd(bytes.span.bytes, at: 0, header))?.isAbort == true
+            unsafe ProducerReplay.marker(header, bytes.span.bytes, at: 0)?.isAbort == true
         {
             throw producerFault
         }
@@ -81,24 +87,26 @@ final class RepairedSegments {
     /// Adds the batches that stand for lost offsets.
     ///
     /// The abort markers that `old` lists are written again. Without one, consumers and the cleaner
-    /// would also drop the producer's later transactions.
-    func replaceLost(_ range: Range<Offset>, old: TransactionIndex, _ history: LeaderEpochCache)
-        throws(FileError)
-    {
+    /// would also drop the producer's later transactions. So are commit markers, while offsets
+    /// remain. Without one, a replay would leave the transaction open, or abort it with the next.
+    func replaceLost(
+        _ range: Range<Offset>, old: TransactionIndex, _ outcomes: TransactionOutcomes?,
+        _ history: LeaderEpochCache
+    ) throws(FileError) {
         missBatches()
+        var commits = (outcomes?.committed(among: producers.sorted) ?? [])[...]
+        func commit(below end: Offset) throws(FileError) {
+            while max(next, range.lowerBound) < end, let id = commits.popFirst() {
+                try appendMarker(of: id, isCommit: true, at: max(next, range.lowerBound), history)
+            }
+        }
         for index in 0..<old.count {
             let entry = try old.entry(index)
             guard range.contains(entry.lastOffset), entry.lastOffset >= next else { continue }
-            let state = producers[entry.producerID] ?? ProducerState(producerID: entry.producerID)
-            let marker = TransactionMarker(
-                isCommit: false, coordinatorEpoch: max(0, state.coordinatorEpoch))
-            // Only compression can fail, and a marker has none.
-            let bytes = try? marker.batch(
-                producerID: entry.producerID, producerEpoch: max(0, state.producerEpoch),
-                timestamp: max(0, state.lastTimestamp), baseOffset: entry.lastOffset,
-                partitionLeaderEpoch: history.epoch(of: entry.lastOffset))
-            if let bytes, let batch = VerifiedBatch(bytes) { try append(batch) }
+            try commit(below: entry.lastOffset)
+            try appendMarker(of: entry.producerID, isCommit: false, at: entry.lastOffset, history)
         }
+        try commit(below: range.upperBound)
         guard next < range.upperBound else { return }
         // As in compaction, an empty batch lets readers advance even if no record follows.
         let last = range.upperBound - 1
@@ -107,6 +115,24 @@ final class RepairedSegments {
         if let empty = VerifiedBatch(RecordBatchBuilder.emptyBatch(like: header)) {
             try append(empty)
         }
+    }
+
+    private func appendMarker(
+        of id: ProducerID, isCommit: Bool, at offset: Offset, _ history: LeaderEpochCache
+    ) throws(FileError) {
+        let state = producers[id] ?? ProducerState(producerID: id)
+        let marker = TransactionMarker(
+            isCommit: isCommit, coordinatorEpoch: max(0, state.coordinatorEpoch))
+        let bytes: [UInt8]
+        do {
+            bytes = try marker.batch(
+                producerID: id, producerEpoch: max(0, state.producerEpoch),
+                timestamp: max(0, state.lastTimestamp), baseOffset: offset,
+                partitionLeaderEpoch: history.epoch(of: offset))
+        } catch {
+            throw .damage(in: directory, "cannot encode the marker at offset \(offset): \(error)")
+        }
+        if let batch = VerifiedBatch(bytes) { try append(batch) }
     }
 
     private func makeRoom(for header: RecordBatchHeader) throws(FileError) {
@@ -156,6 +182,7 @@ final class RepairedSegments {
         if segments.isEmpty { try roll(at: next) }
         if next < end { denseFrom = end }
         try writePending()
+        try segments.last?.noteEnd(at: end)
         var kept: [AbortedTransaction] = []
         for index in 0..<old.count where hasMissedBatches {
             let entry = try old.entry(index)

@@ -37,7 +37,8 @@ package final class SegmentRepair {
     /// The ranges whose loss was accepted.
     package private(set) var lost: [Range<Offset>] = []
     /// Whether no other replica can settle a conflict between a batch's leader epoch and the log's
-    /// history. The batch then takes the epoch of the history.
+    /// history, or between its offset and the index. The batch then takes the epoch of the history,
+    /// and keeps its offset.
     package var isOnlyReplica = false
     let output: RepairedSegments
     private(set) var survey: SegmentSurvey
@@ -50,6 +51,8 @@ package final class SegmentRepair {
     /// The batches for the first hole that has offsets, and the offset up to which they fill it.
     private var fetched: (batches: [VerifiedBatch], end: Offset)?
     private var hasFetchedGaps = false
+    /// The transactions around the last of `lost`.
+    private var outcomes: TransactionOutcomes?
     private let epochs: LeaderEpochCache
     private let denseFrom: Offset
     private let isCompacted: Bool
@@ -74,9 +77,9 @@ package final class SegmentRepair {
         source.skipsLostFiles = true
         source.followsDamage = log.damage.findings.contains { $0.segment < base }
         producers = source
+        let aborts = log.segments[isWide ? 0 : index].path(.transactionIndex)
         oldAborts = TransactionIndex(
-            file: try log.segments[isWide ? 0 : index]
-                .detachedIndex(.transactionIndex, entrySize: TransactionIndex.entrySize))
+            file: try .detached(aborts, TransactionIndex.entrySize, log.fileSystem))
         survey = try SegmentSurvey(segment: index, of: log)
         output = RepairedSegments(replacing: original, of: log, from: offsets.lowerBound)
     }
@@ -97,7 +100,9 @@ package final class SegmentRepair {
         guard isVerified else { return try verify() }
         if !hasStarted {
             // A repair without a source must not take disk space.
-            let mayKeepBatch = isOnlyReplica && wanted?.header.map(epochs.matches) == false
+            let mayKeepBatch =
+                isOnlyReplica
+                && (wanted?.isDisputed == true || wanted?.header.map(epochs.matches) == false)
             if fetched == nil, lost.isEmpty, !mayKeepBatch, let request { return request }
             try output.loadProducers(from: producers)
             hasStarted = true
@@ -163,7 +168,12 @@ package final class SegmentRepair {
             for batch in found.batches { try append(batch) }
             next = found.end
         } else if lost.last == hole.offsets {
-            try output.replaceLost(hole.offsets, old: oldAborts, epochs)
+            try output.replaceLost(hole.offsets, old: oldAborts, outcomes, epochs)
+            next = end
+        } else if isOnlyReplica, hole.isDisputed, position == hole.positions.lowerBound,
+            let batch = try survey.file.batch(at: position), batch.header == hole.header
+        {
+            try append(batch)
             next = end
         } else if let batch = try localBatch(in: hole) {
             try append(batch)
@@ -261,9 +271,10 @@ package final class SegmentRepair {
         return nil
     }
 
-    /// Continues without the needed offsets.
-    package func acceptLoss() {
-        guard let range = wanted?.offsets else { return }
+    /// Continues without the needed offsets. Unlike the other methods, it needs the lock of `log`.
+    package func acceptLoss(in log: PartitionLog) throws(FileError) {
+        guard let range = wanted?.offsets, log.isCurrent(self) else { return }
+        outcomes = try TransactionOutcomes(before: range, in: log)
         lost.append(range)
     }
 

@@ -92,6 +92,8 @@ struct SegmentSurvey {
         var positions: Range<Int>
         /// The header of the batch at the first position, if its CRC is correct.
         var header: RecordBatchHeader?
+        /// Whether that batch fills the hole, and contradicts only its index entry.
+        var isDisputed = false
     }
 
     var file: DamagedFile
@@ -102,7 +104,8 @@ struct SegmentSurvey {
     private var order: BatchOrder
     private var lastEpoch: LeaderEpoch?
     private let epochs: LeaderEpochCache
-    private let index: OffsetIndex
+    private var shifts: ShiftCheck
+    private var index: OffsetIndex { shifts.index }
 
     /// The caller holds the log's lock.
     init(segment number: Int, of log: PartitionLog) throws(FileError) {
@@ -110,9 +113,8 @@ struct SegmentSurvey {
         try segment.writeDeferred()
         file = DamagedFile(segment, log.config)
         (order, epochs) = (log.order(ofSegment: number), log.epochs.cache)
-        index = OffsetIndex(
-            baseOffset: segment.baseOffset,
-            file: try segment.detachedIndex(.offsetIndex, entrySize: OffsetIndex.entrySize))
+        shifts = ShiftCheck(
+            try OffsetIndex(ofSegment: segment.baseOffset, in: log.directory, log.fileSystem))
     }
 
     /// Verifies about `bytes` more bytes. Returns `true` at the end of the segment.
@@ -137,11 +139,27 @@ struct SegmentSurvey {
 
     private mutating func skip(to next: (position: Int, offset: Offset)) throws(FileError) {
         let header = try file.batch(at: position)?.header
-        holes.append(
-            Hole(
-                offsets: order.next..<next.offset, positions: position..<next.position,
-                header: header))
+        var hole = Hole(
+            offsets: order.next..<next.offset, positions: position..<next.position, header: header)
+        if let header, header.sizeInBytes == hole.positions.count, epochs.matches(header) {
+            hole.isDisputed =
+                order.next <= header.baseOffset && header.nextOffset <= next.offset
+                && order.gaps.allows(from: order.next, upTo: next.offset)
+        }
+        holes.append(hole)
         (position, order.next) = next
+    }
+
+    private mutating func isShifted(
+        _ header: RecordBatchHeader, at position: Int, from next: Offset
+    ) throws(FileError) -> Bool {
+        guard header.magic >= 2, next < order.gaps.denseFrom else { return false }
+        let batch = BatchExtent(header, at: position)
+        let following =
+            try file.header(at: batch.end)?.baseOffset
+            ?? (batch.end == file.size ? order.end : batch.nextOffset)
+        let end = min(following, order.end, order.gaps.denseFrom)
+        return try shifts.shift(of: batch, from: next, upTo: max(end, batch.nextOffset)) != nil
     }
 
     /// Checks the CRC of a batch and, by its neighbors, the offset and epoch that the CRC omits.
@@ -149,11 +167,15 @@ struct SegmentSurvey {
         -> RecordBatchHeader?
     {
         guard let header = try file.batch(at: position)?.header, header.baseOffset >= next,
-            header.nextOffset <= order.end
+            header.nextOffset <= order.end, try !isShifted(header, at: position, from: next)
         else { return nil }
         if header.baseOffset == next, epochs.matches(header) { return header }
         let following = try file.batch(at: position + header.sizeInBytes)?.header
-        if let following, following.baseOffset < header.nextOffset { return nil }
+        if let following, following.baseOffset < header.nextOffset,
+            try shifts.indexedOffset(at: position) != header.lastOffset
+        {
+            return nil
+        }
         let isShared = [lastEpoch, following?.partitionLeaderEpoch]
             .contains(header.partitionLeaderEpoch)
         return epochs.matches(header) || isShared ? header : nil
@@ -196,15 +218,5 @@ extension LeaderEpochCache {
     func matches(_ header: RecordBatchHeader) -> Bool {
         let expected = epoch(of: header.lastOffset)
         return expected == .none || header.magic < 2 || expected == header.partitionLeaderEpoch
-    }
-}
-
-extension LogSegment {
-    /// Returns the written entries of an index, for use without the log's lock.
-    func detachedIndex(_ kind: SegmentFileKind, entrySize: Int) throws(FileError) -> IndexFile {
-        IndexFile(
-            path: path(kind), entrySize: entrySize,
-            count: (try fileSystem.status(path(kind))?.size ?? 0) / entrySize,
-            fileSystem: fileSystem, access: ReadAccess())
     }
 }

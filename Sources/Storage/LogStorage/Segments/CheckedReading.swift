@@ -5,15 +5,33 @@ import KafkaWire
 /// `FileError.damage` instead of treating damage as the end of the segment.
 extension LogSegment {
     /// Calls `visit` for each batch from `position` until it returns false or the segment ends.
+    ///
+    /// A shift may show only after its batch was visited. `shifted` receives the position of a
+    /// batch that may be the cause of the error.
     func walk(
-        from position: Int, checking order: inout BatchOrder,
+        from position: Int, checking order: inout BatchOrder, shifted: (Int) -> Void = { _ in },
         _ visit: (Found) throws(FileError) -> Bool
     ) throws(FileError) {
         var isStopped = false
+        var check = order.next < order.gaps.denseFrom ? ShiftCheck(try loadedIndexes().offset) : nil
+        var shift: ShiftCheck.Shift?
+        var previous = position
         let end = try walk(from: position, to: size) { header, position throws(FileError) in
-            guard order.accept(header) else { return false }
+            let next = order.next
+            guard order.accept(header) else {
+                if next <= order.gaps.denseFrom, header.baseOffset != next { shifted(previous) }
+                return false
+            }
+            previous = position
+            shift = try check?.accept(header, at: position, from: next)
+            guard shift == nil else { return false }
             isStopped = try !visit(Found(header: header, position: position))
             return !isStopped
+        }
+        if end == size, order.isComplete { shift = try check?.finish(at: order.end) }
+        if let shift {
+            shifted(shift.position)
+            throw .damage(in: path(.log), shift.reason)
         }
         guard isStopped || end == size || PlantedBug.skippedDamage.isPlanted else {
             throw .damage(in: path(.log), order.invalidBatch(at: end))
@@ -74,9 +92,14 @@ extension LogSegment {
         var order = order
         try access.waiting { () throws(FileError) in
             isDamaged = try walk(from: 0, to: size) { header, _ in order.accept(header) } < size
+            if !isDamaged { isDamaged = try firstShift(order) != nil }
         }
-        if !isDamaged { try rebuildIndexes() }
+        if !isDamaged { try rebuildIndexes(end: order.end) }
         return !isDamaged
+    }
+
+    private func firstShift(_ order: BatchOrder) throws(FileError) -> ShiftCheck.Shift? {
+        try firstShift(in: loadedIndexes().offset, below: order.gaps.denseFrom, end: order.end)
     }
 
     /// Like `batch(holding:_:)`, but returns only the batch's extent.
@@ -98,7 +121,7 @@ extension LogSegment {
     /// position `limit`. `first` must be both. The result stops before any damage.
     ///
     /// - Parameter offset: where the reader is. A gap between it and `first` makes `first` suspect
-    ///   if damage follows.
+    ///   if damage follows, unless the index confirms it.
     func readEnd(
         from first: BatchExtent, at offset: Offset, below end: Offset, limit: Int,
         _ order: BatchOrder
@@ -111,8 +134,9 @@ extension LogSegment {
         var (previous, last, following): (BatchExtent?, BatchExtent?, BatchExtent?) = (
             nil, nil, nil
         )
+        var shifted: Int?
         do throws(FileError) {
-            try walk(from: first.position, checking: &order) { found in
+            try walk(from: first.position, checking: &order, shifted: { shifted = $0 }) { found in
                 let batch = BatchExtent(found.header, at: found.position)
                 if batch.lastOffset < end, batch.end <= limit {
                     (previous, last) = (last, batch)
@@ -138,7 +162,11 @@ extension LogSegment {
             guard error.isDamage else { throw error }
             // The damage may start in the batch before the one at which it shows.
             if let previous { return (previous, nil) }
-            guard let last, last.baseOffset <= offset, try hasValidCRC(last) else { throw error }
+            guard let last else { throw error }
+            var check = ShiftCheck(try loadedIndexes().offset)
+            let isConfirmed = try check.indexedOffset(at: last.position) == last.lastOffset
+            let isPlausible = last.baseOffset <= offset && last.position != shifted
+            guard isConfirmed || isPlausible, try hasValidCRC(last) else { throw error }
             return (last, nil)
         }
     }
@@ -147,7 +175,7 @@ extension LogSegment {
     func firstDamage(_ order: BatchOrder) throws(FileError) -> Found {
         var order = order
         var last: Found?
-        let end = try walk(from: 0, to: size) { header, position in
+        let end = try walk(from: 0, to: firstShift(order)?.position ?? size) { header, position in
             guard order.accept(header) else { return false }
             last = Found(header: header, position: position)
             return true

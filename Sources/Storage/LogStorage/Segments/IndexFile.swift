@@ -21,6 +21,8 @@ final class IndexFile {
     private var paged = 0..<0
     private var pageEntries: Int { 4096 / entrySize }
     var access: ReadAccess
+    /// A reader without the log's lock must not recreate the index of a deleted segment.
+    private var isReadOnly = false
 
     /// `count` is the number of valid entries in the file. Any data beyond them is truncated by the
     /// next write.
@@ -32,11 +34,23 @@ final class IndexFile {
         written = count
     }
 
+    /// Returns the entries that the file has now, for use without the log's lock.
+    static func detached(_ path: String, _ entrySize: Int, _ fileSystem: any FileSystem)
+        throws(FileError) -> IndexFile
+    {
+        let index = IndexFile(
+            path: path, entrySize: entrySize,
+            count: (try fileSystem.status(path)?.size ?? 0) / entrySize, fileSystem: fileSystem,
+            access: ReadAccess())
+        index.isReadOnly = true
+        return index
+    }
+
     var count: Int { written + tail.count / entrySize }
 
     private func file() throws(FileError) -> any StorageFile {
         if let opened { return opened }
-        let file = try fileSystem.open(path, .create)
+        let file = try fileSystem.open(path, isReadOnly ? .read : .create)
         opened = file
         return file
     }

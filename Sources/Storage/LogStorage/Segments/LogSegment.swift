@@ -22,9 +22,10 @@ final class LogSegment {
     private(set) var created: Int64
     /// When the `.log` file last changed before it was opened; milliseconds since the epoch.
     private(set) var modified: Int64
-    /// Whether batches were appended since `finishIndexes`.
+    /// Whether batches were appended or removed since `finishIndexes`.
     private(set) var isChanged = false
     private var bytesSinceIndexEntry = 0
+    var indexer = OffsetIndexer()
     private(set) var log: (any StorageFile)?
     /// The last batches, whose write was deferred (ADR 23).
     private(set) var unwritten: [UInt8] = []
@@ -243,7 +244,7 @@ final class LogSegment {
         if last >= 0 {
             try found.offset.file.keepInMemory(max(last - 1, 0)...last)
             let position = try found.offset.position(last)
-            guard position > 0, position < size, try found.offset.offset(last) >= baseOffset
+            guard position >= 0, position < size, try found.offset.offset(last) >= baseOffset
             else { return false }
             if last > 0 {
                 guard try found.offset.position(last - 1) < position,
@@ -261,13 +262,16 @@ final class LogSegment {
     }
 
     /// Rebuilds the offset and time indexes from the batch headers in the log.
-    func rebuildIndexes() throws(FileError) {
+    ///
+    /// - Parameter end: the base offset of the next segment, if it is known.
+    func rebuildIndexes(end: Offset = .zero) throws(FileError) {
         try access.waiting { () throws(FileError) in
             resetIndexes()
             try walk(from: 0, to: size) { header, position throws(FileError) in
                 try note(header, at: position)
                 return true
             }
+            try noteEnd(at: end)
             try finishIndexes()
         }
     }
@@ -275,13 +279,14 @@ final class LogSegment {
     /// Empties the offset and time index, for `note` to fill them.
     func resetIndexes() {
         indexes = emptyIndexes()
+        indexer = OffsetIndexer()
         bytesSinceIndexEntry = 0
         maxTimestampSoFar = TimestampEntry(timestamp: -1, offset: baseOffset)
         rollingTimestamp = nil
     }
 
     /// Indexes the batch at `position`: updates the largest timestamp, and adds an index entry
-    /// every `indexIntervalBytes`. Batches must be passed in log order.
+    /// every `indexIntervalBytes` and around each gap. Batches must be passed in log order.
     func note(_ header: RecordBatchHeader, at position: Int) throws(FileError) {
         let indexes = try loadedIndexes()
         var largest = try maxTimestamp()
@@ -291,9 +296,11 @@ final class LogSegment {
             maxTimestampSoFar = largest
         }
         if rollingTimestamp == nil && position == 0 { rollingTimestamp = timestamp }
-        if bytesSinceIndexEntry > indexIntervalBytes {
-            try makeIndexRoom(indexes)
-            indexes.offset.append(header.lastOffset, at: position)
+        let isDue = bytesSinceIndexEntry > indexIntervalBytes
+        if isDue { try makeIndexRoom(indexes) }
+        let next = position == 0 ? baseOffset : timestampedEnd
+        indexer.add(header, at: position, from: next, isDue: isDue, to: indexes)
+        if isDue {
             try indexes.time.appendIfLater(largest)
             bytesSinceIndexEntry = 0
         }
@@ -442,7 +449,7 @@ final class LogSegment {
             try file.sync()
             size = found.position
         }
-        bytesSinceIndexEntry = 0
+        (bytesSinceIndexEntry, indexer, isChanged) = (0, OffsetIndexer(), true)
         if size == 0 {
             created = now
             rollingTimestamp = nil
@@ -471,12 +478,15 @@ final class LogSegment {
         after known: TimestampEntry, from position: Int
     ) throws(FileError) -> TimestampEntry {
         var largest = known
+        let index = try loadedIndexes().offset
+        let indexed = index.count > 0 ? try index.offset(index.count - 1) : Offset(-1)
         try walk(from: position, to: size) { header, position throws(FileError) in
             let timestamp = try largestTimestamp(of: header, at: position)
             if timestamp > largest.timestamp {
                 largest = TimestampEntry(timestamp: timestamp, offset: header.lastOffset)
             }
             timestampedEnd = header.nextOffset
+            if header.lastOffset > indexed { indexer.unindexed = BatchExtent(header, at: position) }
             return true
         }
         return largest

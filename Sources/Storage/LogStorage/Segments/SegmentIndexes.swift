@@ -1,7 +1,8 @@
 import KafkaWire
 
 /// `.index`: one entry about every `index.interval.bytes`, with a batch's last offset relative to
-/// the segment's base offset (int32) and its position in the `.log` file (int32).
+/// the segment's base offset (int32) and its position in the `.log` file (int32). Each batch next
+/// to a gap has an entry too (`ShiftCheck`).
 struct OffsetIndex {
     static let entrySize = 8
     let baseOffset: Offset

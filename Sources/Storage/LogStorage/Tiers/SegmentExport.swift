@@ -64,10 +64,15 @@ extension PartitionLog {
 
     /// Opens the closed segment with this base offset, or returns `nil` if there is none. The first
     /// call for a segment reads its indexes.
+    ///
+    /// - Throws: `corrupt` while the segment awaits a repair. The store would keep a wrong index.
     package func exportSegment(at baseOffset: Offset) throws(LogError) -> SegmentExport? {
         let index = segmentIndex(of: baseOffset)
         let segment = segments[index]
         guard segment.baseOffset == baseOffset, segment !== active else { return nil }
+        if let finding = damage[baseOffset] {
+            throw .corrupt("\(finding.reason); martlet scrub status shows its repair")
+        }
         let closed = closedSegment(at: index)
         let end = closed.offsets.upperBound
         func slice(_ kind: SegmentFileKind, _ count: Int) throws(FileError) -> FileSlice {
@@ -92,11 +97,12 @@ extension PartitionLog {
     }
 
     /// Returns whether the exported files are still part of this log: since the export, it was not
-    /// truncated, and the cleaner did not rewrite the segment. Check this after reading the files.
+    /// truncated, and the segment was neither rewritten nor found damaged. Check this after reading
+    /// the files.
     package func isCurrent(_ export: SegmentExport) -> Bool {
         let segment = segments[segmentIndex(of: export.segment.offsets.lowerBound)]
         return !isRetired && export.producers.truncationCount == tier.truncationCount
-            && segment.revision <= export.cleaningCount
+            && segment.revision <= export.cleaningCount && damage[segment.baseOffset] == nil
     }
 
     /// Returns the time at which the active segment started to accept records, or `nil` if it is
