@@ -7,7 +7,8 @@ import Testing
 @Suite struct GaugeChecksTests {
     static let plants = GaugeCheck.all.map { check in
         DoctorChecksTests.Plant(check.name) {
-            $0.brokers[0].metrics = NodeMetrics("\(check.metric) 11\n", queried: 0...0)
+            let labels = check.quantile.map { "{quantile=\"\($0)\"}" } ?? ""
+            $0.brokers[0].metrics = NodeMetrics("\(check.metric)\(labels) 2000\n", queried: 0...0)
         }
     }
 

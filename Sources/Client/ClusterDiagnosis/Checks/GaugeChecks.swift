@@ -7,6 +7,8 @@ struct GaugeCheck: Sendable {
     let metric: String
     /// The largest healthy value.
     var threshold = 0.0
+    /// The quantile to use, if the metric is a summary.
+    var quantile: String?
     /// The label whose value `cause` receives.
     var label = ""
     /// Whether the gauge describes the cluster instead of the node that reports it.
@@ -21,7 +23,9 @@ struct GaugeCheck: Sendable {
     var check: Check {
         Check(name, summary, needs: .metrics) { snapshot in
             snapshot.reachableBrokers.flatMap { broker in
-                let samples = broker.metrics?.conditions ?? []
+                let samples = (broker.metrics?.conditions ?? []).filter {
+                    $0.labels["quantile"] == quantile
+                }
                 return samples.filter { $0.name == metric && $0.value > threshold }.map { sample in
                     Finding(
                         subject: isClusterWide ? "cluster" : "broker \(broker.id)",
@@ -51,6 +55,14 @@ extension GaugeCheck {
             remedy: "lower the retention, delete records or topics, or enlarge the disk, but do "
                 + "not remove segment files; writes then resume without a restart",
             command: "martlet log-dirs --describe"),
+        GaugeCheck(
+            name: "disk-slow", summary: "a broker whose syncs are slow",
+            metric: "kafka_log_logflushstats_logflushrateandtimems", threshold: 1500,
+            quantile: "0.75",
+            cause: { ms, _ in "a quarter of its recent syncs took at least \(ms) ms" },
+            effect: "writes to all partitions with a replica on that disk wait for it",
+            remedy: "check the health and load of the disk that the broker's log names, or lower "
+                + "martlet.disk.stall.ms so that its replicas withdraw"),
         GaugeCheck(
             name: "disk-stalled", summary: "a log directory whose syncs hang",
             metric: "martlet_log_directory_stalled", label: "logDirectory",

@@ -135,7 +135,7 @@ final class ReplicaVerification {
                     throw Failure(
                         "The replica of \(id) on broker \(broker) is damaged at offset "
                             + "\(comparisons[id]?.offset ?? 0).",
-                        remedy: "That broker's log names the file. Replace the replica.")
+                        remedy: "That broker's log names the file. See martlet scrub status.")
                 // Retry in a later round: the leader may be moving, or the replica may not exist
                 // yet.
                 default: break
