@@ -60,7 +60,7 @@ class Faults:
         """Waits until each partition has acknowledged a record that is produced from now on."""
         produced = [(load, load.count) for load in self.loads]
         wait_for(lambda: all(load.acknowledged_count() > count for load, count in produced),
-                 "writes to all partitions", seconds)
+                 "writes to all partitions", seconds, interval=0.05)
 
     def end_gray_faults(self):
         for node in self.cluster.nodes:
@@ -148,7 +148,7 @@ class Faults:
         for node in nodes:
             node.faults.fill_disk(free=MIN_FREE_BYTES * 3 // 4)
         wait_for(lambda: all(b"the disk is full" in node.output.read_bytes()[size:] for node, size in logged),
-                 "report of the full disk", UP_SECONDS)
+                 "report of the full disk", UP_SECONDS, interval=0.1)
         if len(nodes) == 1:
             self.await_writes()
         self.rest()
@@ -174,7 +174,7 @@ class Faults:
     def damage(self):
         """Damages a different batch on up to three replicas, and waits for their original bytes.
 
-        It uses a topic without consumers, because fetches do not verify checksums."""
+        It uses a topic without consumers, because a fetch may fail until the repair."""
         nodes = [node for node in self.cluster.nodes if segments(node, "archive")]
         intact = log_bytes(nodes[0], "archive")
         offsets = [batch.offset for path in segments(nodes[0], "archive") for batch in batches(path)]
@@ -242,7 +242,8 @@ def test_nothing_acknowledged_is_lost_doubled_or_reordered(new_cluster, java, re
     wait_for(lambda: archive.count > 7000, "three segments", UP_SECONDS)
     archive.ending.set()
     archive.join()
-    loads = [Load(cluster, "load", partition, pause=0.2, burst=25) for partition in range(PARTITIONS)]
+    # A wiped node copies all of it through the proxies, also in the last round.
+    loads = [Load(cluster, "load", partition, pause=0.2, burst=5) for partition in range(PARTITIONS)]
     follower = Follower(cluster, "load", PARTITIONS)
     for thread in (*loads, follower):
         thread.start()
