@@ -53,12 +53,13 @@ extension PartitionLog {
     ///
     /// The first batch may start below `offset`. With `atLeastOneBatch`, it is returned regardless
     /// of its size. With `cachedOnly`, the call never waits for the disk: uncached data is returned
-    /// in `cold`, for the caller to prefetch without the lock.
+    /// in `cold`, for the caller to prefetch without the lock. With `verifying`, batches that may
+    /// have come from the disk must pass `StoredReadCheck`.
     /// - Throws: `offsetOutOfRange` below the local start offset or above the log end offset;
     ///   `corrupt` if the records at `offset` are damaged or missing. A read stops before damage.
     public func read(
         from offset: Offset, maxBytes: Int, upTo: Offset, atLeastOneBatch: Bool,
-        listingAborted: Bool = false, cachedOnly: Bool = false
+        listingAborted: Bool = false, cachedOnly: Bool = false, verifying: Bool = false
     ) throws(LogError) -> LogRead {
         guard offset >= localStartOffset, offset <= logEndOffset else {
             throw .offsetOutOfRange(requested: offset, start: localStartOffset, end: logEndOffset)
@@ -66,22 +67,27 @@ extension PartitionLog {
         var end = min(upTo, logEndOffset)
         if hasDamage { end = try damage.readableEnd(from: offset, upTo: end) }
         func lookUp() throws(LogError) -> LogRead {
+            var index = 0
             var read = try reading { () throws(FileError) in
-                var read = try readBatches(offset, maxBytes, end, atLeastOneBatch)
+                var read = try readBatches(offset, maxBytes, end, atLeastOneBatch, segment: &index)
                 if cachedOnly, let slice = read.slice,
                     try !slice.file.isCached(at: slice.position, count: slice.count)
                 {
                     read.cold = slice
-                    // The disk may return other bytes than those that were appended.
-                    active.forgetBatches()
-                    segments[segmentIndex(of: offset)].forgetBatches()
+                    segments[index].markEvicted()
                 }
                 return read
             }
-            if listingAborted, read.slice != nil {
+            guard let position = read.slice?.position else { return read }
+            if listingAborted {
                 read.aborted = try abortedTransactions(from: offset, upTo: read.nextOffset)
             }
-            return read
+            guard verifying, position < segments[index].storedBytes, read.cold == nil else {
+                return read
+            }
+            var check = StoredReadCheck(
+                self, segment: index, aborted: listingAborted ? read.aborted : nil)
+            return try reading { () throws(FileError) in try check.verified(read) }
         }
         guard cachedOnly, offset < end else { return try lookUp() }
         switch try access.withoutWaiting(readAhead: maxBytes, lookUp) {
@@ -91,8 +97,10 @@ extension PartitionLog {
         }
     }
 
+    /// - Parameter found: receives the index of the slice's segment.
     private func readBatches(
-        _ offset: Offset, _ maxBytes: Int, _ end: Offset, _ atLeastOneBatch: Bool
+        _ offset: Offset, _ maxBytes: Int, _ end: Offset, _ atLeastOneBatch: Bool,
+        segment found: inout Int
     ) throws(FileError) -> LogRead {
         let nothing = LogRead(slice: nil, nextOffset: offset)
         guard offset < end else { return nothing }
@@ -121,6 +129,7 @@ extension PartitionLog {
             let slice = FileSlice(
                 file: try segment.file(), position: first.position, count: last.end - first.position
             )
+            found = index
             return LogRead(slice: slice, nextOffset: isExhausted ? min(end, order.end) : order.next)
         }
         return nothing

@@ -3,6 +3,12 @@ import Testing
 @testable import LogStorage
 
 extension FileSystem {
+    func flipBit(of path: String, at position: Int) throws {
+        let file = try open(path, .readWrite)
+        let bytes = [try file.readBytes(at: position, count: 1)[0] ^ 4]
+        try unsafe file.write(bytes.span.bytes, at: position)
+    }
+
     /// Durably creates a file with the given contents.
     func put(_ path: String, _ bytes: [UInt8]) throws {
         try createDirectory(SmallFile.parent(of: path))

@@ -26,23 +26,17 @@ extension PartitionLog {
 
 /// Tests that the scrubber finds damage to a log's files, and nothing else.
 @Suite struct SegmentScrubTests {
-    private func flip(_ path: String, at position: Int, _ files: any FileSystem) throws {
-        let file = try files.open(path, .readWrite)
-        let bytes = [try file.readBytes(at: position, count: 1)[0] ^ 4]
-        try unsafe file.write(bytes.span.bytes, at: position)
-    }
-
     /// Segment 5 is active.
     @Test(arguments: [1, 5]) func findsEveryChangedByteOfASegment(_ segment: Int) throws {
         let closed = try ClosedLog()
         let (log, base) = (try closed.open(), closed.bases[segment])
         for position in 0..<4 * ClosedLog.batchBytes {
-            try flip(TestLog.path(base, .log), at: position, closed.files)
+            try closed.files.flipBit(of: TestLog.path(base, .log), at: position)
             let scrub = try #require(log.scrub(from: Offset(base), after: nil))
             while try scrub.step() {}
             let first = Offset(base + Int64(position / ClosedLog.batchBytes))
             #expect(scrub.findings.map(\.part) == [.records(from: first)], "position \(position)")
-            try flip(TestLog.path(base, .log), at: position, closed.files)
+            try closed.files.flipBit(of: TestLog.path(base, .log), at: position)
         }
         #expect(try log.findings() == [])
     }
@@ -71,9 +65,9 @@ extension PartitionLog {
         let (log, path) = (try closed.open(), TestLog.path(closed.bases[segment], kind))
         let size = try #require(try closed.files.status(path)).size
         for position in 0..<size {
-            try flip(path, at: position, closed.files)
+            try closed.files.flipBit(of: path, at: position)
             #expect(try log.findings() == [.lookupIndex], "position \(position)")
-            try flip(path, at: position, closed.files)
+            try closed.files.flipBit(of: path, at: position)
         }
         try closed.files.open(path, .readWrite).truncate(to: kind == .timeIndex ? 0 : size - 1)
         #expect(try log.findings() == [.lookupIndex])
@@ -84,7 +78,7 @@ extension PartitionLog {
     @Test func anIndexThatIsRebuiltMeanwhileIsNotReported() throws {
         let closed = try ClosedLog()
         let log = try closed.open()
-        try flip(TestLog.path(0, .offsetIndex), at: 7, closed.files)
+        try closed.files.flipBit(of: TestLog.path(0, .offsetIndex), at: 7)
         let scrub = try #require(log.scrub(from: .zero, after: nil))
         #expect(try !scrub.step() && log.confirms(scrub))
         try log.segments[0].rebuildIndexes()
@@ -105,9 +99,9 @@ extension PartitionLog {
         log = try TestLog.open(files, clean: true)
         // A lower last stable offset, from the last byte, would be harmless.
         for position in 0..<TransactionIndex.entrySize - 1 {
-            try flip(path, at: position, files)
+            try files.flipBit(of: path, at: position)
             #expect(try log.findings() == [.transactionIndex], "position \(position)")
-            try flip(path, at: position, files)
+            try files.flipBit(of: path, at: position)
         }
         try files.put(path, "")
         #expect(try log.findings() == [.transactionIndex])
@@ -124,9 +118,9 @@ extension PartitionLog {
     @Test(arguments: [9, 100]) func ignoresDamageToDeletedRecords(_ position: Int) throws {
         let closed = try ClosedLog()
         let log = try closed.open()
-        try flip(TestLog.path(0, .log), at: position, closed.files)
+        try closed.files.flipBit(of: TestLog.path(0, .log), at: position)
         #expect(try log.findings { try log.deleteRecords(before: Offset(2)) } == [])
-        try flip(TestLog.path(0, .log), at: 3 * ClosedLog.batchBytes + 100, closed.files)
+        try closed.files.flipBit(of: TestLog.path(0, .log), at: 3 * ClosedLog.batchBytes + 100)
         #expect(try log.findings() == [.records(from: Offset(3))])
     }
 
@@ -177,7 +171,7 @@ extension PartitionLog {
             try log.append(testBatch([TestRecord(nil, String(repeating: "v", count: size))]))
         }
         #expect(try log.findings { try log.append(testBatch([TestRecord("k", "v")])) } == [])
-        try flip(log.active.path(.log), at: 600_000, files)
+        try files.flipBit(of: log.active.path(.log), at: 600_000)
         #expect(try log.findings() == [.records(from: Offset(2))])
     }
 

@@ -151,7 +151,7 @@ extension PartitionReplica {
         let read = try log.read(
             from: interest.fetchOffset, maxBytes: max(0, bounds.maxBytes), upTo: end,
             atLeastOneBatch: bounds.atLeastOneBatch, listingAborted: fetch.listsAborted,
-            cachedOnly: bounds.cachedOnly)
+            cachedOnly: bounds.cachedOnly, verifying: isConsumer)
         if read.slice != nil || read.cold != nil { fetch.records = FetchedRecords(read) }
         return read.nextOffset
     }

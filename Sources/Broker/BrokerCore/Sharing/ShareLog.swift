@@ -84,7 +84,7 @@ struct ShareLog {
         do throws(LogError) {
             read = try replica.log.read(
                 from: start, maxBytes: maxBytes, upTo: end, atLeastOneBatch: true,
-                listingAborted: listingAborted, cachedOnly: cachedOnly)
+                listingAborted: listingAborted, cachedOnly: cachedOnly, verifying: true)
         } catch {
             guard case .offsetOutOfRange = error, start < replica.log.localStartOffset else {
                 throw .log(error)

@@ -16,6 +16,8 @@ final class LogSegment {
     let fileSystem: any FileSystem
     /// The size of all batches in bytes: the `.log` file plus `unwritten`.
     private(set) var size: Int
+    /// The position below which bytes may have come from the disk instead of from an append.
+    private(set) var storedBytes: Int
     /// `index.interval.bytes` at the time of opening.
     let indexIntervalBytes: Int
     /// When the segment was created or opened, in milliseconds since the epoch.
@@ -69,7 +71,7 @@ final class LogSegment {
         self.directory = directory
         self.baseOffset = baseOffset
         self.state = state
-        self.size = size
+        (self.size, storedBytes) = (size, size)
         self.modified = modified
         self.indexIntervalBytes = indexIntervalBytes
         self.fileSystem = fileSystem
@@ -145,6 +147,13 @@ final class LogSegment {
     /// Drops the cached batch positions, so that the next read checks the headers in the file.
     func forgetBatches() { (recent, upcoming) = (RecentBatches(), UpcomingBatches()) }
 
+    /// Records that the page cache has lost data. The disk may return other bytes than those that
+    /// were appended or checked.
+    func markEvicted() {
+        forgetBatches()
+        storedBytes = size
+    }
+
     private func closeIndexFiles() { forEachIndexFile { $0.closeFile() } }
 
     private func forEachIndexFile(_ body: (IndexFile) -> Void) {
@@ -159,8 +168,7 @@ final class LogSegment {
 
     /// Records a cache miss for the log data at `position`, and returns the error to throw.
     func notCached(_ file: any StorageFile, _ position: Int) -> FileError {
-        // The disk may return other bytes than those that were checked.
-        forgetBatches()
+        markEvicted()
         // A read also needs the header of the batch after its last one.
         let wanted = min(max(access.readAhead ?? 0, 65_536), 4 << 20) + Self.walkBytes
         let count = min(size - position, wanted)

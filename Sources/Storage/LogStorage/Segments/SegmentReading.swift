@@ -74,7 +74,8 @@ extension LogSegment {
         return position
     }
 
-    private static func header(_ bytes: RawSpan, _ position: Int) -> RecordBatchHeader? {
+    /// Returns the header at `position`, or `nil` if it is incomplete or invalid.
+    static func header(_ bytes: RawSpan, _ position: Int) -> RecordBatchHeader? {
         do throws(BatchError) {
             return try RecordBatchHeader(bytes, at: position)
         } catch {
