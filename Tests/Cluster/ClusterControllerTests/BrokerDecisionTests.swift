@@ -513,6 +513,15 @@ import Testing
         #expect(rejected.records == [])
     }
 
+    @Test func theActiveControllerStaysRegistered() throws {
+        var cluster = try TestCluster(version: .latest)
+        let id = cluster.controller.settings.nodeID
+        try cluster.append([.registerControllerRecord(.init(controllerID: id))])
+        let decision = cluster.controller.unregisterController(.init(controllerID: id))
+        #expect(decision.response.errorCode == KafkaError.invalidRequest.rawValue)
+        #expect(decision.records == [])
+    }
+
     /// The only broker, which has 5000 topics, crashes and restarts. Every partition gets a leader
     /// again.
     @Test func manyTopicsSurviveARestart() throws {

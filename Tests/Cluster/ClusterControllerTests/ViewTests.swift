@@ -152,6 +152,17 @@ import Testing
                 == KafkaError.invalidRequest.rawValue)
     }
 
+    @Test func controllersAreNotDescribedBeforeTheyCanRegister() throws {
+        func error(_ image: MetadataImage) -> Int16 {
+            ClusterView(image: image, listener: "CONTROLLER", clusterID: "c")
+                .describeControllers(.init(endpointType: 2), version: 1, active: 1).errorCode
+        }
+        let old = try TestCluster(brokers: 0, version: .minimum)
+        #expect(error(old.image) == KafkaError.unsupportedVersion.rawValue)
+        // A controller that is still starting does not know the version, and clients retry.
+        #expect(error(.empty) == 0)
+    }
+
     @Test func controllersAreDescribedByAController() throws {
         var cluster = try cluster()
         for (id, listener) in [(Int32(8), "CONTROLLER"), (7, "CONTROLLER"), (9, "OTHER")] {

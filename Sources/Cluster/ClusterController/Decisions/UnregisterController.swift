@@ -5,7 +5,7 @@ extension Controller {
     /// Handles UnregisterController (KIP-1312).
     ///
     /// - Returns: The decision. Its error is UNSUPPORTED_VERSION if `metadata.version` is too old,
-    ///   or CONTROLLER_ID_NOT_REGISTERED for an unknown controller.
+    ///   INVALID_REQUEST for this controller, or CONTROLLER_ID_NOT_REGISTERED for an unknown one.
     public func unregisterController(
         _ request: UnregisterControllerRequest
     ) -> Decision<UnregisterControllerResponse> {
@@ -14,6 +14,12 @@ extension Controller {
             decision.response.errorCode = KafkaError.unsupportedVersion.rawValue
             decision.response.errorMessage =
                 "The current MetadataVersion is too old to support controller unregistration."
+            return decision
+        }
+        guard request.controllerID != settings.nodeID else {
+            decision.response.errorCode = KafkaError.invalidRequest.rawValue
+            decision.response.errorMessage =
+                "Controller cannot unregister itself while it is active."
             return decision
         }
         guard image.controllers[request.controllerID] != nil else {

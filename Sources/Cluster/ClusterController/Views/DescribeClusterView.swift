@@ -26,12 +26,20 @@ extension ClusterView {
     }
     /// Handles a DescribeCluster request sent to a controller (KIP-919). The response lists the
     /// registered controllers that have the listener, and the active one (-1 if there is none).
+    /// Its error is UNSUPPORTED_VERSION if `metadata.version` has no controller registrations.
     public func describeControllers(
         _ request: DescribeClusterRequest, version: Int16, active: Int32
     ) -> DescribeClusterResponse {
         var response = DescribeClusterResponse()
         guard request.endpointType == EndpointType.controller.rawValue else {
             response.refuse(request, version, at: .controller)
+            return response
+        }
+        guard image.features.metadataVersion?.supportsControllerRegistration != false else {
+            response.errorCode = KafkaError.unsupportedVersion.rawValue
+            response.errorMessage =
+                "Connecting to controllers requires metadata.version 3.7-IV0 or later. Connect to "
+                + "a broker instead."
             return response
         }
         response.endpointType = request.endpointType

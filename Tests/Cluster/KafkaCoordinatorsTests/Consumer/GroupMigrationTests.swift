@@ -68,6 +68,7 @@ import Testing
         let sent = world.harness.send { $0.joinGroup(request, from: client, $1, now) }
         let response: JoinGroupResponse? = world.harness.answer(to: sent)
         #expect(response?.errorCode == error.rawValue)
+        #expect(response?.memberID.isEmpty == (error != .memberIDRequired))
     }
 
     @Test func rollingUpgradeAndDowngrade() throws {

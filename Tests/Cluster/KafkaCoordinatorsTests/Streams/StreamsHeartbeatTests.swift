@@ -36,6 +36,17 @@ import Testing
         #expect(error(a.beat(harness)) == KafkaError.none && a.epoch > 1)
     }
 
+    @Test(arguments: [("g", true, Int8(1)), ("g", false, 0), ("unknown", true, 0)])
+    func topologyDescriptionIsNotStored(_ group: String, _ isRequested: Bool, _ status: Int8) {
+        let harness = GroupHarness(["words": 2])
+        var a = StubThread("a")
+        a.beat(harness)
+        let response: StreamsGroupDescribeResponse? = harness.run {
+            $0.describeStreamsGroup(group, includesTopologyDescription: isRequested, $1)
+        }
+        #expect(response?.groups.map(\.topologyDescriptionStatus) == [status])
+    }
+
     /// A response with a member's tasks may be lost when a connection breaks.
     @Test func resendsAssignmentAfterLostResponse() {
         let harness = GroupHarness([

@@ -69,7 +69,10 @@ private struct StreamsGroupHandler {
             includesOperations: request.includeAuthorizedOperations,
             topicDenial:
                 "The group's topology uses topics that the client is not authorized to describe."
-        ) { machine, group, caller in machine.describeStreamsGroup(group, caller) }
+        ) { machine, group, caller in
+            machine.describeStreamsGroup(
+                group, includesTopologyDescription: request.includeTopologyDescription, caller)
+        }
     }
 
     /// Rejects the request: Kafka stores topology descriptions through a Java plug-in, which

@@ -5,8 +5,18 @@ import KafkaWire
 /// StreamsGroupDescribe (KIP-1071).
 extension GroupMachine {
     /// Responds with the description of one group.
-    public func describeStreamsGroup(_ groupID: String, _ caller: Caller) {
-        reply(to: caller, StreamsGroupDescribeResponse(groups: [describedStreams(groupID)])) {
+    ///
+    /// If the topology description is requested, its status is NOT_STORED, as in Kafka without the
+    /// plug-in that stores descriptions.
+    public func describeStreamsGroup(
+        _ groupID: String, includesTopologyDescription: Bool = false, _ caller: Caller
+    ) {
+        let notStored: Int8 = 1
+        var group = describedStreams(groupID)
+        if includesTopologyDescription, group.errorCode == 0 {
+            group.topologyDescriptionStatus = notStored
+        }
+        reply(to: caller, StreamsGroupDescribeResponse(groups: [group])) {
             StreamsGroupDescribeResponse.refusal($0, of: groupID)
         }
     }

@@ -16,7 +16,6 @@ extension GroupMachine {
             response = try join(group.state, request, client, now)
         } catch {
             response.errorCode = error.code.rawValue
-            response.memberID = request.memberID
         }
         let waiter = ClassicMember.JoinWaiter(caller: caller, version: client.apiVersion)
         respondToJoin(waiter, response.memberID, response)
