@@ -7,8 +7,8 @@ extension StoreSurvey {
         /// When it was taken, in ms since 1970; `nil` for a plan that had no recovery point.
         package let takenMs: Int64?
         package let content: RecoveryPoint
-        /// Whether it is the plan from which that cluster was restored. Nothing keeps a plan's
-        /// catalogs in the store.
+        /// Whether it is the plan from which that cluster was restored. An earlier release
+        /// may have deleted its catalogs.
         package var isPlan: Bool { content.metadata.metadataOffset == 0 }
     }
 
@@ -65,10 +65,13 @@ extension StoreSurvey {
                 }
                 let end = source.positionLimit ?? source.offsets.upperBound
                 let newest = topics[topic.id]?.partitions[Int32(index)]?.catalog
+                // A new leader writes the catalog again, and deletes the plan's.
+                let isSame = newest.map { $0.logStartOffset..<$0.endOffset } == source.offsets
+                let version = isSame ? newest?.version : source.version
                 return .init(
                     offsets: min(source.offsets.lowerBound, end)..<end,
                     lastEpoch: newest?.epochs.last { $0.startOffset < end }?.epoch ?? .none,
-                    pinned: newest?.mayHoldProgress == true ? source.version : nil)
+                    pinned: newest?.mayHoldProgress == true ? version : nil)
             }
         }
         points.append(Point(key: key, takenMs: plan.recoveryPointMs, content: point))

@@ -66,7 +66,13 @@ enum StoreReports {
                     + "restore what exists, pass \(IncompleteSegments.option) to restore.")
         } else if topic == nil {
             let inherited = survey.points.first?.content.metadata.warnings
-            warn(try inherited ?? store.warnings(withoutPoint: survey), console)
+            do {
+                warn(try inherited ?? store.warnings(withoutPoint: survey), console)
+            } catch {
+                // The exit code depends on the objects' contents only with `--deep`.
+                let reason = "the store has no recovery point, and its positions cannot be read"
+                warn(["\(reason): \(error.cause)"], console)
+            }
         }
         return damaged > 0 ? 1 : orphans + report.unadoptedObjects > 0 ? orphansCode : 0
     }

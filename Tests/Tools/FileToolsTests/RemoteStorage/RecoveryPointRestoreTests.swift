@@ -1,4 +1,5 @@
 import ClusterController
+import Foundation
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
@@ -116,6 +117,18 @@ import Testing
             cluster.generation = generation
             try cluster.upload("in", input.topicID, [batches(0), batches(1, 2, 3, 4)])
         }
+    }
+
+    @Test func secondRestoreAcceptsARewrittenCatalog() throws {
+        let old = try cluster.backUp("state", batches(0, 1))
+        try cluster.takePoint([(old, 2)])
+        try cluster.restore()
+        try cluster.wipe()
+        cluster.generation = 1
+        try cluster.upload("state", old.topicID, [batches(0, 1)], isBackup: true)
+        try FileManager.default.removeItem(
+            atPath: cluster.path(of: old.layout.catalogKey(old.version)))
+        #expect(try !cluster.restore().contains("Warning") && cluster.end("state") == 2)
     }
 
     @Test func connectorsAreListedAndTheirOffsetsEndAtThePoint() throws {
