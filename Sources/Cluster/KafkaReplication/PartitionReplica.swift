@@ -153,6 +153,7 @@ public final class PartitionReplica {
     private func lead(in epoch: LeaderEpoch) -> Wakes {
         role = .leader(epoch)
         epochStartOffset = log.logEndOffset
+        log.forgetRestoredSequences(leadingIn: epoch)
         followers = []
         quietSessions = []
         if PlantedBug.hastyLeader.isPlanted { highWatermark = log.logEndOffset }

@@ -84,6 +84,17 @@ public struct ProducerState: Equatable, Sendable {
         lastTimestamp = batch.timestamp
     }
 
+    /// Returns this state without its batches below `offset`; `nil` if it has only such batches
+    /// and no open transaction.
+    func withoutBatches(below offset: Offset) -> ProducerState? {
+        let later = batches.filter { $0.lastOffset >= offset }
+        guard !later.isEmpty else { return isEmpty || currentTxnFirstOffset != nil ? self : nil }
+        var kept = self
+        for (index, batch) in later.enumerated() { kept.recent[index] = batch }
+        kept.recentCount = later.count
+        return kept
+    }
+
     /// Returns this state with the batches of `earlier` prepended, if their epochs match.
     func following(_ earlier: ProducerState) -> ProducerState {
         guard earlier.producerEpoch == producerEpoch, !isEmpty else { return self }

@@ -107,5 +107,10 @@ struct ProducerTable {
         producers = producers.filter { !$0.value.isExpired(now: now, after: expirationMs) }
     }
 
+    /// Removes the cached batches below `offset`, and the producers that have no others.
+    mutating func forgetBatches(below offset: Offset) {
+        producers = producers.compactMapValues { $0.withoutBatches(below: offset) }
+    }
+
     mutating func removeAll(endOffset: Offset) { self = ProducerTable(endOffset: endOffset) }
 }

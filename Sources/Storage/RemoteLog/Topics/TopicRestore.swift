@@ -14,8 +14,6 @@ package final class TopicRestore {
     package static let pendingMs: Int64 = 604_800_000
     /// The maximum number of partitions, which is that of a CreateTopics request.
     package static let maxPartitions = 10_000
-    /// Clients may have seen leader epochs that the store does not show.
-    private static let epochGap: Int64 = 1000
     private static let parallelRequests = 4
     private static let downloadBytes = 32 << 20
 
@@ -47,7 +45,8 @@ package final class TopicRestore {
         let stored = partitions.compactMap { $0.source?.version.epoch.rawValue }
         let used = partitions.compactMap { $0.epochs.last?.epoch.rawValue }
         let known = definition?.partitions.map(\.leaderEpoch) ?? []
-        return Int64((stored + used + known).max() ?? 0) + Self.epochGap
+        let step = Int64(PartitionLog.restoredEpochStep)
+        return (Int64((stored + used + known).max() ?? 0) / step + 1) * step
     }
 
     // MARK: Planning

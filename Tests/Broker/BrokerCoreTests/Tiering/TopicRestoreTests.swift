@@ -84,6 +84,26 @@ import Testing
         #expect(try test.numbers() == Array(0...last) + Array(10..<15))
     }
 
+    @Test(arguments: [0, 9] as [Int32])
+    func producerOfTheSourceIsNewToTheRestoredTopic(sequence: Int32) throws {
+        let test = try node()
+        func produce(_ sequence: Int32, to topic: String) throws -> Int64 {
+            let batch = try TestRecords.batch(
+                ["v"], .init(producerID: ProducerID(7), producerEpoch: 0, baseSequence: sequence))
+            return try test.node.connect()
+                .call(TestClient.produceRequest(batch, to: topic), version: 12)
+                .responses[0].partitionResponses[0].baseOffset
+        }
+        try #require(try produce(0, to: "t") == 5 && produce(1, to: "t") == 6)
+        try test.write(7..<8)
+        test.run(seconds: 4)
+        try test.restore("t", as: "copy")
+        #expect(try produce(sequence, to: "copy") == 7)
+        // Recovery reads the restored snapshot again.
+        try test.kill()
+        #expect(try produce(sequence, to: "copy") == 7 && produce(sequence + 1, to: "copy") == 8)
+    }
+
     @Test func abandonedRecordsCanBeRestored() throws {
         let test = try node()
         try test.alterBrokers("martlet.remote.resume.enable", "false")
