@@ -220,7 +220,7 @@ let swiftTargets: [Target] = [
             "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
             "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore", "RESTCore",
             "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages", "ShareStatus",
-            "SharedFetching", "TierQueries",
+            "SharedFetching", "TierQueries", "TierStatus",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -245,7 +245,8 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "HeapModule",
             "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "StreamsCore",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "ShareStatus", "StreamsCore",
+            "TierStatus",
         ]),
     core(
         "Simulation/FuzzTargets",
@@ -276,10 +277,11 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/FileTools",
         [
-            "AdminTools", "ClusterController", "Crypto", "HistoryChecker", "KafkaConfig",
-            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles", "RecordDecoding",
-            "RemoteLog", "StoreBackends", "SwiftASN1", "ToolSupport", "X509",
+            "AdminTools", "BrokerCore", "ClusterController", "Crypto", "HistoryChecker",
+            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "PosixFiles",
+            "RecordDecoding", "RemoteLog", "StoreBackends", "SwiftASN1", "TierQueries",
+            "TierStatus", "ToolSupport", "X509",
         ]),
     shell(
         "Tools/RecordTools",
@@ -470,10 +472,11 @@ let testTargets: [Target] = [
             "MartletHTTPServer", "MartletStreams", "MartletTesting", "MetricsTestKit",
             "RegistryService", "ServiceLifecycle", "StreamsCore", "TestSupport",
         ], data: ["Golden"]),
-    tests("Streams/MartletTopology", ["MartletTopology", "TestSupport"]),
+    tests("Streams/MartletTopology", ["KafkaWire", "MartletTopology", "TestSupport"]),
     tests(
         "Streams/StreamsCore",
-        ["ClientCore", "KafkaRecords", "KafkaWire", "StreamsCore", "TestSupport"], data: ["Golden"]),
+        ["ClientCore", "KafkaRecords", "KafkaText", "KafkaWire", "StreamsCore", "TestSupport"],
+        data: ["Golden"]),
     tests(
         "Connect/ConnectCore", ["ConnectCore", "KafkaConfig", "KafkaText", "TestSupport"],
         data: ["Golden"]),
@@ -543,7 +546,7 @@ let testTargets: [Target] = [
         "Simulation/ClusterSimulator",
         [
             "BrokerCore", "BrokerMetrics", "ClusterController", "ClusterSimulator", "KafkaProtocol",
-            "KafkaRecords", "KafkaWire", "MetadataQuorum",
+            "KafkaRecords", "KafkaWire", "MetadataQuorum", "ShareStatus",
         ], data: ["Transcripts"]),
     tests(
         "Simulation/FuzzTargets",
@@ -564,9 +567,9 @@ let testTargets: [Target] = [
     tests(
         "Tools/FileTools",
         [
-            "ClusterController", "FileTools", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
-            "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles", "RemoteLog",
-            "TestSupport", "ToolSupport", "ToolTestSupport",
+            "BrokerCore", "ClusterController", "FileTools", "KafkaCoordinators", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles",
+            "RemoteLog", "TestSupport", "ToolSupport", "ToolTestSupport",
         ]),
     tests(
         "Tools/RecordTools",
