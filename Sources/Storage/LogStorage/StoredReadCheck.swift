@@ -6,6 +6,9 @@ import KafkaWire
 struct StoredReadCheck {
     /// How far beyond a read the markers of its transactions are sought, in bytes.
     static let lookAheadBytes = 4 << 20
+    /// In how many segments they are sought, including that of the read. Each may need a prefetch,
+    /// and a fetch that needs too many of them blocks its event loop instead.
+    static let lookAheadSegments = 4
     private static let chunkBytes = 64 << 10
 
     private let log: PartitionLog
@@ -77,21 +80,35 @@ struct StoredReadCheck {
     /// Follows the transactions that are still open at `position` to their markers.
     private mutating func findMarkers(from position: Int) throws(FileError) {
         var (start, budget) = (position, Self.lookAheadBytes)
-        for segment in log.segments[index...] {
+        for segment in log.segments[index...].prefix(Self.lookAheadSegments) {
             guard !open.isEmpty, budget > 0 else { return }
             let limit = min(segment.size, start + budget)
-            try segment.walk(from: start, to: limit) { header, position throws(FileError) in
-                if accept(header, opens: false) {
-                    let bytes = try segment.bytes(of: .init(header: header, position: position))
-                    // Bytes have no padding.
-                    let span = unsafe bytes.span.bytes
-                    // The read that reaches a damaged marker reports it.
-                    if !Self.isIntact(header, span, at: 0) { open = [:] }
-                    try compare(header, span, at: 0, in: segment)
-                }
-                return !open.isEmpty
+            do throws(FileError) {
+                try findMarkers(in: segment, from: start, to: limit)
+            } catch {
+                guard segment.access.hasMissed else { throw error }
+                // One prefetch must suffice for the segment, however small the read is.
+                let file = try segment.file()
+                let slice = FileSlice(file: file, position: start, count: limit - start)
+                throw segment.access.miss(slice, of: segment.path(.log))
             }
             (start, budget) = (0, budget - (limit - start))
+        }
+    }
+
+    private mutating func findMarkers(in segment: LogSegment, from start: Int, to limit: Int)
+        throws(FileError)
+    {
+        try segment.walk(from: start, to: limit) { header, position throws(FileError) in
+            if accept(header, opens: false) {
+                let bytes = try segment.bytes(of: .init(header: header, position: position))
+                // Bytes have no padding.
+                let span = unsafe bytes.span.bytes
+                // The read that reaches a damaged marker reports it.
+                if !Self.isIntact(header, span, at: 0) { open = [:] }
+                try compare(header, span, at: 0, in: segment)
+            }
+            return !open.isEmpty
         }
     }
 

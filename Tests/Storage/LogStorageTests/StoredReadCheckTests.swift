@@ -36,15 +36,30 @@ import Testing
         #expect(try read(log, from: 3).slice?.count == batchBytes)
     }
 
-    /// The damage is to the producer id or the first offset, or the file is emptied.
-    @Test(arguments: [9, 17, nil], [1, 3])
-    func rejectsAWrongTransactionIndex(_ position: Int?, segments: Int) throws {
-        var log = try TestLog.open(files)
+    /// Returns a log whose first batch is aborted in the last of its segments.
+    private func abortedLog(segments: Int) throws -> PartitionLog {
+        let log = try TestLog.open(files)
         let producer = TestProducer(id: 7, isTransactional: true)
         try log.append(testBatch([TestRecord("k", "aborted")], by: producer))
         while log.segmentCount < segments { try log.append(testBatch([TestRecord("k", "v")])) }
         try log.append(testMarker(commit: false, of: producer), origin: .coordinator)
-        log = try reopened(log)
+        return try reopened(log)
+    }
+
+    @Test(arguments: [0, 1]) func seeksMarkersUpToTheSegmentLimit(excess: Int) throws {
+        var log = try abortedLog(segments: StoredReadCheck.lookAheadSegments + excess)
+        let path = log.active.path(.transactionIndex)
+        try log.close()
+        try files.put(path, "")
+        log = try TestLog.open(files, clean: true)
+        _ = try? read(log, from: 0)
+        #expect(log.hasDamage == (excess == 0))
+    }
+
+    /// The damage is to the producer id or the first offset, or the file is emptied.
+    @Test(arguments: [9, 17, nil] as [Int?], [1, 3])
+    func rejectsAWrongTransactionIndex(_ position: Int?, segments: Int) throws {
+        var log = try abortedLog(segments: segments)
         #expect(try read(log, from: 0).aborted.count == 1)
         let path = log.active.path(.transactionIndex)
         try log.close()
