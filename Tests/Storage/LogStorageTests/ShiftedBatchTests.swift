@@ -141,6 +141,23 @@ import Testing
         #expect(try [4, 12, 13, 15].flatMap { try read(log, from: $0) } == [6, 12, 13, 19])
     }
 
+    @Test func readAcrossAGapPrefetchesAColdIndex() throws {
+        let files = try disk(by: .follower)
+        let log = try TestLog.open(files, Self.config, clean: true)
+        _ = try read(log, from: 0)
+        try log.active.loadedIndexes().offset.file.closeFile()
+        files.dropCaches()
+        try log.active.file().prefetch(at: 0, count: log.active.size)
+        func readCached() throws -> LogRead {
+            try log.read(
+                from: Offset(2), maxBytes: 999, upTo: log.logEndOffset, atLeastOneBatch: true,
+                cachedOnly: true)
+        }
+        try readCached().cold?.prefetch()
+        let again = try readCached()
+        #expect(again.slice != nil && again.cold == nil)
+    }
+
     @Test(arguments: [0, 1]) func gapsAddEntriesUpToTheLimit(room: Int) {
         let file = IndexFile(
             path: "", entrySize: OffsetIndex.entrySize, count: OffsetIndexer.maxGapEntries - room,

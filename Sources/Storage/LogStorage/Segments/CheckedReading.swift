@@ -154,6 +154,8 @@ extension LogSegment {
             return (last, following)
         } catch {
             if access.hasMissed {
+                // A gap needs the offset index.
+                guard error.path == path(.log) else { throw error }
                 // Prefetch from the first batch, to keep disk reads sequential.
                 let count = min(size, limit + Self.walkBytes) - first.position
                 let slice = FileSlice(file: try file(), position: first.position, count: count)
