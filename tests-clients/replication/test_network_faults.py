@@ -24,20 +24,23 @@ def logged(node, text):
 def test_nodes_recover_once_swapped_addresses_are_corrected(new_cluster):
     """As with DNS, the correction affects only new connections."""
     cluster = new_cluster(proxied=True)
-    first, second = cluster.nodes[:2]
+    cluster.start()
+    create(cluster, [1, 2, 3])
+    # The quorum's leader dies last. If the survivor led, the two would never contact each other.
+    second = cluster.node(wait_for(cluster.controller, "controller"))
+    first = cluster.node(second.number % 3 + 1)
 
     def swap():
         for one, other in zip(first.proxies, second.proxies, strict=True):
             one.target, other.target = other.target, one.target
 
-    cluster.start()
-    create(cluster, [1, 2, 3])
     first.kill()
     second.kill()
     swap()
     first.spawn_again()
     second.spawn_again()
-    wait_for(lambda: logged(first, "is not node 2") and logged(second, "is not node 1"), "warning")
+    for node, peer in ((first, second), (second, first)):
+        wait_for(lambda n=node, p=peer: logged(n, f"is not node {p.number}"), "warning", 60)
     swap()
     cluster.healed()
 
