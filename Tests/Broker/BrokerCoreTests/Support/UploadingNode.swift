@@ -67,7 +67,7 @@ final class UploadingNode {
     }
 
     /// Produces one segment in a transaction, and returns the request that aborts it.
-    func openTransaction() throws -> EndTxnRequest {
+    func openTransaction(key: String? = nil) throws -> EndTxnRequest {
         let client = node.connect()
         _ = try client.call(
             FindCoordinatorRequest(keyType: 1, coordinatorKeys: ["x"]), version: 4)
@@ -77,7 +77,8 @@ final class UploadingNode {
         let options = RecordBatchBuilder.Options(
             producerID: ProducerID(producer.producerID), producerEpoch: producer.producerEpoch,
             baseSequence: 0, isTransactional: true)
-        let batch = try TestRecords.batch([String(repeating: "x", count: 600)], options)
+        let record: (key: String?, value: String?) = (key, String(repeating: "x", count: 600))
+        let batch = try TestRecords.batch([record], options)
         var request = TestClient.produceRequest(batch, to: "t")
         request.transactionalID = "x"
         try #require(

@@ -176,6 +176,24 @@ import TierStatus
         try test.stores.expectNoOrphans(test.topicID)
     }
 
+    /// A restore aborts the transaction, and then needs the value that it has replaced.
+    @Test func pointKeepsAValueThatALaterCommitReplaces() throws {
+        let test = try UploadingNode(Self.compacted)
+        try test.produce(keys: ["a"])
+        var end = try test.openTransaction(key: "a")
+        test.stores.holds = { $0.writes(".log") }
+        _ = try test.status("first")
+        test.run(seconds: 3)
+        end.committed = true
+        try #require(try test.node.connect().call(end).errorCode == 0)
+        test.run(seconds: 1)
+        test.clean()
+        test.releaseUploads()
+        try test.backUp("first")
+        #expect(try test.stores.pointEnd(of: "t") == 2)
+        #expect(try test.offsets(in: test.pinnedCatalog(of: "t")).starts(with: [0, 1]))
+    }
+
     @Test func purgeWaitsForTheUploadAndSparesThePoint() throws {
         let test = try UploadingNode()
         let (client, topic) = (test.node.connect(), "app-repartition")

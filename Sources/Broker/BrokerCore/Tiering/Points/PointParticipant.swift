@@ -181,7 +181,8 @@ private final class PointCapture {
             let cell = pending[index].leader.cell
             pending[index].end = cell.locked { replica in
                 let end = replica.log.logEndOffset
-                cell.holds.cleanableEnd = end
+                // A restore aborts the open transactions, so their records must not replace others.
+                cell.holds.cleanableEnd = replica.visibleEnd(readCommitted: true)
                 let last = replica.log.epochHistory.last { $0.startOffset < end }
                 return (end, last?.epoch ?? LeaderEpoch.none)
             }
