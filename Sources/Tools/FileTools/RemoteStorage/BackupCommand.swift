@@ -6,6 +6,22 @@ import ToolSupport
 
 /// `martlet remote-storage backup`: requests a recovery point, and waits for it.
 enum BackupCommand {
+    /// The bytes that a recovery point is waiting for.
+    struct PendingBytes {
+        private var last: Int64 = 0
+        private var lowest = Int64.max
+
+        /// Returns whether `bytes` shows progress. While attempts fail, only a new minimum does,
+        /// because each attempt also uploads the records that were produced since the last.
+        mutating func update(to bytes: Int64, isFailing: Bool) -> Bool {
+            let limit = isFailing ? min(last, lowest) : last
+            last = bytes
+            guard bytes > 0 else { return false }
+            lowest = min(lowest, bytes)
+            return bytes < limit
+        }
+    }
+
     static let verb = Verb(
         name: "backup",
         summary: "Upload everything now, and wait until a recovery point covers it.",
@@ -27,11 +43,11 @@ enum BackupCommand {
         defer { cluster.close() }
         let id = "\(UInt64.random(in: 0 ... .max))"
         var deadline = Deadline(milliseconds: timeoutMs)
-        var (printed, last) = ("", RecoveryPointStatus())
+        var (printed, pending) = ("", PendingBytes())
         while true {
             let status = try request(id, cluster)
             if status.isBackedUp { break }
-            if status.pendingPartitions > 0, status.pendingBytes < last.pendingBytes {
+            if pending.update(to: status.pendingBytes, isFailing: status.problem != nil) {
                 deadline = Deadline(milliseconds: timeoutMs)
             }
             let line = progress(status)
@@ -39,7 +55,7 @@ enum BackupCommand {
                 console.print(line)
                 console.flush()
             }
-            (printed, last) = (line, status)
+            printed = line
             guard !deadline.hasPassed else {
                 throw Failure(
                     "The backup has made no progress for \(timeoutMs) ms"
