@@ -29,6 +29,37 @@ import Testing
         #expect(try point.encoded() == sample)
     }
 
+    /// The plan of a restore from a point, which every later release must read.
+    @Test func readsTheSampleOfAPlan() throws {
+        let text = """
+            {"version":1,"clusterId":"c","metadataOffset":0,"nextProducerId":1000,"brokers":[1,\
+            2],"topics":[{"name":"t","id":"AAAAAAAAAAcAAAAAAAAABw",\
+            "configs":{"retention.ms":"-1"},"partitions":[{"replicas":[2,1],"leaderEpoch":1003,\
+            "source":{"generation":0,"epoch":3,"brokerEpoch":9,"session":1,"sequence":2,\
+            "startOffset":0,"endOffset":7,"maxTimestamp":5,"positionLimit":4,\
+            "appended":[["AQ==","Ag=="]]}}]}],"records":[],"omitted":["x"],\
+            "restore":{"choices":["--until consistent"],"warnings":["y"],"recoveryPointMs":17},\
+            "crc32c":2888954908}
+            """
+        let plan = try ClusterBackup(decoding: Array(text.utf8), key: "k")
+        #expect(plan.choices == ["--until consistent"])
+        #expect(plan.warnings == ["y"])
+        #expect(plan.recoveryPointMs == 17)
+        let source = try #require(plan.topics.first?.partitions.first?.source)
+        #expect(source.positionLimit == Offset(4))
+        #expect(source.appended == [ClusterBackup.AppendedRecord(key: [1], value: [2])])
+        let again = try ClusterBackup(decoding: try plan.encoded(), key: "k")
+        #expect(again == plan)
+    }
+
+    @Test func readsTheSampleOfAKey() throws {
+        let owner = "0000000001.XIwQM8-RQeyG4N6y_aaGDg"
+        let key = "martlet/cluster/points/\(owner)/00000000000000000042.000000000003.1000"
+        let point = try #require(ClusterObjects([ListedObject(key: key, size: 0)]).points.first)
+        #expect([point.offset, point.sequence, point.takenMs] == [42, 3, 1000])
+        #expect(point.key == key)
+    }
+
     @Test func sizeIsLimited() throws {
         let point = try RecoveryPoint(decoding: sample, key: "k", limit: sample.count)
         #expect(try point.encoded(limit: sample.count).count == sample.count)
