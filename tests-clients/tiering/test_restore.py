@@ -107,7 +107,7 @@ def assert_no_secret(store):
     for path in store.rglob("*"):
         if path.is_file():
             content = path.read_bytes()
-            if path.match("metadata/*/*[0-9]"):
+            if path.match("metadata/*/*[0-9]") or path.match("points/*/*[0-9]"):
                 records = [base64.b64decode(text) for text in json.loads(content)["records"]]
                 # The second byte is the record type: ConfigRecord or FeatureLevelRecord.
                 assert {record[1] for record in records} <= {4, 12}
