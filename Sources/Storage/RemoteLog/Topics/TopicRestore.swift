@@ -125,13 +125,13 @@ package final class TopicRestore {
     private func checkObjects(
         of selection: PartitionSelection, then: @escaping StoreClient.Then<Void>
     ) {
-        client.missing(among: selection.segments) { result in
+        client.missing(among: selection.segments, orArchived: true) { result in
             result.continuing(then) { missing in
                 guard let first = missing.first else { return then(.success(())) }
                 let reason =
                     "offsets \(first.used.lowerBound) to \(first.used.upperBound - 1) of partition "
-                    + "\(selection.partition) are in \(first.key), whose objects are missing or "
-                    + "short; recover them, or restore up to an earlier time"
+                    + "\(selection.partition) are in \(first.key), whose objects are missing, "
+                    + "short or archived; recover them, or restore up to an earlier time"
                 then(.failure(StoreError(.notFound, reason)))
             }
         }

@@ -118,6 +118,29 @@ import Testing
         #expect(!store.objects.keys.contains { $0.hasPrefix(RetainedTopic.prefix) })
     }
 
+    @Test func archivedSegmentFailsThePlan() throws {
+        let restore = try plan()
+        var result: Result<Void, StoreError>?
+        restore.plan { result = $0 }
+        while case let effects = scheduler.takeEffects(), !effects.isEmpty {
+            for effect in effects {
+                switch effect {
+                case .job(let ticket, let work): scheduler.finished(ticket, work())
+                case .request(let ticket, _, let request):
+                    scheduler.completed(ticket, store.perform(request).map(archived))
+                }
+            }
+        }
+        let outcome = try #require(result)
+        let error = #expect(throws: StoreError.self) { try outcome.get() }
+        #expect(error?.description.contains("offsets 0 to 0 of partition 0") == true)
+    }
+
+    private func archived(_ response: StoreResponse) -> StoreResponse {
+        guard case .objects(let all) = response else { return response }
+        return .objects(all.map { ListedObject(key: $0.key, size: $0.size, isArchived: true) })
+    }
+
     @Test func partitionsAreLimited() throws {
         #expect(try plan(partitions: TopicRestore.maxPartitions).partitions.count == 10_000)
         #expect(throws: StoreError.self) { try plan(partitions: TopicRestore.maxPartitions + 1) }
