@@ -18,6 +18,11 @@ import Testing
         return test
     }
 
+    /// Returns the content of the marker, whose name and content are a stored format.
+    private func marker(_ test: UploadingNode) throws -> [UInt8]? {
+        try test.node.fileSystem.readFile("/data/t-0/remote-resume", limit: 16)
+    }
+
     private func leads(_ test: UploadingNode) throws -> Bool {
         try test.cell.locked { $0.leaderEpoch != nil }
     }
@@ -82,6 +87,7 @@ import Testing
             test.run(seconds: 5)
             #expect(try !leads(test) && test.hasReported("until its empty leader can resume"))
         }
+        #expect(try marker(test)?.isEmpty == true)
         // An out-of-range error would make the consumer reset its position.
         let fetch = try test.node.connect().call(TestClient.fetchRequest("t", from: 3), version: 12)
         #expect(fetch.responses[0].partitions[0].errorCode == KafkaError.notLeaderOrFollower.code)
@@ -98,6 +104,8 @@ import Testing
         try test.kill()
         test.run(seconds: 5)
         #expect(try !leads(test) && test.cell.locked { $0.log.logEndOffset } == Offset(2))
+        let epoch = try #require(test.node.view.image.topics["t"]?[0]).leaderEpoch
+        #expect(try marker(test) == Array("\(epoch)".utf8))
         if end == "crash" { try test.kill() }
         if end == "disabled" { try test.alterBrokers("martlet.remote.resume.enable", "false") }
         test.stores.fails = { _ in nil }
