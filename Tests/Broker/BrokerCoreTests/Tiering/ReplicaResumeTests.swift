@@ -47,15 +47,19 @@ import Testing
         try topic.run(ms: 3000)
         let election = ElectLeadersRequest(
             electionType: 1, topicPartitions: [.init(topic: "t", partitions: [0])], timeoutMs: 1000)
-        let elected = try cluster.ask(1, election).replicaElectionResults[0].partitionResult[0]
-        try #require(elected.errorCode == 0)
+        // A sole replica is elected without a request.
+        if topic.leader == -1 {
+            let results = try cluster.ask(1, election).replicaElectionResults
+            try #require(results[0].partitionResult[0].errorCode == 0)
+        }
         try topic.awaitSync(of: replicas)
         #expect(try topic.values(0..<6) == (0..<6).map { "7:\($0)" })
         // The producer's state is restored too, so its retry is a duplicate.
         #expect(try topic.produce(5) == 5 && topic.produce(6) == 6)
         for id in replicas {
             #expect(try topic.log(id).localStartOffset == Offset(6))
-            #expect(try !cluster[id].fileSystem.list("/data/t-0").contains(ResumeMarker.fileName))
+            let disk = cluster[id].fileSystem
+            try cluster.run { try !disk.list("/data/t-0").contains(ResumeMarker.fileName) }
         }
     }
 
