@@ -269,6 +269,7 @@ simulate-seeds: build-tests
 	$(call seeds,40,--shares)
 	$(call seeds,60,--tiers)
 	$(call seeds,12,--tiers --damage)
+	$(call seeds,20,--backups)
 	$(call seeds,48,--damage)
 	$(call seeds,48,--healing)
 	$(call seeds,35)
@@ -301,12 +302,13 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	.build/release/simulate --damage --jobs $(JOBS) --seeds 1...10000
 	.build/release/simulate --healing --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --tiers --damage --jobs $(JOBS) --seeds 1...10000
+	.build/release/simulate --backups --jobs $(JOBS) --seeds 1...10000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/clients/test_streams.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{clients/test_streams_runtime,tls/test_tls_stores,deployments/test_deployments}.py
 	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/{connectors/test_{connector_soak,jms_amqp},connect/test_connect_distributed,broker/test_{odd_text,frames}}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{shares/test_share_soak,connect/test_{connect_takeover,connect_lifecycle}}.py \
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{shares/test_share_{soak,operations,state},connect/test_{connect_takeover,connect_lifecycle}}.py \
 	    tests-clients/{databases/test_{postgres_differential,jdbc_original},connectors/test_{elasticsearch,aws_credentials}}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
