@@ -147,6 +147,14 @@ import Testing
         #expect(try cluster.end("connect-offsets") == 1)
     }
 
+    @Test func registryTopicWithAnotherNameIsListed() throws {
+        try cluster.addTopic("eu-schemas", ["cleanup.policy": "compact"])
+        try cluster.takePoint([(cluster.backUp("_schemas", batches(0, 1)), 2)])
+        let output = try cluster.restore()
+        #expect(output.contains("the newest schemas in topic eu-schemas"))
+        #expect(!output.contains("the newest schemas in topic _schemas"))
+    }
+
     @Test func recordsHaveTheirSchemaAndLostIDsAreReserved() throws {
         let schemas = try [("a", 1), ("b", 2), (":.eu:a", 1)].enumerated().map {
             let value = #"{"subject":"\#($1.0)","version":1,"id":\#($1.1),"schema":"\"int\""}"#

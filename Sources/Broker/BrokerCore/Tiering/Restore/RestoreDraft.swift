@@ -53,6 +53,7 @@ package struct RestoreDraft {
         let warnings = try selection.warnings.isEmpty ? [] : selection.warnings + contents.doubts()
         plan.warnings = warnings.filter { seen.insert(UTF8Key($0)).inserted }
         plan.omitted += selection.holes + [contents.connectorNote].compactMap { $0 }
+        plan.omitted += contents.registryNotes
         if selection.point == nil || contents.logs.contains(where: { $0.pointEnd != nil }) {
             plan.omitted.append(
                 "the positions of groups that first read a partition after the positions were "

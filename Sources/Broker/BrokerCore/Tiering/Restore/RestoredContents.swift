@@ -159,6 +159,19 @@ final class RestoredContents {
             + "secrets in clear text; create the connectors again under the same names"
     }
 
+    /// Describes the topics that another schema registry may use instead of `_schemas`.
+    var registryNotes: [String] {
+        let candidates = topics.filter {
+            $0.partitions.count == 1 && $0.configs["cleanup.policy"] == "compact"
+                && $0.name != RestoredSchemas.topic && $0.name.lowercased().contains("schemas")
+        }
+        return candidates.map {
+            "the newest schemas in topic \($0.name), if a schema registry uses it: only "
+                + "\(RestoredSchemas.topic) is protected, so restored records may lack their "
+                + "schemas, and the registry may issue their IDs again"
+        }
+    }
+
     /// Returns the positions, transactions and schemas that are in doubt without a recovery point.
     func doubts() throws -> [String] {
         let filled = logs.filter { !$0.offsets.isEmpty }
