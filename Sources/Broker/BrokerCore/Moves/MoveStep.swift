@@ -29,8 +29,14 @@ struct MoveStep {
     }
 
     /// Runs the next step of a move between log directories. Returns the number of bytes copied, or
-    /// `nil` if the move has completed, failed or ended.
+    /// `nil` if the move has completed, failed or ended, or waits for a resume from the store.
     func run(_ outcome: inout NodeMaintenance.Outcome) -> Int? {
+        // After a crash, a copy of a partial log would pass for a complete one (ADR 62). A resume
+        // that starts after this check restarts the log, which supersedes the copy.
+        let isResuming = move.cell.locked {
+            $0.isServing && $0.resumeMarker?.withholdsReplica == true
+        }
+        guard !isResuming else { return nil }
         do throws(Stop) {
             switch move.log.stage {
             case .copying, .placed: return try copy()
@@ -139,7 +145,9 @@ struct MoveStep {
         }
         let path = "\(move.target)/\(partition)"
         let copy = move.log.copy.directory
+        let mayResume = move.cell.locked { $0.resumeMarker != nil }
         try writing { () throws(FileError) in
+            if mayResume { try ResumeMarker.empty.write(in: copy, environment.fileSystem) }
             for kind in OffsetCheckpoint.Kind.allCases {
                 try view.directories.checkpoint(kind, of: move.target)
             }

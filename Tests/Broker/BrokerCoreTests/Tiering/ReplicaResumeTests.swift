@@ -9,12 +9,15 @@ import Testing
 /// Tests that an elected replica whose log was lost continues after the uploaded records.
 @Suite struct ReplicaResumeTests {
     /// Returns a node that has uploaded 4 of its 5 records, and then lost the log.
-    private func nodeWithoutLog(policy: String = "delete") throws -> UploadingNode {
-        let test = try UploadingNode(["cleanup.policy": policy])
+    private func nodeWithoutLog(
+        policy: String = "delete", directories: [String] = ["/data"]
+    ) throws -> UploadingNode {
+        let test = try UploadingNode(["cleanup.policy": policy], directories: directories)
         try test.write(0..<5)
         test.run(seconds: 4)
         try #require(try test.uploaded == 0..<4)
-        try test.node.fileSystem.removeTree("/data/t-0")
+        let directory = try test.cell.logDirectory
+        try test.node.fileSystem.removeTree("\(directory)/t-0")
         return test
     }
 
@@ -115,6 +118,34 @@ import Testing
         test.stores.fails = { _ in nil }
         test.run(seconds: 6)
         #expect(try test.numbers() == (end == "disabled" ? [] : Array(0..<4)))
+    }
+
+    @Test(arguments: [true, false])
+    func moveWaitsForTheDownload(crashes: Bool) throws {
+        let test = try nodeWithoutLog(policy: "compact", directories: ["/a", "/b"])
+        let blocked = try test.catalog.segments[2].logKey
+        test.stores.fails = { if case .get(blocked, _) = $0 { TestStores.down } else { nil } }
+        try test.kill()
+        test.run(seconds: 5)
+        let target = try test.cell.logDirectory == "/a" ? "/b" : "/a"
+        #expect(try ReplicaMoveTests.alter(test.node, to: target, topic: "t") == KafkaError.none)
+        ReplicaMoveTests.run(test.node, ReplicaMover(environment: test.node.controller.environment))
+        #expect(try test.cell.logDirectory != target)
+        if crashes { try test.kill() }
+        test.stores.fails = { _ in nil }
+        test.run(seconds: 6)
+        ReplicaMoveTests.run(test.node, ReplicaMover(environment: test.node.controller.environment))
+        #expect(try test.cell.logDirectory == target)
+        #expect(try test.numbers() == Array(0..<4))
+    }
+
+    @Test func moveKeepsTheMarkerOfAnEmptyReplica() throws {
+        let node = try ReplicaMoveTests.makeNode(records: 0)
+        try ReplicaMoveTests.cell(node).locked { $0.resumeMarker = .empty }
+        let target = try ReplicaMoveTests.other(node)
+        #expect(try ReplicaMoveTests.alter(node, to: target) == KafkaError.none)
+        ReplicaMoveTests.run(node, ReplicaMover(environment: node.controller.environment))
+        #expect(try node.fileSystem.list("\(target)/words-0").contains(ResumeMarker.fileName))
     }
 
     @Test func crashBeforeTheMarkerStillResumes() throws {
