@@ -103,7 +103,7 @@ import Testing
         #expect(try test.numbers() == Array(0..<4))
     }
 
-    @Test(arguments: ["outage", "crash", "disabled"])
+    @Test(arguments: ["outage", "crash", "disabled", "untiered"])
     func interruptedDownloadIsNeverServed(end: String) throws {
         let test = try nodeWithoutLog(policy: "compact")
         let blocked = try test.catalog.segments[2].logKey
@@ -113,11 +113,17 @@ import Testing
         #expect(try !leads(test) && test.cell.locked { $0.log.logEndOffset } == Offset(2))
         let epoch = try #require(test.node.view.image.topics["t"]?[0]).leaderEpoch
         #expect(try marker(test) == Array("\(epoch)".utf8))
-        if end == "crash" { try test.kill() }
+        if end == "untiered" {
+            try test.alter([
+                "remote.storage.enable": "false", "remote.log.delete.on.disable": "true",
+            ])
+        }
+        if end == "crash" || end == "untiered" { try test.kill() }
         if end == "disabled" { try test.alterBrokers("martlet.remote.resume.enable", "false") }
         test.stores.fails = { _ in nil }
         test.run(seconds: 6)
-        #expect(try test.numbers() == (end == "disabled" ? [] : Array(0..<4)))
+        let isResumed = end == "outage" || end == "crash"
+        #expect(try test.numbers() == (isResumed ? Array(0..<4) : []))
     }
 
     @Test(arguments: [true, false])

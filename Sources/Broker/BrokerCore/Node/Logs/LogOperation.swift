@@ -188,9 +188,12 @@ public struct DiskJob: Sendable {
         try log.recordGapLimit()
         // A shortage of descriptors cannot close the files of a log that is not published yet.
         log.closeIdleFiles()
+        var marker = try ResumeMarker.read(of: log)
+        // A partial log must not be served, even if there is no store to resume from any more.
+        if !plan.config.isUploaded, marker?.withholdsReplica != true { marker = nil }
         return OpenedPartition(
             log: log, highWatermark: load.highWatermark, directory: plan.directory,
-            resumeMarker: plan.config.isUploaded ? try ResumeMarker.read(of: log) : nil)
+            resumeMarker: marker)
     }
 
     /// Creates an empty log without syncing. An empty log lost to a power failure is simply

@@ -1,3 +1,4 @@
+import BrokerMetrics
 import ClusterController
 import KafkaProtocol
 import KafkaReplication
@@ -58,6 +59,10 @@ final class PartitionTable {
             log: opened.log, role: .offline(reason: "starting"),
             highWatermark: opened.highWatermark)
         replica.resumeMarker = opened.resumeMarker
+        if opened.resumeMarker != nil, environment.stores.isEmpty {
+            let reason = "its download is incomplete, and martlet.remote.storage is not set"
+            environment.report(.upload(.resumeFailed(opened.log.topicPartition, reason: reason)))
+        }
         let cell = PartitionCell(
             replica: replica, topicID: topic.id, logDirectory: opened.directory,
             makeLock: environment.makeLock)
