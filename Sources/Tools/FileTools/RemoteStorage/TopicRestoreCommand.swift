@@ -201,14 +201,23 @@ struct TopicRestoreCommand {
 
     /// Waits without a limit, because the leader of a compacted partition downloads all of it.
     private func endOffset(of name: TopicPartition, topicID: KafkaUUID) throws -> Offset {
+        var hasWarned = false
         for attempt in 0... {
-            let results = try cluster.call { try await $0.listOffsets([name: .latest]) }
-            switch results[name] {
-            case .success(let found)?: return found.offset ?? .zero
-            case .failure(let error)? where !error.isTransient: throw error.failure
-            default: Thread.sleep(forTimeInterval: Self.pollSeconds)
+            do {
+                let results = try cluster.call { try await $0.listOffsets([name: .latest]) }
+                switch results[name] {
+                case .success(let found)?: return found.offset ?? .zero
+                case .failure(let error)? where !error.isTransient: throw error.failure
+                default: break
+                }
+                if attempt > Self.metadataPolls, try !topicIDs().contains(topicID) { break }
+            } catch let error as ClientError where error.isTransient {
+                if !hasWarned {
+                    console.error("Warning: still waiting for \(name): \(error.cause)")
+                }
+                hasWarned = true
             }
-            if attempt > Self.metadataPolls, try !topicIDs().contains(topicID) { break }
+            Thread.sleep(forTimeInterval: Self.pollSeconds)
         }
         throw Failure("Topic \(name.topic) was deleted during the restore.")
     }
