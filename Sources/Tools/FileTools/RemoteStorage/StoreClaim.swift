@@ -128,7 +128,9 @@ enum StoreClaim {
         guard !hasStarted else {
             throw Failure(
                 "A cluster was restored from \(store.location) and has written to it since.",
-                remedy: "Copy the records that only this cluster has to the restored one.")
+                remedy: "To read the records that only this cluster has, set "
+                    + "martlet.remote.storage to a new, empty location on its nodes, run this "
+                    + "command again, and start them where its former clients cannot reach them.")
         }
         let owners = objects.owners.filter { $0.generation > generation }
         keys += backups.map(\.key) + owners.flatMap { objects.restoredKeys(by: $0) }
