@@ -116,7 +116,7 @@ private final class ScrubbedNode {
         #expect((5400..<9000).contains(try test.scrub("1")))
         try test.set("request", "2:a")
         try test.run { $0.request == "2:a" && $0.requested.bytes > 0 }
-        #expect(test.waitMs > 2000)
+        #expect(test.waitMs >= 1000, "the first batch takes a second at this rate")
         try test.set("bytes.per.second", "\(Int64.max)")
         #expect(test.waitMs == 0)
     }
@@ -175,7 +175,8 @@ private final class ScrubbedNode {
         let test = try ScrubbedNode(["request": "1:b"], valueBytes: 100_000)
         let cell = try #require(test.node.view.topic(named: "b")?[0])
         try test.flip(ScrubbedNode.segment, at: 400_000)
-        try test.run { $0.totals.bytes > 0 }
+        // The next step reads the last of the four batches.
+        try test.run { $0.totals.bytes > 300_000 }
         // The scrubber keeps reading the damaged file, whereas the repair finds an intact one.
         let files = test.node.fileSystem
         var bytes = try #require(try files.readFile(ScrubbedNode.segment, limit: 1 << 20))
@@ -216,10 +217,12 @@ private final class ScrubbedNode {
         #expect(test.status.totals.findings == 0 && test.status.totals.failures == 0)
     }
 
-    @Test(arguments: [false, true]) func retriesAFailedRead(isPermanent: Bool) throws {
+    @Test(arguments: ["00000000000000000000.log", "partition.metadata"], [false, true])
+    func retriesAFailedRead(file: String, isPermanent: Bool) throws {
         let test = try ScrubbedNode(["request": "1"])
         test.node.fileSystem.fail(
-            .init(operation: "read", prefix: "/data/a-0", code: 12, isPermanent: isPermanent))
+            .init(
+                operation: "read", prefix: "/data/a-0/" + file, code: 12, isPermanent: isPermanent))
         try test.run { $0.request == "1" && !$0.isRequestPending }
         #expect(test.status.requested.failures == (isPermanent ? 1 : 0))
         #expect(test.status.totals.findings == 0)

@@ -77,9 +77,7 @@ final class ScrubPass {
     /// Rewrites the damaged ones from memory. A result counts only if the log has not changed them.
     private func verifyStateFiles(of cell: PartitionCell) {
         for file in cell.locked({ $0.isServing ? $0.log.stateFiles : [] }) {
-            let read = Result { () throws(FileError) in
-                try file.damage(in: environment.fileSystem)
-            }
+            let read = damage(of: file)
             if read == .success(nil) { continue }
             do throws(FileError) {
                 try cell.betweenFlushes { () throws(FileError) in
@@ -92,6 +90,16 @@ final class ScrubPass {
             } catch {
                 fail(error)
             }
+        }
+    }
+
+    /// Reads without any lock, and retries a read that fails.
+    private func damage(of file: StateFile, attempt: Int = 1) -> Result<String?, FileError> {
+        do throws(FileError) {
+            return .success(try file.damage(in: environment.fileSystem))
+        } catch {
+            return attempt < Self.maxAttempts
+                ? damage(of: file, attempt: attempt + 1) : .failure(error)
         }
     }
 
