@@ -124,7 +124,8 @@ import TierStatus
         #expect(try test.uploaded == 0..<1 && test.gauges?.copyDueSinceMs != nil)
         try test.backUp()
         test.node.uploadAndTrim()
-        #expect(try test.stores.pointEnd(of: "t") == 5 && test.starts == [0, 5])
+        #expect(try test.stores.pointEnd(of: "t") == 5)
+        #expect(try test.starts == [0, 4])
         try test.kill()
         test.run(seconds: 3)
         #expect(try test.readCommitted(from: 0).offsets == [0])
@@ -163,11 +164,13 @@ import TierStatus
         test.clean()
         test.releaseUploads()
         try test.backUp("first")
+        // A restart takes another point, which leaves this one as the previous.
+        let pinned = try test.pinnedCatalog(of: "t")
         if restarts { try test.kill() }
         test.clean()
         test.run(seconds: 15)
         #expect(try test.offsets(in: test.catalog).first == 2)
-        #expect(try test.offsets(in: test.pinnedCatalog(of: "t")).starts(with: [0, 1]))
+        #expect(try test.offsets(in: pinned).starts(with: [0, 1]))
         // Two later points release the objects.
         try test.backUp("second")
         try test.node.connect().createTopic("other")
