@@ -7,8 +7,8 @@ export PATH := $(PATH):/opt/swift/usr/bin:/opt/swift/bin
 PREFIX ?= /usr/local
 BINARY := .build/release/martlet
 VENV := .build/venv
-# The compilers take a tenth less time with this allocator.
-BUILD := LD_PRELOAD=libmimalloc.so.2 swift build
+# The compilers take a tenth less time with this allocator, and less again with huge pages.
+BUILD := LD_PRELOAD=libmimalloc.so.2 MIMALLOC_LARGE_OS_PAGES=1 swift build
 # The C++ library's headers, precompiled: a third of the time for each of BoringSSL's 526 files.
 HEADERS := .build/headers
 SWIFT_BIN := $(dir $(realpath $(shell PATH="$(PATH)" command -v swift)))
