@@ -12,7 +12,7 @@ import pytest
 
 import tiered
 from martlet_server import BINARY, wait_for
-from share_queues import create_topic, martlet
+from share_queues import create_topic, martlet, produce
 from tiered import EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS
 
 TOPIC = "events"
@@ -140,3 +140,56 @@ def test_a_restored_topic_is_replicated(new_cluster, settings):
     cluster.nodes[0].stop()
     tiered.write(cluster, TOPIC, range(60, 70), 2)
     tiered.check(cluster, TOPIC, range(70), 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [1, 3])
+def test_the_leader_is_killed_during_the_download(new_cluster, settings, tmp_path, size):
+    cluster = new_cluster(size, **settings, min_insync_replicas=min(size, 2))
+    cluster.start(120)
+    create_topic(cluster, TOPIC, 1, size, {
+        "remote.storage.enable": "true", "cleanup.policy": "compact", "internal.segment.bytes": 16384})
+    produce(cluster, TOPIC, [(str(number), tiered.value(number, 1000)) for number in range(90)])
+    tiered.back_up(cluster)
+    martlet(cluster, "topics", "--delete", "--topic", TOPIC)
+    # The download stops at a damaged segment.
+    segment = sorted((tmp_path / "store").glob(f"{TOPIC}-*/*/*.log"))[2]
+    intact = segment.read_bytes()
+    segment.write_bytes(bytes(len(intact)))
+
+    output = tmp_path / "restore.out"
+    arguments = ["--bootstrap-server", cluster.bootstrap, "--topic", TOPIC, "--config", cluster.nodes[0].config]
+    with output.open("w") as file:
+        command = subprocess.Popen([BINARY, "remote-storage", "restore-topic", *arguments], stdout=file, stderr=file)
+    try:
+        report = "until its empty leader can resume"
+        leader, = wait_for(lambda: [one for one in cluster.nodes if report in one.tail(1000)], "download", 120)
+        leader.kill()
+        segment.write_bytes(intact)
+        if size == 1:
+            wait_for(lambda: "still waiting" in output.read_text(), "warning", 120)
+        leader.start(120)
+        assert command.wait(120) == 0, output.read_text()
+    finally:
+        command.kill()
+    wait_for(lambda: not cluster.problem(), "replicas in sync", 120, interval=0.1)
+    if size > 1:
+        cluster.node(cluster.leader(TOPIC)).stop()
+    tiered.check(cluster, TOPIC, range(90))
+
+
+@pytest.mark.slow
+def test_the_end_of_the_grace_period_keeps_the_shared_segments(node, tmp_path):
+    fill(node)
+    martlet(node, "topics", "--delete", "--topic", TOPIC)
+    restore(node)
+    martlet(node, *"configs --alter --entity-type brokers --entity-default".split(),
+            "--add-config", "martlet.remote.deleted.topic.retention.ms=1")
+    node.kill()
+    node.start()
+    store = tmp_path / "store"
+    wait_for(lambda: len({path.parts[-3] for path in store.glob("martlet/partitions/*/*/*")}) == 1, "purge", 60)
+    assert list(store.glob("martlet/cluster/retained/*/grace.0"))
+    tiered.check(node, TOPIC, range(60), 2)
+    verify = [BINARY, "remote-storage", "verify", "--deep", *node.command()[2:]]
+    wait_for(lambda: subprocess.call(verify, timeout=180) == 0, "intact store", 120, interval=0.2)
