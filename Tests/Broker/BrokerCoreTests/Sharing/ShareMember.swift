@@ -93,7 +93,10 @@ final class ShareFixture {
                 resourceType: 32, resourceName: Self.group,
                 configurationKeys: [SharePartitionStatus.configKey])
         ])
-        let value = try admin.call(request).results.first?.configs.first?.value
+        // The admin's connection does not outlast an idle share-partition.
+        let client = node.connect()
+        defer { client.disconnect() }
+        let value = try client.call(request).results.first?.configs.first?.value
         return value.flatMap(SharePartitionStatus.init(json:))
     }
 }
