@@ -50,7 +50,7 @@ import Testing
         try topic.run(ms: 3000)
         let election = ElectLeadersRequest(
             electionType: 1, topicPartitions: [.init(topic: "t", partitions: [0])], timeoutMs: 1000)
-        // A sole replica is elected without a request.
+        // A sole replica may be elected without a request.
         if topic.leader == -1 {
             let results = try cluster.ask(1, election).replicaElectionResults
             try #require(results[0].partitionResult[0].errorCode == 0)
