@@ -35,13 +35,36 @@ extension StoreSurvey {
                 guard entries.isEmpty, let plan else { return survey.loadingPins(client, then) }
                 client.load(plan) { result in
                     switch result {
-                    case .success(let content): survey.add(plan: content, key: plan.key)
+                    case .success(let content):
+                        survey.loadingBase(of: content, key: plan.key, client, then)
                     case .failure(let error):
                         guard error.isDamage else { return then(.failure(error)) }
                         survey.damagedPoints.append(.init(error, key: plan.key))
+                        survey.loadingPins(client, then)
                     }
-                    survey.loadingPins(client, then)
                 }
+            }
+        }
+    }
+
+    /// Adds a plan, with the pins of the recovery point that it restored.
+    private func loadingBase(
+        of plan: ClusterBackup, key: String, _ client: StoreClient,
+        _ then: @escaping StoreClient.Then<Self>
+    ) {
+        let finish: (RecoveryPoint?) -> Void = { base in
+            var survey = self
+            survey.add(plan: plan, key: key, base: base)
+            survey.loadingPins(client, then)
+        }
+        let used = objects.points.last { $0.takenMs == plan.recoveryPointMs }
+        guard let used else { return finish(nil) }
+        client.load(used) { result in
+            switch result {
+            case .success(let base): finish(base)
+            case .failure(let error):
+                guard error.isDamage else { return then(.failure(error)) }
+                finish(nil)
             }
         }
     }
@@ -55,7 +78,7 @@ extension StoreSurvey {
     }
 
     /// Until a restored cluster has a point of its own, its plan serves as one.
-    private mutating func add(plan: ClusterBackup, key: String) {
+    private mutating func add(plan: ClusterBackup, key: String, base: RecoveryPoint?) {
         guard !plan.choices.isEmpty else { return }
         var point = RecoveryPoint(metadata: plan, topics: [:])
         for topic in plan.topics {
@@ -65,9 +88,12 @@ extension StoreSurvey {
                 }
                 let end = source.positionLimit ?? source.offsets.upperBound
                 let newest = topics[topic.id]?.partitions[Int32(index)]?.catalog
-                // A new leader writes the catalog again, and deletes the plan's.
+                // A new leader writes the catalog again, and deletes the plan's. It keeps the one
+                // that the restored point pins.
+                let part = base?[BucketLayout(topicID: topic.id, partition: Int32(index))]
+                let kept = part?.offsets.upperBound == end ? part?.pinned : nil
                 let isSame = newest.map { $0.logStartOffset..<$0.endOffset } == source.offsets
-                let version = isSame ? newest?.version : source.version
+                let version = isSame ? newest?.version : (kept ?? source.version)
                 return .init(
                     offsets: min(source.offsets.lowerBound, end)..<end,
                     lastEpoch: newest?.epochs.last { $0.startOffset < end }?.epoch ?? .none,

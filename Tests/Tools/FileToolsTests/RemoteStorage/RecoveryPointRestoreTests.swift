@@ -131,6 +131,22 @@ import Testing
         #expect(try !cluster.restore().contains("Warning") && cluster.end("state") == 2)
     }
 
+    /// The restored leader has uploaded more records, and has deleted the catalog of the plan.
+    @Test func secondRestoreUsesTheCatalogThatTheFirstPointPins() throws {
+        let old = try cluster.backUp("state", batches(0, 1, 2))
+        try cluster.takePoint([(old, 2)])
+        try cluster.restore()
+        try cluster.wipe()
+        let pinned = cluster.path(of: old.layout.catalogKey(old.version))
+        let directory = URL(fileURLWithPath: pinned).deletingLastPathComponent().path
+        let names = try FileManager.default.contentsOfDirectory(atPath: directory)
+        let planned = try #require(names.first { $0.hasPrefix("catalog-0000000001-") })
+        cluster.generation = 1
+        try cluster.upload("state", old.topicID, [batches(0, 1, 2, 3)], isBackup: true)
+        try FileManager.default.removeItem(atPath: "\(directory)/\(planned)")
+        #expect(try !cluster.restore().contains("Warning") && cluster.end("state") == 2)
+    }
+
     @Test func connectorsAreListedAndTheirOffsetsEndAtThePoint() throws {
         func batch(_ offset: Int64, _ key: String) throws -> [UInt8] {
             try LostCluster.batch(at: offset, key: Array(key.utf8))
