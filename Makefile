@@ -311,7 +311,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{shares/test_share_{soak,operations,state},connect/test_{connect_takeover,connect_lifecycle}}.py \
 	    tests-clients/{databases/test_{postgres_differential,jdbc_original},connectors/test_{elasticsearch,aws_credentials}}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py \
-	    tests-clients/tiering/test_{lost_partitions,topic_restore}.py
+	    tests-clients/tiering/test_{backup_faults,lost_partitions,restore_drill,topic_restore}.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/databases/test_mysql{,_differential,_kills}.py
