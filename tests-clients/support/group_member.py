@@ -77,6 +77,9 @@ def with_kafka_python(bootstrap, group, topic, settings):
 
         def on_partitions_revoked(self, revoked):
             say("revoked", partitions=sorted(one.partition for one in revoked))
+            # Unlike Java, kafka-python 3.0 keeps its positions in revoked partitions, and resumes
+            # from them if it misses the generation in which another member read further.
+            consumer._subscription.assign_from_subscribed([])
 
     consumer = kafka.KafkaConsumer(
         bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest",
