@@ -268,10 +268,14 @@ def test_a_healthy_node_reports_zero_for_each_self_healing_alert(watched):
     rules = (MONITORING / "alerts.yml").read_text().split("name: martlet-self-healing")[1]
     names = set(re.findall(r"martlet_\w+", rules))
     assert names
-    text = get(watched[1], "/metrics")[2]
-    for name in sorted(names):
-        values = re.findall(rf"^{name}(?:{{.*}})? (\S+)$", text, re.MULTILINE)
-        assert values, name
+
+    def samples():
+        # A scrape omits the metrics of a thread whose first report is late.
+        text = get(watched[1], "/metrics")[2]
+        found = {name: re.findall(rf"^{name}(?:{{.*}})? (\S+)$", text, re.MULTILINE) for name in sorted(names)}
+        return all(found.values()) and found
+
+    for name, values in wait_for(samples, f"sample of each of {sorted(names)}", 60, interval=0.1).items():
         assert name.endswith("_seconds") or not any(map(float, values)), name
 
 
