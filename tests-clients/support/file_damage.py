@@ -14,7 +14,11 @@ def segments(node, topic, partition=0, pattern="*.log"):
 
 def log_bytes(node, topic, partition=0):
     """Returns a replica's batches. Equal replicas may divide them into different segments."""
-    return b"".join(path.read_bytes() for path in segments(node, topic, partition))
+    while True:
+        try:
+            return b"".join(path.read_bytes() for path in segments(node, topic, partition))
+        except FileNotFoundError:
+            continue  # A repair has removed a segment since the listing.
 
 
 def batches(path):
