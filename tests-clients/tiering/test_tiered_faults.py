@@ -1,5 +1,6 @@
 """A node sees an empty store, or starts from an older copy of its disk."""
 
+import os
 import pathlib
 import shutil
 import subprocess
@@ -41,6 +42,16 @@ def fill(cluster: Any, replicas: int = 1) -> None:
     create_topic(cluster, TOPIC, 1, replicas, SMALL_SEGMENTS)
     tiered.write(cluster, TOPIC, range(60))
     await_tiered(cluster, 60)
+
+
+def copy_disk(node: Any, target: pathlib.Path) -> pathlib.Path:
+    """Copies the data directory of a running node, like a snapshot of its disk."""
+    node.pause()
+    # Threads continue to rename and delete files until the signal has stopped all of them.
+    os.waitid(os.P_PID, node.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+    shutil.copytree(node.folder / "data", target, dirs_exist_ok=True)
+    node.resume()
+    return target
 
 
 def mount(link: pathlib.Path, target: pathlib.Path) -> pathlib.Path:
@@ -139,9 +150,7 @@ def test_a_recovery_from_outdated_metadata_is_a_rollback(new_cluster, tmp_path, 
     node = cluster.node(1)
     fill(cluster)
     tiered.configure(cluster, TOPIC, {"retention.bytes": 80_000})
-    node.pause()
-    backup = shutil.copytree(node.folder / "data", tmp_path / "backup")
-    node.resume()
+    backup = copy_disk(node, tmp_path / "backup")
     tiered.configure(cluster, TOPIC, {"retention.bytes": -1})
     tiered.write(cluster, TOPIC, range(60, 180))
     await_tiered(cluster, 180)
@@ -166,9 +175,7 @@ def test_a_copy_of_a_running_node_leaves_its_store_alone(new_server, tmp_path):
     # The copy waits for one task interval for the original to respond.
     copy = new_server("copy", **settings | {"remote.log.manager.task.interval.ms": 15_000})
     fill(node)
-    node.pause()
-    shutil.copytree(node.folder / "data", copy.folder / "data", dirs_exist_ok=True)
-    node.resume()
+    copy_disk(node, copy.folder / "data")
     tiered.write(node, TOPIC, range(60, 120))
     await_tiered(node, 120)
     copy.start(60)
