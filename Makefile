@@ -77,7 +77,7 @@ MAKEFLAGS += --no-print-directory
     generate check-generated check-docs check-released bench scale link-order chaos coverage docs screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
     libraries all-libraries clients servers programs build-products build-tests test-planted test-suites build-in-background \
-    checks-in-background build-debug-tests debug lint-swift lint-scripts
+    checks-in-background checks-in-foreground build-debug-tests debug lint-swift lint-scripts
 
 ## build: the release binary at .build/release/martlet
 build: libraries
@@ -109,8 +109,12 @@ build-in-background:
 	    || { tail -n 100 .build/tests.log; exit 1; }
 
 checks-in-background:
-	$(call timed,checks and seeds) chrt --idle 0 $(MAKE) $(BUILT) \
-	    check-generated check-docs check-released simulate-seeds
+	$(call timed,checks and seeds) chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs simulate-seeds
+
+# The checks of earlier releases start servers, whose requests would time out at idle priority.
+checks-in-foreground:
+	$(MAKE) $(BUILT) test-suites
+	$(call timed,check-released) $(MAKE) $(BUILT) check-released
 
 # In one build, other products occupy the cores that wait for the broker's large modules.
 build-products: all-libraries
@@ -166,7 +170,7 @@ verify: export STRICT = 1
 verify: all-libraries
 	$(MAKE) -j build-products lint servers
 	$(MAKE) test VERIFYING=1
-	$(MAKE) -j $(BUILT) test-suites checks-in-background
+	$(MAKE) -j checks-in-foreground checks-in-background
 	@echo "Not run: make soak, chaos, bench, test-debug and package-test."
 	@test -n "$$KAFKA_HOME" || echo "Skipped: the mixed cluster with Apache Kafka (set KAFKA_HOME)."
 
