@@ -179,6 +179,30 @@ import TierStatus
         try test.stores.expectNoOrphans(test.topicID)
     }
 
+    @Test(arguments: [false, true]) func failedWriteKeepsItsPinsForAWhile(isApplied: Bool) throws {
+        let test = try UploadingNode(
+            Self.compacted, broker: ["martlet.remote.recovery.point.interval.ms": "0"])
+        try test.produce(keys: ["a", "b"])
+        test.run(seconds: 2)
+        let isPoint = { (request: StoreRequest) in request.writes(ClusterObjects.Point.prefix) }
+        test.stores.requests = []
+        test.stores.fails = { isPoint($0) ? TestStores.down : nil }
+        _ = try test.status("first")
+        test.run(seconds: 3)
+        let write = try #require(test.stores.requests.first(where: isPoint))
+        try test.produce(keys: ["a", "b", "c"])
+        test.clean()
+        test.run(seconds: PinnedCatalogs.lateWriteMs / 1000 - 5)
+        #expect(try test.offsets(in: test.catalog).first == 2)
+        if isApplied { _ = test.stores.perform(write) }
+        test.run(seconds: PinnedCatalogs.lateWriteMs / 1000 + 10)
+        if isApplied {
+            #expect(try test.offsets(in: test.pinnedCatalog(of: "t")).starts(with: [0, 1]))
+        } else {
+            try test.stores.expectNoOrphans(test.topicID)
+        }
+    }
+
     /// A restore aborts the transaction, and then needs the value that it has replaced.
     @Test func pointKeepsAValueThatALaterCommitReplaces() throws {
         let test = try UploadingNode(Self.compacted)

@@ -17,6 +17,8 @@ final class PinnedCatalogs {
 
     private typealias Pins = [BucketLayout: CatalogVersion]
 
+    /// The time for which a write of a point that has timed out may still take effect, in ms.
+    static let lateWriteMs: Int64 = 30_000
     private static let parallelPartitions = 8
 
     private let context: TieringContext
@@ -25,6 +27,8 @@ final class PinnedCatalogs {
     /// The pins of the round in progress, and of the points in the store.
     private var pending: Pins = [:]
     private var stored: [ClusterObjects.Point: Pins] = [:]
+    /// The pins of the rounds whose points may still appear, oldest first.
+    private var late: [Pins] = []
     private var isListed = false
     /// The objects that have yet to be compared with the pins.
     private var unchecked: [Obsolete] = []
@@ -42,7 +46,17 @@ final class PinnedCatalogs {
     func pin(_ version: CatalogVersion, of layout: BucketLayout) { pending[layout] = version }
 
     /// Records that points may have been written or deleted.
-    func roundEnded() {
+    ///
+    /// - Parameter mayWriteLater: whether a write of the round's point may still be in flight.
+    func roundEnded(mayWriteLater: Bool) {
+        if mayWriteLater, !pending.isEmpty {
+            late.append(pending)
+            context.scheduler.after(ms: Self.lateWriteMs) { [self] in
+                late.removeFirst()
+                isListed = false
+                advance()
+            }
+        }
         (pending, isListed) = ([:], false)
         advance()
     }
@@ -63,7 +77,7 @@ final class PinnedCatalogs {
     }
 
     private func versions(for objects: Obsolete) -> Set<CatalogVersion> {
-        Set(([pending] + stored.values).compactMap { $0[objects.evidence.loader.layout] })
+        Set(([pending] + late + stored.values).compactMap { $0[objects.evidence.loader.layout] })
     }
 
     private func advance() {

@@ -25,7 +25,8 @@ struct PointStep: Equatable, Sendable {
         case upload
         /// Check that the pinned catalogs were protected until the point was in the store.
         case verify
-        /// Forget the round, whether or not it has succeeded.
+        /// Forget the round, whether or not it has succeeded. The argument is 1 if the write of its
+        /// point has failed, because it may still take effect.
         case end
         /// Not a step of a round: a broker requests an early point from the coordinator.
         case hasten

@@ -25,7 +25,7 @@ final class PointParticipant {
         do throws(StoreError) {
             let capture = try capture(for: step)
             if let lease { context.scheduler.cancel(lease) }
-            lease = context.scheduler.after(ms: Self.leaseMs) { [self] in end() }
+            lease = context.scheduler.after(ms: Self.leaseMs) { [self] in end(mayWriteLater: true) }
             switch step.kind {
             case .prepare, .prepareAll, .hasten: break
             case .hold: return capture.holdCommits { then($0.map { PointProgress() }) }
@@ -33,7 +33,7 @@ final class PointParticipant {
             case .release: try capture.releaseCommits()
             case .upload: progress = try capture.upload()
             case .verify: try capture.verifyPins()
-            case .end: end()
+            case .end: end(mayWriteLater: step.argument != 0)
             }
         } catch {
             return then(.failure(error))
@@ -44,7 +44,7 @@ final class PointParticipant {
     private func capture(for step: PointStep) throws(StoreError) -> PointCapture {
         if step.kind == .prepare || step.kind == .prepareAll {
             guard context.view.pointCoordinator == step.coordinator else { throw .otherMetadata }
-            end()
+            end(mayWriteLater: true)
             current = (step.round, try PointCapture(step, context, uploads))
         }
         guard let current, current.round == step.round else {
@@ -53,9 +53,9 @@ final class PointParticipant {
         return current.capture
     }
 
-    private func end() {
+    private func end(mayWriteLater: Bool) {
         if let lease { context.scheduler.cancel(lease) }
-        current?.capture.end()
+        current?.capture.end(mayWriteLater: mayWriteLater)
         (current, lease) = (nil, nil)
     }
 }
@@ -277,10 +277,11 @@ private final class PointCapture {
     /// A later leader may have listed the points before this one was written.
     func verifyPins() throws(StoreError) { for leader in pinned { try leader.check() } }
 
-    func end() {
+    func end(mayWriteLater: Bool) {
         delayCommits(until: .min)
         pending.forEach(release)
-        services.pins.roundEnded()
+        // No point is written before all of its partitions are stored.
+        services.pins.roundEnded(mayWriteLater: mayWriteLater && pending.isEmpty)
     }
 }
 

@@ -35,6 +35,7 @@ final class PointRound {
     private let takenMs: Int64
     private let scope: PointScope
     private let brokers: [Int32]
+    private var hasWriteFailed = false
     private var client: StoreClient { context.scheduler.client() }
 
     init(
@@ -54,7 +55,7 @@ final class PointRound {
         if let obstacle { return then(.failure(StoreError(.unavailable, obstacle))) }
         let done: StoreClient.Then<Stored> = { [self] result in
             // A broker that misses this step abandons the round when its lease ends.
-            for broker in brokers { send(step(.end), broker) { _ in } }
+            for broker in brokers { send(step(.end, hasWriteFailed ? 1 : 0), broker) { _ in } }
             then(result)
         }
         capture { [self] result in
@@ -200,6 +201,7 @@ final class PointRound {
                     return then(.failure(StoreError(.unavailable, reason)))
                 }
                 client.put(point, as: entry) { [self] result in
+                    if case .failure = result { hasWriteFailed = true }
                     result.continuing(then) {
                         broadcast(step(.verify), then: { then($0.map { entry }) })
                     }
