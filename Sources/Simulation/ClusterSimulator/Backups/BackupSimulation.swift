@@ -74,7 +74,11 @@ final class BackupSimulation {
 
     private func runUntilLoss(_ applications: BackupApplications, isFirst: Bool) throws(Violation) {
         if isFirst {
-            try expect("the cluster takes no recovery point") { world.tierCounts[.point] > 0 }
+            let hasPoint = { [world] in world.tierCounts[.point] > 0 }
+            run(ms: Self.timeoutMs, until: hasPoint)
+            // The store fails from the start, and may be too slow for the load until it is healed.
+            if !hasPoint() { world.heal() }
+            try expect("the cluster takes no recovery point", unless: hasPoint)
         }
         Faults(world).start()
         run(ms: draws.draw(Self.lifetimeMs))
