@@ -65,7 +65,8 @@ public class Transactions {
             producer.abortTransaction();
             for (int number = 0; number < 20; number++) {
                 producer.beginTransaction();
-                producer.send(new ProducerRecord<>(topic, 0, null, "n" + number));
+                // Otherwise, a preempted sender thread can send EndTxn before the only record.
+                producer.send(new ProducerRecord<>(topic, 0, null, "n" + number)).get();
                 producer.commitTransaction();
             }
             var read = committed(topic);
@@ -81,7 +82,7 @@ public class Transactions {
                     expect(false, "the zombie is not fenced");
                 } catch (ProducerFencedException | InvalidProducerEpochException fenced) {
                     next.beginTransaction();
-                    next.send(new ProducerRecord<>(topic, 0, null, "last"));
+                    next.send(new ProducerRecord<>(topic, 0, null, "last")).get();
                     next.commitTransaction();
                 }
             }
