@@ -114,8 +114,12 @@ def groups(cluster, clients, doctor):
 
 def machines(cluster, clients, doctor, small_disk):
     with planted.wrong_clock(cluster.nodes[1].metrics, 90) as port:
-        doctor.finds(
-            ("clocks-apart", "brokers 1 and 2"), options=["--metrics", f"2=127.0.0.1:{port}"])
+        # The clocks of brokers 1 and 3 agree, so the faster response decides which one is named.
+        pairs = [[("clocks-apart", "brokers 1 and 2")], [("clocks-apart", "brokers 2 and 3")]]
+        wait_for(
+            lambda: [(one["check"], one["subject"])
+                     for one in doctor.look("--metrics", f"2=127.0.0.1:{port}")["findings"]] in pairs,
+            "finding about the clock of broker 2", 30)
     with planted.few_files(cluster.nodes[1].process):
         doctor.finds(("file-descriptors", "broker 2"))
     with planted.full_disk(small_disk):
