@@ -63,7 +63,8 @@ BUILT := --assume-old=build --assume-old=build-tests --assume-old=programs
 # Prints how long a stage took. Stages that run side by side share the cores.
 timed = TIMEFORMAT='Stage $(or $1,$@): %0R s, with %0U + %0S s of CPU'; time
 # Client tests mostly wait, so more of them run at once than there are cores.
-CLIENT_TESTS ?= -n 8
+CLIENT_WORKERS := 8
+CLIENT_TESTS ?= -n $(CLIENT_WORKERS)
 PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT_TESTS)),,tests-clients)
 # The suites of client tests that need another server or a browser.
 SUITES := postgres mariadb activemq rabbitmq mosquitto kerberos prometheus browser
@@ -98,12 +99,13 @@ test:
 	@scripts/install-clients --plan $(LIBRARIES) liblmdb-dev
 	$(MAKE) all-libraries
 	$(MAKE) -j $(if $(VERIFYING),--assume-old=build-products) build-products clients
-	$(MAKE) -j --assume-old=programs test-clients build-in-background
+	$(MAKE) -j --assume-old=programs test-clients build-in-background CLIENT_WORKERS=5
 	$(call timed,test-swift) $(MAKE) $(BUILT) test-swift
 	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
 	    "$(SUITES:%=make test-%;) make verify runs them all."
 
-# Client tests mostly wait, so CPU-bound work runs beside them at idle priority.
+# Client tests mostly wait, so CPU-bound work runs beside them at idle priority. It fills the cores,
+# so fewer workers suffice, and their processes stall less.
 build-in-background:
 	$(call timed,build-tests) chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 \
 	    || { tail -n 100 .build/tests.log; exit 1; }
