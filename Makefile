@@ -75,7 +75,7 @@ LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc
 .DEFAULT_GOAL := build
 MAKEFLAGS += --no-print-directory
 .PHONY: build start cluster test test-swift test-debug test-clients $(SUITES:%=test-%) verify format lint \
-    generate check-generated check-docs check-released bench scale link-order chaos coverage docs screenshots \
+    generate check-generated check-docs check-released bench scale link-order chaos coverage docs site screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
     libraries all-libraries clients servers programs build-products build-tests test-planted test-suites build-in-background \
     checks-in-background checks-in-foreground build-debug-tests debug lint-swift lint-scripts
@@ -298,7 +298,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/deployments/test_add_ons.py
 	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/{broker/test_frames,gateway/test_rest}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,tls/test_tls_records,replication/test_cluster_restart}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/tls/test_dependent_package.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/{tls/test_dependent_package,manual/test_first_steps}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/storage/test_{scrub,full_disk}.py \
 	    tests-clients/replication/test_{damaged_replicas,lost_voters,metadata_faults,network_faults,outage,stalls}.py
 	$(MAKE) simulate-seeds TIMES=5
@@ -330,6 +330,11 @@ chaos: programs clients
 docs: libraries
 	$(RELEASE_BUILD) --target MartletStreams
 	scripts/docs
+
+## site: the manual as a searchable site, at .build/site; fails on a broken link
+site:
+	@scripts/install-packages python3 python3-venv
+	scripts/site
 
 ## screenshots: the console's pictures in docs/images
 screenshots: build clients
