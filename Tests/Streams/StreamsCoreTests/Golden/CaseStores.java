@@ -7,7 +7,7 @@ import org.apache.kafka.streams.state.internals.*;
 /**
  * Kafka's in-memory stores with corrected retention. By default they expire entries 1 ms before
  * the grace period ends, expire the partners of shifted joins too early, and drop final results
- * when time jumps ahead. These are intended differences, listed in docs/guides/streams.md.
+ * when time jumps ahead. These are intended differences, listed in docs/guides/streams-from-kafka.md.
  */
 final class CaseStores {
     static final Duration FOREVER = Duration.ofDays(1);
