@@ -70,15 +70,23 @@ final class BackupSimulation {
         guard condition() else { throw Violation(text: failure()) }
     }
 
+    /// Expects `condition`, and ends the faults if it does not hold after `ms`.
+    private func expect(
+        _ failure: String, healingAfterMs ms: Int64, unless condition: () -> Bool
+    ) throws(Violation) {
+        run(ms: ms, until: condition)
+        if !condition() { world.heal() }
+        try expect(failure, unless: condition)
+    }
+
     // MARK: The loss
 
     private func runUntilLoss(_ applications: BackupApplications, isFirst: Bool) throws(Violation) {
         if isFirst {
-            let hasPoint = { [world] in world.tierCounts[.point] > 0 }
-            run(ms: Self.timeoutMs, until: hasPoint)
             // The store fails from the start, and may be too slow for the load until it is healed.
-            if !hasPoint() { world.heal() }
-            try expect("the cluster takes no recovery point", unless: hasPoint)
+            try expect("the cluster takes no recovery point", healingAfterMs: Self.timeoutMs) {
+                world.tierCounts[.point] > 0
+            }
         }
         Faults(world).start()
         run(ms: draws.draw(Self.lifetimeMs))
@@ -86,9 +94,10 @@ final class BackupSimulation {
         let inputs = applications.acknowledged
         var isBackedUp = false
         applications.backUp { isBackedUp = true }
-        run(ms: draws.draw(Self.lifetimeMs)) { isBackedUp }
-        if !isBackedUp { world.heal() }
-        try expect("the requested backup does not complete") { isBackedUp }
+        let faultsMs = draws.draw(Self.lifetimeMs)
+        try expect("the requested backup does not complete", healingAfterMs: faultsMs) {
+            isBackedUp
+        }
         backedUp += inputs
         world.tierCounts.count(.requestedBackup)
     }
