@@ -15,7 +15,7 @@ package final class Catalog: Sendable {
     package let epochs: [EpochStart]
     /// The segments in use, ascending. Their `used` ranges are contiguous.
     package let segments: [RemoteSegment]
-    /// The segments that unclean elections removed from the log. They are kept until they expire.
+    /// The segments that have left the log. They are kept until they expire.
     package let abandoned: [CatalogBranch]
     /// Below this offset, a replica may have deleted records that the store was not meant to keep.
     /// Above it, records that are in neither tier mean that the store has lost a catalog.
@@ -72,7 +72,7 @@ package final class Catalog: Sendable {
     package func segmentIndex(of offset: Offset) -> Int? { segments.index(holding: offset) }
 }
 
-/// Segments of a history that an unclean election replaced.
+/// Segments of a history that an unclean election, a lost disk, a rollback or a restore replaced.
 package struct CatalogBranch: Equatable, Sendable {
     /// When the segments left the log, in ms since 1970.
     package var sinceMs: Int64

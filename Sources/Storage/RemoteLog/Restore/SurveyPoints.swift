@@ -145,8 +145,8 @@ extension StoreSurvey {
             reached < end
             ? "offsets \(reached) to \(end - 1) of \(topic)-\(layout.partition) are in the "
                 + "recovery point, but not in a readable catalog"
-            : "an unclean election replaced offsets of \(topic)-\(layout.partition) below "
-                + "\(end), where the recovery point ends"
+            : "an unclean election, a lost disk or a restore replaced offsets of "
+                + "\(topic)-\(layout.partition) below \(end), where the recovery point ends"
         let key = part.pinned.map(layout.catalogKey) ?? layout.catalogsPrefix
         return StoreVerification.Finding(kind: .missing, key: key, detail: detail)
     }

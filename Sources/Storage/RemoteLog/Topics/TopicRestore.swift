@@ -280,4 +280,17 @@ extension StoreSurvey {
             return topic.isLive || retained.pendings.isEmpty
         }
     }
+
+    /// Returns whether a topic with this name was deleted, but the controller has not yet recorded
+    /// whether it is retained. A recovery point can show the deletion before that.
+    ///
+    /// - Parameter live: The IDs of the cluster's topics.
+    package func awaitsDeletion(ofTopic name: String, live: Set<KafkaUUID>) -> Bool {
+        topics.values.contains { topic in
+            guard topic.name == name, !live.contains(topic.id) else { return false }
+            guard topic.state == .deleted else { return topic.isLive }
+            return objects.retained[topic.id]?.graceMs == nil
+                && !objects.deletions.contains { $0.topicID == topic.id }
+        }
+    }
 }

@@ -28,8 +28,8 @@ struct TopicRestoreCommand {
                     + "is in UTC unless it ends with an offset."),
             .flag(
                 "--abandoned",
-                help: "Restore the records that the last unclean election of each partition "
-                    + "discarded."),
+                help: "Restore the records of each partition that were abandoned last, as by an "
+                    + "unclean election or a restore of the cluster."),
             .value(
                 "--replication-factor", label: "count",
                 help: "The number of replicas. The default is that of the stored topic."),
@@ -97,7 +97,6 @@ struct TopicRestoreCommand {
     /// Reads the store, after it has recorded a deletion that has only just happened.
     private func currentSurvey() throws -> StoreSurvey {
         let clusterID = try cluster.call { try await $0.describeCluster() }.clusterID
-        let live = try topicIDs()
         var survey = try store.survey()
         guard let owner = survey.objects.newestOwner,
             try store.run({ $0.loadOwner(owner, then: $1) }).clusterID == clusterID
@@ -107,8 +106,8 @@ struct TopicRestoreCommand {
                 remedy: "Pass the file of one of that cluster's nodes with --config.")
         }
         for _ in 0..<Self.metadataPolls {
-            let stored = survey.restorableTopics(named: sourceName)
-            guard stored.contains(where: { $0.isLive && !live.contains($0.id) }) else { break }
+            // The topics are listed after the survey, so that a missing one was deleted.
+            guard survey.awaitsDeletion(ofTopic: sourceName, live: try topicIDs()) else { break }
             Thread.sleep(forTimeInterval: Self.pollSeconds)
             survey = try store.survey()
         }

@@ -170,8 +170,9 @@ struct RestorePlanner {
                 }
                 return "the abandoned offsets \(first.used.lowerBound) to "
                     + "\(last.used.upperBound - 1) of \(catalog.topic)-\(catalog.partition), "
-                    + "starting in \(first.logKey): an unclean election or a lost disk replaced "
-                    + "them, and docs/operations/restore.md describes how to recover them"
+                    + "starting in \(first.logKey): an earlier restore, an unclean election, a "
+                    + "lost disk or a rollback set them aside, and "
+                    + "docs/operations/restore.md describes how to recover them"
             }
         }
     }
