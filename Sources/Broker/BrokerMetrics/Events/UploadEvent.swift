@@ -90,8 +90,8 @@ public enum UploadEvent: Sendable {
     private static func resumeFailure(_ name: TopicPartition, _ reason: String) -> EventMessage {
         EventMessage(
             "remote-resume-failed", .storage, .warn,
-            "\(name) is unavailable until its empty leader can resume from the remote store, or "
-                + "martlet.remote.resume.enable=false starts it at offset 0: \(reason)",
+            "\(name) is unavailable until its empty leader can resume from the remote store: "
+                + reason,
             [("partition", "\(name)"), ("reason", reason)])
     }
 

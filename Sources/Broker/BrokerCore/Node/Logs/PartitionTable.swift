@@ -60,7 +60,7 @@ final class PartitionTable {
             highWatermark: opened.highWatermark)
         replica.resumeMarker = opened.resumeMarker
         if opened.resumeMarker != nil, environment.stores.isEmpty {
-            let reason = "its download is incomplete, and martlet.remote.storage is not set"
+            let reason = "its download is incomplete; set martlet.remote.storage and restart"
             environment.report(.upload(.resumeFailed(opened.log.topicPartition, reason: reason)))
         }
         let cell = PartitionCell(

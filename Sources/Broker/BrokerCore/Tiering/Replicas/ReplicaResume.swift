@@ -63,7 +63,9 @@ final class ReplicaResume {
         }
         failures += 1
         if failures.nonzeroBitCount == 1 || failures.isMultiple(of: 32) {
-            report(.resumeFailed(cell.topicPartition, reason: error.description))
+            let reason =
+                "\(error); \(ConfigKey.martletRemoteResumeEnable)=false starts it at offset 0"
+            report(.resumeFailed(cell.topicPartition, reason: reason))
         }
         context.scheduler.after(ms: context.backoffMs(afterFailures: failures)) { [self] in
             advance()
