@@ -57,6 +57,7 @@ def test_backup_fails_while_one_partition_cannot_be_uploaded(new_server, tmp_pat
     with load(node, 2):
         done = back_up(node, "--timeout-ms", "5000")
         assert done.returncode == 1 and "no progress for 5000 ms" in done.stderr, done.stdout + done.stderr
+        assert f"waited for the upload of {TOPIC}-1" in done.stderr, done.stderr
         assert set(store.glob("martlet/cluster/points/*/*")) == points
         broken.unlink()
         shutil.move(tmp_path / "aside", broken)

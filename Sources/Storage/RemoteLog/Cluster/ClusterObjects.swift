@@ -58,6 +58,8 @@ package struct ClusterObjects: Sendable {
     package private(set) var retained: [KafkaUUID: RetainedTopic] = [:]
     /// The recovery points of all owners, oldest first.
     package private(set) var points: [Point] = []
+    /// The pins of those points, and of the points that may still be written, oldest first.
+    package private(set) var pointPins: [Point] = []
     /// The objects that precede an owner's first point (`Point.sequence`).
     package private(set) var pointOrigins: [Point] = []
     /// The marks of all owners, ascending.
@@ -72,6 +74,7 @@ package struct ClusterObjects: Sendable {
         owners.sort()
         marks.sort()
         points.sort()
+        pointPins.sort()
         backups.sort { ($0.owner, $0.offset, $0.writtenMs) < ($1.owner, $1.offset, $1.writtenMs) }
     }
 
@@ -91,12 +94,7 @@ package struct ClusterObjects: Sendable {
                 let written = Int64(fields[2])
             else { return }
             deletions.append(Deletion(topicID: id, generation: generation, writtenMs: written))
-        case ("points", 3, 3):
-            guard let owner = OwnerToken(path[1]), let offset = Int64(fields[0]),
-                let sequence = Int64(fields[1]), let taken = Int64(fields[2])
-            else { return }
-            let point = Point(owner: owner, offset: offset, sequence: sequence, takenMs: taken)
-            if sequence > 0 { points.append(point) } else { pointOrigins.append(point) }
+        case ("points", 3, 3...4): addPoint(of: path[1], fields)
         case ("retained", 3, 2): addRetained(path[1], .init(kind: fields[0], value: fields[1]))
         case ("history", 3, 3):
             guard let owner = OwnerToken(path[1]), let term = Int64(fields[0]),
@@ -105,6 +103,18 @@ package struct ClusterObjects: Sendable {
             marks.append(HistoryMark(owner: owner, term: term, offset: offset, id: id))
         case ("history", 2, 2) where fields[0] == "probe": probes.append(key)
         case ("restored", _, _): restored.insert(key)
+        default: break
+        }
+    }
+
+    private mutating func addPoint(of token: Substring, _ fields: [Substring]) {
+        guard let owner = OwnerToken(token), let offset = Int64(fields[0]),
+            let sequence = Int64(fields[1]), let taken = Int64(fields[2])
+        else { return }
+        let point = Point(owner: owner, offset: offset, sequence: sequence, takenMs: taken)
+        switch fields.dropFirst(3).first {
+        case nil: if sequence > 0 { points.append(point) } else { pointOrigins.append(point) }
+        case "pins"?: pointPins.append(point.pins)
         default: break
         }
     }

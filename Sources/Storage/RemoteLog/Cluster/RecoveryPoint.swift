@@ -51,6 +51,14 @@ package struct RecoveryPoint: Equatable, Sendable {
         return topics[layout.topicID].flatMap { $0.indices.contains(index) ? $0[index] : nil }
     }
 
+    /// The topics that have pinned catalogs, without the metadata; `nil` if there are none.
+    package var pins: RecoveryPoint? {
+        let pinned = topics.filter { $0.value.contains { $0.pinned != nil } }
+        let empty = ClusterBackup(
+            clusterID: metadata.clusterID, metadataOffset: metadata.metadataOffset)
+        return pinned.isEmpty ? nil : RecoveryPoint(metadata: empty, topics: pinned)
+    }
+
     /// Returns the object's content: the members of a metadata backup, and `ends`.
     ///
     /// - Throws: `rejected` if it would be larger than `limit`.
@@ -82,6 +90,30 @@ package struct RecoveryPoint: Equatable, Sendable {
                 throw topic.invalid("id")
             }
         }
+    }
+}
+
+extension RecoveryPoint {
+    fileprivate func checkPins(_ listing: [ListedObject], _ epochs: [BucketLayout: LeaderEpoch])
+        throws(StoreError)
+    {
+        var found = 0
+        for object in listing {
+            guard let (layout, entry) = BucketLayout.parse(object.key),
+                let pinned = self[layout]?.pinned
+            else { continue }
+            if entry == .catalog(pinned) { found += 1 }
+            // An idle leader pins the catalog of an earlier one, and may claim the partition later.
+            guard entry.writer > pinned.writer,
+                entry.writer.epoch > epochs[layout] ?? LeaderEpoch.none
+            else { continue }
+            let topic = metadata.topics.first { $0.id == layout.topicID }?.name
+            let name = "\(topic ?? layout.topicID.description)-\(layout.partition)"
+            throw StoreError(.unavailable, "the leader of \(name) has changed")
+        }
+        let missing = topics.values.joined().count { $0.pinned != nil } - found
+        guard missing > 0 else { return }
+        throw StoreError(.unavailable, "the store lacks \(missing) catalogs that the point needs")
     }
 }
 
@@ -129,6 +161,8 @@ extension ClusterObjects {
         package let sequence: Int64
         /// When the capture started, in ms since 1970.
         package let takenMs: Int64
+        /// Whether the object has only the point's `pins`. It is written first, and is not a point.
+        package var isPins = false
 
         package init(owner: OwnerToken, offset: Int64, sequence: Int64, takenMs: Int64) {
             (self.owner, self.offset) = (owner, offset)
@@ -137,7 +171,15 @@ extension ClusterObjects {
 
         package var key: String {
             let numbers = ["\(offset)".zeroPadded(to: 20), "\(sequence)".zeroPadded(to: 12)]
-            return Self.prefix + "\(owner)/\(numbers[0]).\(numbers[1]).\(takenMs)"
+            let suffix = isPins ? ".pins" : ""
+            return Self.prefix + "\(owner)/\(numbers[0]).\(numbers[1]).\(takenMs)\(suffix)"
+        }
+
+        /// The entry of this point's pins.
+        package var pins: Self {
+            var entry = self
+            entry.isPins = true
+            return entry
         }
 
         package static func < (a: Self, b: Self) -> Bool {
@@ -169,6 +211,21 @@ extension StoreClient {
         }
         scheduler.inBackground(encode) { result in
             result.continuing(then) { put(entry.key, [.bytes($0)], then: then) }
+        }
+    }
+
+    /// Fails unless each catalog that `point` pins exists, and no later leader has claimed its
+    /// partition.
+    ///
+    /// - Parameter epochs: The epochs of the leaders that pinned the catalogs.
+    package func checkPins(
+        of point: RecoveryPoint, epochs: [BucketLayout: LeaderEpoch], then: @escaping Then<Void>
+    ) {
+        list(BucketLayout.partitionsPrefix) { result in
+            let check: @Sendable () -> Result<Void, StoreError> = {
+                result.tryMap { listing throws(StoreError) in try point.checkPins(listing, epochs) }
+            }
+            scheduler.inBackground(check, then: then)
         }
     }
 }

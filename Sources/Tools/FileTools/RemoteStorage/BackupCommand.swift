@@ -44,8 +44,11 @@ enum BackupCommand {
         let id = "\(UInt64.random(in: 0 ... .max))"
         var deadline = Deadline(milliseconds: timeoutMs)
         var (printed, pending) = ("", PendingBytes())
+        // It outlasts an attempt, because the next one names no partition at first.
+        var slowest: String?
         while true {
-            let status = try request(id, cluster)
+            let (status, waitingFor) = try request(id, cluster)
+            slowest = waitingFor ?? slowest
             if status.isBackedUp { break }
             if pending.update(to: status.pendingBytes, isFailing: status.problem != nil) {
                 deadline = Deadline(milliseconds: timeoutMs)
@@ -59,7 +62,8 @@ enum BackupCommand {
             guard !deadline.hasPassed else {
                 throw Failure(
                     "The backup has made no progress for \(timeoutMs) ms"
-                        + (status.problem.map { ": \($0)." } ?? "."),
+                        + (status.problem.map { ": \($0)." } ?? ".")
+                        + (slowest.map { " It last waited for the upload of \($0)." } ?? ""),
                     remedy: "Run martlet doctor, or raise --timeout-ms.")
             }
             Clocks.pause(milliseconds: pollMs)
@@ -75,9 +79,11 @@ enum BackupCommand {
             + "\(status.pendingPartitions)."
     }
 
-    /// Sends the request to the brokers in order of id, until it reaches the coordinator.
-    private static func request(_ id: String, _ cluster: AdminSession) throws -> RecoveryPointStatus
-    {
+    /// Sends the request to the brokers in order of id, until it reaches the coordinator. Returns
+    /// its status, and the description of a partition whose upload is pending.
+    private static func request(
+        _ id: String, _ cluster: AdminSession
+    ) throws -> (status: RecoveryPointStatus, waitingFor: String?) {
         let deadline = Deadline(milliseconds: handoverMs)
         repeat {
             let nodes = try cluster.call { try await $0.describeCluster().nodes }
@@ -87,14 +93,14 @@ enum BackupCommand {
                 switch try cluster.call({ await $0.statusEntries(keys, at: broker) }) {
                 case .success(let entries):
                     if let status = entries.first.flatMap(RecoveryPointStatus.init) {
-                        return status
+                        return (status, entries.dropFirst().first)
                     }
                 case .failure(let error):
                     if case .broker(.clusterAuthorizationFailed, _) = error { throw error }
                     unreachable.problem = "broker \(broker): \(error)"
                 }
             }
-            if unreachable.problem != nil { return unreachable }
+            if unreachable.problem != nil { return (unreachable, nil) }
             Clocks.pause(milliseconds: pollMs)
         } while !deadline.hasPassed
         throw Failure(

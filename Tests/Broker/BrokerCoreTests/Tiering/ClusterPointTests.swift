@@ -45,6 +45,10 @@ import TierStatus
         try backUp(cluster)
         let ends = try chain.compactMap { try stores.pointEnd(of: $0.topic) }
         #expect(ends == ends.sorted(by: >) && Set(ends).count == chain.count)
+        // A registry may use `table`, so it is uploaded beyond the records that could name it.
+        let table = try #require(cluster[1].view.image.topics["table"]?.id)
+        let catalog = try #require(try stores.catalog(table))
+        #expect(catalog.endOffset.rawValue > ends[1])
     }
 
     @Test func leaderChangeDuringTheUploadIsRetried() throws {

@@ -12,6 +12,7 @@ import TierStatus
 /// Tests the recovery points of a single node.
 @Suite struct RecoveryPointTests {
     private static let everyTenSeconds = ["martlet.remote.upload.interval.ms": "10000"]
+    private static let onRequest = ["martlet.remote.recovery.point.interval.ms": "0"]
     private static let compacted = ["cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"]
 
     @Test func backupCoversWhatPrecededIt() throws {
@@ -24,6 +25,10 @@ import TierStatus
         #expect(
             !waiting.isBackedUp && waiting.pendingPartitions == 1 && waiting.pendingBytes > 1200)
         #expect(try test.stores.recoveryPoints().isEmpty)
+        let described = try test.node.connect().describeBroker([
+            RecoveryPointStatus.backupKey, "first",
+        ])
+        #expect(described.configs.last?.value == "t-0")
         // The round in progress does not serve a later request.
         try test.produce(1)
         _ = try test.status("second")
@@ -179,28 +184,70 @@ import TierStatus
         try test.stores.expectNoOrphans(test.topicID)
     }
 
-    @Test(arguments: [false, true]) func failedWriteKeepsItsPinsForAWhile(isApplied: Bool) throws {
-        let test = try UploadingNode(
-            Self.compacted, broker: ["martlet.remote.recovery.point.interval.ms": "0"])
-        try test.produce(keys: ["a", "b"])
-        test.run(seconds: 2)
-        let isPoint = { (request: StoreRequest) in request.writes(ClusterObjects.Point.prefix) }
-        test.stores.requests = []
-        test.stores.fails = { isPoint($0) ? TestStores.down : nil }
-        _ = try test.status("first")
-        test.run(seconds: 3)
-        let write = try #require(test.stores.requests.first(where: isPoint))
+    /// The write of a point fails, and takes effect after a restart, compaction and a long time.
+    @Test func latePointIsComplete() throws {
+        let (test, write) = try failWrite(ofPins: false)
+        try test.kill()
         try test.produce(keys: ["a", "b", "c"])
         test.clean()
-        test.run(seconds: PinnedCatalogs.lateWriteMs / 1000 - 5)
+        test.run(seconds: 120)
         #expect(try test.offsets(in: test.catalog).first == 2)
-        if isApplied { _ = test.stores.perform(write) }
-        test.run(seconds: PinnedCatalogs.lateWriteMs / 1000 + 10)
-        if isApplied {
-            #expect(try test.offsets(in: test.pinnedCatalog(of: "t")).starts(with: [0, 1]))
-        } else {
-            try test.stores.expectNoOrphans(test.topicID)
+        _ = test.stores.perform(write)
+        #expect(try test.offsets(in: test.pinnedCatalog(of: "t")).starts(with: [0, 1]))
+        try expectRelease(test)
+    }
+
+    @Test func latePinsAreNotAPoint() throws {
+        let (test, write) = try failWrite(ofPins: true)
+        try test.produce(keys: ["a", "b", "c"])
+        test.clean()
+        test.run(seconds: 15)
+        try test.stores.expectNoOrphans(test.topicID)
+        _ = test.stores.perform(write)
+        #expect(try test.stores.recoveryPoints().isEmpty)
+        try expectRelease(test)
+    }
+
+    /// The broker has not learned that it was replaced, so only the store shows the later leader.
+    @Test func deposedLeaderYieldsNoPoint() throws {
+        let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
+        try test.produce(keys: ["a", "b"])
+        test.stores.holds = { $0.writes(".pins") }
+        _ = try test.status("first")
+        test.run(seconds: 3)
+        let later = WriterID(generation: 0, epoch: LeaderEpoch(9))
+        let key = BucketLayout(topicID: test.topicID, partition: 0).claimKey(later)
+        _ = test.stores.perform(.put(key, [.bytes(ClusterObjects.marker)]))
+        test.releaseUploads()
+        test.run(seconds: 5)
+        #expect(try test.stores.recoveryPoints().isEmpty && !test.status("first").isBackedUp)
+        #expect(test.stores.objects.keys.contains { $0.hasSuffix(".pins") })
+    }
+
+    /// Returns a node on which these writes keep failing, and the first of them.
+    private func failWrite(ofPins: Bool) throws -> (UploadingNode, StoreRequest) {
+        let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
+        try test.produce(keys: ["a", "b"])
+        test.run(seconds: 2)
+        let matches = { (request: StoreRequest) in
+            request.writes(ClusterObjects.Point.prefix) && request.writes(".pins") == ofPins
         }
+        test.stores.requests = []
+        test.stores.fails = { matches($0) ? TestStores.down : nil }
+        _ = try test.status("first")
+        test.run(seconds: 3)
+        return (test, try #require(test.stores.requests.first(where: matches)))
+    }
+
+    /// Expects that two later points remove all earlier pins, and the objects that those kept.
+    private func expectRelease(_ test: UploadingNode) throws {
+        test.stores.fails = { _ in nil }
+        try test.backUp("second")
+        try test.node.connect().createTopic("other")
+        try test.backUp("third")
+        test.run(seconds: 15)
+        #expect(test.stores.objects.keys.count { $0.hasSuffix(".pins") } == 2)
+        try test.stores.expectNoOrphans(test.topicID)
     }
 
     /// A restore aborts the transaction, and then needs the value that it has replaced.

@@ -58,6 +58,9 @@ import Testing
         let point = try #require(ClusterObjects([ListedObject(key: key, size: 0)]).points.first)
         #expect([point.offset, point.sequence, point.takenMs] == [42, 3, 1000])
         #expect(point.key == key)
+        let objects = ClusterObjects(
+            [".pins", ".other"].map { ListedObject(key: key + $0, size: 0) })
+        #expect(objects.points.isEmpty && objects.pointPins.map(\.key) == [key + ".pins"])
     }
 
     @Test func sizeIsLimited() throws {

@@ -1,3 +1,4 @@
+import BrokerCore
 import ClusterController
 import Foundation
 import KafkaCoordinators
@@ -195,7 +196,7 @@ final class LostCluster {
         }
         pointCount += 1
         let entry = ClusterObjects.Point(
-            owner: Self.token, offset: 100, sequence: pointCount, takenMs: 1000)
+            owner: Self.token, offset: backup.metadataOffset, sequence: pointCount, takenMs: 1000)
         try put(entry.key, point.encoded())
         return entry.key
     }
@@ -234,6 +235,13 @@ final class LostCluster {
         command.isListening = { _ in isRunning }
         try command.run()
         return console.output
+    }
+
+    /// Reads the store as the tool does.
+    func survey() throws -> StoreSurvey {
+        let specs = RemoteStorageTool.verbs.filter { $0.name == "verify" }.flatMap(\.options)
+        let options = try ParsedOptions(arguments(1), specs: specs)
+        return try NodeStore(options, isReadOnly: true, Console(captures: true)).survey()
     }
 
     /// Deletes a node's directory.

@@ -147,6 +147,24 @@ import Testing
         #expect(try !cluster.restore().contains("Warning") && cluster.end("state") == 2)
     }
 
+    /// The point is written before the controller has recorded the deletion.
+    @Test(arguments: [true, false]) func topicRestoreAwaitsTheDeletion(isRetained: Bool) throws {
+        let id = try cluster.tier("orders", [batches(0)]).topicID
+        func awaits(live: Set<KafkaUUID> = []) throws -> Bool {
+            try cluster.survey().awaitsDeletion(ofTopic: "orders", live: live)
+        }
+        #expect(try awaits() && !awaits(live: [id]))
+        (cluster.backup.topics, cluster.backup.metadataOffset) = ([], 101)
+        try cluster.takePoint([])
+        #expect(try cluster.survey().topics[id]?.state == .deleted && awaits())
+        let key =
+            isRetained
+            ? RetainedTopic.Entry.grace(ms: 1000).key(of: id)
+            : ClusterObjects.Deletion(topicID: id, generation: 0, writtenMs: 1).key
+        try cluster.put(key, ClusterObjects.marker)
+        #expect(try !awaits())
+    }
+
     @Test func connectorsAreListedAndTheirOffsetsEndAtThePoint() throws {
         func batch(_ offset: Int64, _ key: String) throws -> [UInt8] {
             try LostCluster.batch(at: offset, key: Array(key.utf8))
@@ -163,29 +181,30 @@ import Testing
         #expect(try cluster.end("connect-offsets") == 1)
     }
 
-    @Test func registryTopicWithAnotherNameIsListed() throws {
-        try cluster.addTopic("eu-schemas", ["cleanup.policy": "compact"])
-        try cluster.takePoint([(cluster.backUp("_schemas", batches(0, 1)), 2)])
-        let output = try cluster.restore()
-        #expect(output.contains("the newest schemas in topic eu-schemas"))
-        #expect(!output.contains("the newest schemas in topic _schemas"))
+    @Test func topicIsNotARegistryBecauseOfItsName() throws {
+        try cluster.takePoint([(cluster.backUp("eu-schemas", batches(0, 1)), 1)])
+        try cluster.restore()
+        #expect(try cluster.end("eu-schemas") == 1)
     }
 
-    @Test func recordsHaveTheirSchemaAndLostIDsAreReserved() throws {
+    @Test(arguments: ["_schemas", "registry"])
+    func recordsHaveTheirSchemaAndLostIDsAreReserved(topic: String) throws {
         let schemas = try [("a", 1), ("b", 2), (":.eu:a", 1)].enumerated().map {
             let value = #"{"subject":"\#($1.0)","version":1,"id":\#($1.1),"schema":"\"int\""}"#
-            return try LostCluster.batch(at: Int64($0), value: Array(value.utf8))
+            let key = #"{"keytype":"SCHEMA","subject":"\#($1.0)","version":1,"magic":1}"#
+            return try LostCluster.batch(
+                at: Int64($0), key: Array(key.utf8), value: Array(value.utf8))
         }
         let records = try [UInt8(1), 2, 3, 1].enumerated().map {
             try LostCluster.batch(at: Int64($0), value: [0, 0, 0, 0, $1, 7])
         }
         try cluster.takePoint([
-            (cluster.backUp("_schemas", schemas), 1), (cluster.tier("payments", [records]), 1),
+            (cluster.backUp(topic, schemas), 1), (cluster.tier("payments", [records]), 1),
         ])
         for gap in [10_000, 20_000] {
             try cluster.restore()
             #expect(try cluster.end("payments") == 2)
-            let values = try cluster.log("_schemas").localRecords().compactMap(\.value)
+            let values = try cluster.log(topic).localRecords().compactMap(\.value)
             let ids = try values.map { try JSONValue(parsing: $0)["id"]?.integer }
             #expect(ids == [1, 2, 1, gap + 2, gap + 1])
             try cluster.wipe()

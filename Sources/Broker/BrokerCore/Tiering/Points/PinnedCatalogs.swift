@@ -4,8 +4,9 @@ import RemoteLog
 
 /// Passes obsolete objects to `DelayedDeletions` once no recovery point needs them (ADR 61).
 ///
-/// A catalog becomes pinned only through its partition's leader. A listing of the points therefore
-/// stays valid until a round ends on this broker, or the broker becomes a leader.
+/// A point is written only if its pins were stored while the leaders still held them in memory, and
+/// before any later leader's claim. A listing of the pins therefore stays valid until a round ends
+/// on this broker, or the broker claims a partition.
 final class PinnedCatalogs {
     /// The objects that one confirmed catalog has made obsolete.
     struct Obsolete {
@@ -17,8 +18,6 @@ final class PinnedCatalogs {
 
     private typealias Pins = [BucketLayout: CatalogVersion]
 
-    /// The time for which a write of a point that has timed out may still take effect, in ms.
-    static let lateWriteMs: Int64 = 30_000
     private static let parallelPartitions = 8
 
     private let context: TieringContext
@@ -27,8 +26,6 @@ final class PinnedCatalogs {
     /// The pins of the round in progress, and of the points in the store.
     private var pending: Pins = [:]
     private var stored: [ClusterObjects.Point: Pins] = [:]
-    /// The pins of the rounds whose points may still appear, oldest first.
-    private var late: [Pins] = []
     private var isListed = false
     /// The objects that have yet to be compared with the pins.
     private var unchecked: [Obsolete] = []
@@ -46,23 +43,13 @@ final class PinnedCatalogs {
     func pin(_ version: CatalogVersion, of layout: BucketLayout) { pending[layout] = version }
 
     /// Records that points may have been written or deleted.
-    ///
-    /// - Parameter mayWriteLater: whether a write of the round's point may still be in flight.
-    func roundEnded(mayWriteLater: Bool) {
-        if mayWriteLater, !pending.isEmpty {
-            late.append(pending)
-            context.scheduler.after(ms: Self.lateWriteMs) { [self] in
-                late.removeFirst()
-                isListed = false
-                advance()
-            }
-        }
+    func roundEnded() {
         (pending, isListed) = ([:], false)
         advance()
     }
 
-    /// Records that this broker leads a partition that another may have pinned.
-    func leaderStarted() { isListed = false }
+    /// Records that this broker has claimed a partition that another may have pinned.
+    func partitionClaimed() { isListed = false }
 
     /// Deletes objects now, or after the points that pin them.
     ///
@@ -77,7 +64,7 @@ final class PinnedCatalogs {
     }
 
     private func versions(for objects: Obsolete) -> Set<CatalogVersion> {
-        Set(([pending] + late + stored.values).compactMap { $0[objects.evidence.loader.layout] })
+        Set(([pending] + stored.values).compactMap { $0[objects.evidence.loader.layout] })
     }
 
     private func advance() {
@@ -111,8 +98,9 @@ final class PinnedCatalogs {
                 guard let owner = ownership.token, objects.isOwned(by: owner) else {
                     return then(.failure(ownership.pause))
                 }
-                stored = stored.filter { objects.points.contains($0.key) }
-                inParallel(objects.points.filter { stored[$0] == nil }, limit: 1, load) {
+                let entries = objects.pointPins + objects.points
+                stored = stored.filter { entries.contains($0.key) }
+                inParallel(entries.filter { stored[$0] == nil }, limit: 1, load) {
                     [self] result in then(result.map { _ in requeueUnpinned() })
                 }
             }

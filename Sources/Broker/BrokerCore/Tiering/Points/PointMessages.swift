@@ -23,10 +23,9 @@ struct PointStep: Equatable, Sendable {
         case release
         /// Upload through the ends, and report the progress. It is repeated until they are stored.
         case upload
-        /// Check that the pinned catalogs were protected until the point was in the store.
+        /// Check that the broker still holds its pins, which are now in the store.
         case verify
-        /// Forget the round, whether or not it has succeeded. The argument is 1 if the write of its
-        /// point has failed, because it may still take effect.
+        /// Forget the round, whether or not it has succeeded.
         case end
         /// Not a step of a round: a broker requests an early point from the coordinator.
         case hasten
@@ -65,6 +64,8 @@ struct PointProgress: Equatable, Sendable {
 
     var pendingPartitions: Int64 = 0
     var pendingBytes: Int64 = 0
+    /// Names a pending partition, and the reason for its delay if that is known.
+    var waitingFor: String?
     /// The partitions that were stored since the last response.
     var ends: [BucketLayout: RecoveryPoint.Partition] = [:]
 
@@ -75,6 +76,7 @@ struct PointProgress: Equatable, Sendable {
         return [
             Entry(name: "pendingPartitions", value: "\(pendingPartitions)"),
             Entry(name: "pendingBytes", value: "\(pendingBytes)"),
+            Entry(name: "waitingFor", value: waitingFor),
         ] + stored.sorted { $0.name < $1.name }
     }
 }
@@ -90,9 +92,10 @@ extension PointProgress {
             throw StoreError(.unavailable, result.errorMessage ?? "error \(result.errorCode)")
         }
         let counts = result.configs.prefix(2).compactMap { $0.value.flatMap { Int64($0) } }
-        guard counts.count == 2 else { throw malformed }
+        guard counts.count == 2, result.configs.count >= 3 else { throw malformed }
         self.init(pendingPartitions: counts[0], pendingBytes: counts[1])
-        for entry in result.configs.dropFirst(2) {
+        waitingFor = result.configs[2].value
+        for entry in result.configs.dropFirst(3) {
             let json: JSONValue
             do { json = try JSONValue(parsing: entry.value ?? "") } catch { throw malformed }
             let name = entry.name.split(separator: "/")
@@ -174,7 +177,13 @@ struct RecoveryPointHandler {
         guard keys.count == 2, keys[1].utf8.count <= RecoveryPoints.maxRequestIDBytes else {
             return nil
         }
-        return { tiering, done in done(tiering.points.request(keys[1]).map(entries)) }
+        return { tiering, done in
+            let status = tiering.points.request(keys[1])
+            let waiting = tiering.points.waitingFor.map {
+                [PointProgress.Entry(name: "waitingFor", value: $0, readOnly: true)]
+            }
+            done(status.map { entries($0) + (waiting ?? []) })
+        }
     }
 
     private static func entries(_ status: RecoveryPointStatus?) -> [PointProgress.Entry] {

@@ -25,15 +25,14 @@ final class PointParticipant {
         do throws(StoreError) {
             let capture = try capture(for: step)
             if let lease { context.scheduler.cancel(lease) }
-            lease = context.scheduler.after(ms: Self.leaseMs) { [self] in end(mayWriteLater: true) }
+            lease = context.scheduler.after(ms: Self.leaseMs) { [self] in end() }
             switch step.kind {
-            case .prepare, .prepareAll, .hasten: break
+            case .prepare, .prepareAll, .verify, .hasten: break
             case .hold: return capture.holdCommits { then($0.map { PointProgress() }) }
             case .capture: capture.noteEnds(inStage: step.argument)
             case .release: try capture.releaseCommits()
             case .upload: progress = try capture.upload()
-            case .verify: try capture.verifyPins()
-            case .end: end(mayWriteLater: step.argument != 0)
+            case .end: end()
             }
         } catch {
             return then(.failure(error))
@@ -44,7 +43,7 @@ final class PointParticipant {
     private func capture(for step: PointStep) throws(StoreError) -> PointCapture {
         if step.kind == .prepare || step.kind == .prepareAll {
             guard context.view.pointCoordinator == step.coordinator else { throw .otherMetadata }
-            end(mayWriteLater: true)
+            end()
             current = (step.round, try PointCapture(step, context, uploads))
         }
         guard let current, current.round == step.round else {
@@ -53,9 +52,9 @@ final class PointParticipant {
         return current.capture
     }
 
-    private func end(mayWriteLater: Bool) {
+    private func end() {
         if let lease { context.scheduler.cancel(lease) }
-        current?.capture.end(mayWriteLater: mayWriteLater)
+        current?.capture.end()
         (current, lease) = (nil, nil)
     }
 }
@@ -81,6 +80,8 @@ private final class PointCapture {
         /// The log start offset before any position was captured.
         let start: Offset
         var end: (offset: Offset, epoch: LeaderEpoch)?
+        /// The log end offset in the topic's last stage.
+        var uploadEnd = Offset.zero
     }
 
     /// The longest delay of a commit, in ms. Consistency does not depend on it.
@@ -98,7 +99,6 @@ private final class PointCapture {
     /// The number of commits that each coordinator had decided when none was incomplete.
     private var commitCounts: [Int]?
     private var pending: [Pending] = []
-    private var pinned: [Leader] = []
 
     init(_ first: PointStep, _ context: TieringContext, _ uploads: NodeUploads) throws(StoreError) {
         (self.first, self.context, services) = (first, context, uploads.services)
@@ -177,8 +177,13 @@ private final class PointCapture {
 
     /// The log end, unlike the high watermark, includes the output acknowledged with `acks=1`.
     func noteEnds(inStage stage: Int64) {
-        for index in pending.indices where pending[index].topic.stage.rawValue == stage {
-            let cell = pending[index].leader.cell
+        for index in pending.indices {
+            let (cell, topic) = (pending[index].leader.cell, pending[index].topic)
+            guard topic.stages.contains(where: { $0.rawValue == stage }) else { continue }
+            guard topic.stage.rawValue == stage else {
+                pending[index].uploadEnd = cell.locked { $0.log.logEndOffset }
+                continue
+            }
             pending[index].end = cell.locked { replica in
                 let end = replica.log.logEndOffset
                 // A restore aborts the open transactions, so their records must not replace others.
@@ -186,6 +191,7 @@ private final class PointCapture {
                 let last = replica.log.epochHistory.last { $0.startOffset < end }
                 return (end, last?.epoch ?? LeaderEpoch.none)
             }
+            pending[index].uploadEnd = pending[index].end?.offset ?? .zero
         }
     }
 
@@ -214,12 +220,20 @@ private final class PointCapture {
                 finish(part, entry, &progress)
                 continue
             }
-            part.replica.upload(through: end, afterMs: Int64(remaining.count) * NodeUploads.paceMs)
-            if services.nowMs - startMs >= Self.stallMs { try checkProgress(of: part, end) }
+            let delayMs = Int64(remaining.count) * NodeUploads.paceMs
+            part.replica.upload(through: part.uploadEnd, afterMs: delayMs)
+            if services.nowMs - startMs >= Self.stallMs, let reason = obstacle(of: part) {
+                let name = part.leader.cell.topicPartition
+                throw StoreError(.unavailable, "\(name) cannot be uploaded: \(reason)")
+            }
             remaining.append(part)
-            progress.pendingBytes += part.replica.bytesToUpload(through: end)
+            progress.pendingBytes += part.replica.bytesToUpload(through: part.uploadEnd)
         }
         (pending, progress.pendingPartitions) = (remaining, Int64(remaining.count))
+        let slowest = pending.first { $0.replica.persistentFailure != nil } ?? pending.first
+        progress.waitingFor = slowest.map { part in
+            "\(part.leader.cell.topicPartition)" + (obstacle(of: part).map { " (\($0))" } ?? "")
+        }
         return progress
     }
 
@@ -233,6 +247,7 @@ private final class PointCapture {
         guard !part.topic.isPurged || start <= part.start else {
             throw StoreError(.unavailable, "\(cell.topicPartition) was purged before its upload")
         }
+        guard part.uploadEnd <= max(end, start, catalog?.endOffset ?? .zero) else { return nil }
         guard start < end else { return .init(offsets: end..<end, lastEpoch: epoch) }
         guard let catalog else { return nil }
         let entry = RecoveryPoint.Partition(
@@ -241,17 +256,15 @@ private final class PointCapture {
         return entry.isCovered(by: catalog) ? entry : nil
     }
 
-    private func checkProgress(of part: Pending, _ end: Offset) throws(StoreError) {
-        let cell = part.leader.cell
+    /// Returns the reason why a partition's upload does not advance, if it is known.
+    private func obstacle(of part: Pending) -> String? {
+        let (cell, end) = (part.leader.cell, part.uploadEnd)
         let isReplicated = cell.locked { replica in
             let last = replica.log.closedSegments(endingAbove: end - 1, limit: 1).first
             return replica.highWatermark >= last?.offsets.upperBound ?? end
         }
         let unreplicated = "its last records are not replicated; check its in-sync replicas"
-        guard let reason = isReplicated ? part.replica.persistentFailure : unreplicated else {
-            return
-        }
-        throw StoreError(.unavailable, "\(cell.topicPartition) cannot be uploaded: \(reason)")
+        return isReplicated ? part.replica.persistentFailure : unreplicated
     }
 
     private func finish(
@@ -260,10 +273,7 @@ private final class PointCapture {
         let cell = part.leader.cell
         let layout = BucketLayout(topicID: cell.topicID, partition: cell.topicPartition.partition)
         progress.ends[layout] = entry
-        if let version = entry.pinned {
-            services.pins.pin(version, of: layout)
-            pinned.append(part.leader)
-        }
+        if let version = entry.pinned { services.pins.pin(version, of: layout) }
         release(part)
     }
 
@@ -274,14 +284,10 @@ private final class PointCapture {
         part.replica.resumeSchedule()
     }
 
-    /// A later leader may have listed the points before this one was written.
-    func verifyPins() throws(StoreError) { for leader in pinned { try leader.check() } }
-
-    func end(mayWriteLater: Bool) {
+    func end() {
         delayCommits(until: .min)
         pending.forEach(release)
-        // No point is written before all of its partitions are stored.
-        services.pins.roundEnded(mayWriteLater: mayWriteLater && pending.isEmpty)
+        services.pins.roundEnded()
     }
 }
 

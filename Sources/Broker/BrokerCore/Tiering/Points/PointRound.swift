@@ -35,7 +35,6 @@ final class PointRound {
     private let takenMs: Int64
     private let scope: PointScope
     private let brokers: [Int32]
-    private var hasWriteFailed = false
     private var client: StoreClient { context.scheduler.client() }
 
     init(
@@ -55,7 +54,7 @@ final class PointRound {
         if let obstacle { return then(.failure(StoreError(.unavailable, obstacle))) }
         let done: StoreClient.Then<Stored> = { [self] result in
             // A broker that misses this step abandons the round when its lease ends.
-            for broker in brokers { send(step(.end, hasWriteFailed ? 1 : 0), broker) { _ in } }
+            for broker in brokers { send(step(.end), broker) { _ in } }
             then(result)
         }
         capture { [self] result in
@@ -101,7 +100,7 @@ final class PointRound {
 
     /// Captures the ends, and then the metadata.
     private func capture(then: @escaping StoreClient.Then<ClusterBackup>) {
-        let stages = Set(scope.topics.map(\.stage.rawValue)).sorted()
+        let stages = Set(scope.topics.flatMap(\.stages).map(\.rawValue)).sorted()
         let steps =
             [step(isRequested ? .prepareAll : .prepare, scope.digest), step(.hold)]
             + stages.map { step(.capture, $0) } + [step(.release)]
@@ -125,13 +124,17 @@ final class PointRound {
     /// Polls all brokers, which also renews the leases of those that have finished.
     private func awaitUploads(polls: Int, then: @escaping StoreClient.Then<Void>) {
         var (partitions, bytes) = (Int64(0), Int64(0))
+        var waiting: [String] = []
         broadcast(step(.upload)) { [self] reported in
+            if let partition = reported.waitingFor { waiting.append(partition) }
             partitions = partitions.saturatingSum(reported.pendingPartitions)
             bytes = bytes.saturatingSum(reported.pendingBytes)
             progress.ends.merge(reported.ends) { $1 }
         } then: { [self] result in
             result.continuing(then) {
                 (progress.pendingPartitions, progress.pendingBytes) = (partitions, bytes)
+                // The longest description is the most likely to have a reason.
+                progress.waitingFor = waiting.max { ($0.utf8.count, $0) < ($1.utf8.count, $1) }
                 onProgress()
                 guard partitions > 0 else { return then(result) }
                 guard context.scheduler.monotonicMs - startMs < Self.maxUploadMs else {
@@ -168,7 +171,10 @@ final class PointRound {
     ) {
         client.listCluster(ClusterObjects.Point.prefix) { [self] result in
             result.continuing(then) { objects in
+                // Pins without a point may be those of a write that is still in flight.
+                let newest = (objects.pointPins + objects.points).max()
                 if let previous, objects.points.last == previous.entry,
+                    newest?.pins == previous.entry.pins,
                     previous.point.topics == point.topics,
                     previous.point.metadata.hasSameContent(as: point.metadata)
                 {
@@ -176,7 +182,7 @@ final class PointRound {
                     let kept = isRequested ? Self.keptPoints : 1
                     return prune(objects, keeping: kept) { then($0.map { previous }) }
                 }
-                write(point, after: objects.points.last) { [self] result in
+                write(point, after: newest) { [self] result in
                     result.continuing(then) { entry in
                         prune(objects, keeping: Self.keptPoints - 1) {
                             then($0.map { (entry, point) })
@@ -200,21 +206,43 @@ final class PointRound {
                     let reason = "the store has a point with newer metadata than this broker's"
                     return then(.failure(StoreError(.unavailable, reason)))
                 }
-                client.put(point, as: entry) { [self] result in
-                    if case .failure = result { hasWriteFailed = true }
+                protect(point, as: entry) { [self] result in
                     result.continuing(then) {
-                        broadcast(step(.verify), then: { then($0.map { entry }) })
+                        client.put(point, as: entry) { then($0.map { entry }) }
                     }
                 }
             }
         }
     }
 
+    /// Stores the pins, and then checks that no leader can have missed them. After that, the point
+    /// is complete whenever its write takes effect.
+    private func protect(
+        _ point: RecoveryPoint, as entry: ClusterObjects.Point,
+        then: @escaping StoreClient.Then<Void>
+    ) {
+        guard let pins = point.pins else { return broadcast(step(.verify), then: then) }
+        var epochs: [BucketLayout: LeaderEpoch] = [:]
+        for topic in scope.topics.filter(\.isPinned).map(\.image) {
+            for (index, partition) in topic.partitions.enumerated() {
+                let layout = BucketLayout(topicID: topic.id, partition: Int32(index))
+                epochs[layout] = LeaderEpoch(partition.leaderEpoch)
+            }
+        }
+        inSequence(
+            [
+                { [self] in client.put(pins, as: entry.pins, then: $0) },
+                { [self] in broadcast(step(.verify), then: $0) },
+                { [self] in client.checkPins(of: point, epochs: epochs, then: $0) },
+            ], then: then)
+    }
+
     private func prune(
         _ objects: ClusterObjects, keeping count: Int, then: @escaping StoreClient.Then<Void>
     ) {
-        let kept = objects.points.suffix(count).filter { $0.owner == owner }
-        let keys = (objects.pointOrigins + objects.points).filter { !kept.contains($0) }.map(\.key)
+        let kept = objects.points.suffix(count).filter { $0.owner == owner }.map(\.pins)
+        let all = objects.pointOrigins + objects.points + objects.pointPins
+        let keys = all.filter { !kept.contains($0.pins) }.map(\.key)
         guard !keys.isEmpty else { return then(.success(())) }
         client.delete(keys) { [context] result in
             // The point is complete, and the next round repeats the deletion.

@@ -25,6 +25,15 @@ struct PointScope {
 
         /// Whether later catalogs may lack records that the point needs.
         var isPinned: Bool { isPurged || stage != .records }
+
+        /// The stages in which its log ends are noted. The point ends at the first. A topic that
+        /// may be a schema registry's is also uploaded through its end in the last stage.
+        var stages: [Stage] {
+            let mayHoldSchemas =
+                (stage == .positions || stage == .compacted)
+                && RestoredSchemas.mayBeIn(image.name, partitions: image.partitions.count)
+            return mayHoldSchemas ? [stage, .schemas] : [stage]
+        }
     }
 
     /// The names that Kafka Streams gives to the topics that it purges.

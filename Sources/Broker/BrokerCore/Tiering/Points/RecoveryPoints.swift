@@ -32,6 +32,8 @@ final class RecoveryPoints {
         var isOverdue = false
         /// When an early point is due, and when the last one started.
         var earlyMs: (next: Int64?, last: Int64) = (nil, .min)
+        /// `PointProgress.waitingFor` of the round in progress.
+        var waitingFor: String?
         var failures = 0
         var retryMs = Int64.min
         /// The backup requests by id, and when each was last repeated.
@@ -68,6 +70,9 @@ final class RecoveryPoints {
         (self.context, self.ownership) = (context, ownership)
         participant = PointParticipant(context, uploads: uploads)
     }
+
+    /// Describes a partition whose upload the round in progress is waiting for.
+    var waitingFor: String? { term?.waitingFor }
 
     /// Handles a new view, or a change of the store's ownership.
     func viewChanged() {
@@ -194,6 +199,7 @@ final class RecoveryPoints {
         round.onProgress = { [unowned self, unowned round] in
             term.report.status.pendingPartitions = round.progress.pendingPartitions
             term.report.status.pendingBytes = round.progress.pendingBytes
+            term.waitingFor = round.progress.waitingFor
             schedule()
         }
         round.run(after: term.newest) { [unowned self] result in
@@ -211,6 +217,7 @@ final class RecoveryPoints {
         defer { schedule() }
         dropExpiredRequests(term)
         (term.report.status.pendingPartitions, term.report.status.pendingBytes) = (0, 0)
+        term.waitingFor = nil
         guard case .failure(let error) = result else { return term.failures = 0 }
         term.failures += 1
         var delay = context.backoffMs(afterFailures: term.failures)

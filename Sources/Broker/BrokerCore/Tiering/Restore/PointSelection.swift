@@ -43,15 +43,18 @@ struct PointSelection {
     private let damage: [String: StoreVerification.Finding]
     private let limit: RestoreLimit
     private let keepsHoles: Bool
+    private let registries: Set<String>
 
-    /// - Parameter damage: The unusable objects, by key.
+    /// - Parameters:
+    ///   - damage: The unusable objects, by key.
+    ///   - registries: The topics of schema registries.
     init(
         _ point: StoreSurvey.Point?, of topics: [ClusterBackup.Topic], in survey: StoreSurvey,
         damage: [String: StoreVerification.Finding] = [:], limit: RestoreLimit,
-        keepsHoles: Bool = false
+        keepsHoles: Bool = false, registries: Set<String>
     ) {
         (self.point, self.survey, self.damage) = (point, survey, damage)
-        (self.limit, self.keepsHoles) = (limit, keepsHoles)
+        (self.limit, self.keepsHoles, self.registries) = (limit, keepsHoles, registries)
         let reason =
             survey.points.isEmpty
             ? "the store has no recovery point" : "the recovery point is not used"
@@ -116,7 +119,7 @@ struct PointSelection {
         let (layout, topic) = (newest.catalog.layout, newest.catalog.topic)
         let end = part.offsets.upperBound
         // Later schemas do no harm, and their IDs must not be issued again.
-        if topic == RestoredSchemas.topic, newest.offsets.upperBound >= end { return newest }
+        if registries.contains(topic), newest.offsets.upperBound >= end { return newest }
         if let finding = survey.shortfall(of: part, layout, topic: topic) {
             if point?.isPlan == false { findings.append(finding) }
             reachesPoint = false

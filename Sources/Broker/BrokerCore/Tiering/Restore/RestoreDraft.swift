@@ -39,9 +39,11 @@ package struct RestoreDraft {
         let found = try store.run {
             StoreVerification($0, topics: Set(plan.topics.map(\.id))).damage(in: survey, then: $1)
         }
-        let selection = select(until: limit, incomplete: incomplete, damage: found)
+        let registries = try RestoredSchemas.topics(
+            among: plan.topics, in: survey, unusable: Set(found.map(\.key)), store)
+        let selection = select(until: limit, incomplete: incomplete, damage: found, registries)
         let contents = try RestoredContents(selection.logs, of: plan.topics, store)
-        try contents.reserveSchemaIDs(generation: entry.owner.generation)
+        try contents.reserveSchemaIDs(in: registries, generation: entry.owner.generation)
         try contents.limitLaterRecords()
         try contents.reconcileShareGroups(nowMs: entry.writtenMs)
         plan.choices = ["\(RestoreLimit.option) \(limit.rawValue)"]
@@ -50,10 +52,10 @@ package struct RestoreDraft {
         }
         plan.recoveryPointMs = selection.point?.takenMs
         var seen: Set<UTF8Key> = []
-        let warnings = try selection.warnings.isEmpty ? [] : selection.warnings + contents.doubts()
+        let warnings =
+            try selection.warnings.isEmpty ? [] : selection.warnings + contents.doubts(registries)
         plan.warnings = warnings.filter { seen.insert(UTF8Key($0)).inserted }
         plan.omitted += selection.holes + [contents.connectorNote].compactMap { $0 }
-        plan.omitted += contents.registryNotes
         if selection.point == nil || contents.logs.contains(where: { $0.pointEnd != nil }) {
             plan.omitted.append(
                 "the positions of groups that first read a partition after the positions were "
@@ -72,7 +74,7 @@ package struct RestoreDraft {
     /// An older point that is complete is better than the newest one with parts missing.
     private mutating func select(
         until limit: RestoreLimit, incomplete: IncompleteSegments?,
-        damage found: [StoreVerification.Finding]
+        damage found: [StoreVerification.Finding], _ registries: Set<String>
     ) -> PointSelection {
         let damage = Dictionary(found.map { ($0.key, $0) }) { $1 }
         let points: [StoreSurvey.Point?] =
@@ -80,7 +82,7 @@ package struct RestoreDraft {
         let selections = points.map {
             PointSelection(
                 $0, of: plan.topics, in: survey, damage: damage, limit: limit,
-                keepsHoles: incomplete == .keep)
+                keepsHoles: incomplete == .keep, registries: registries)
         }
         if incomplete == nil {
             let newer = survey.damagedPoints.filter { $0.key > survey.points.first?.key ?? "" }

@@ -11,8 +11,8 @@ final class RestoredContents {
     private(set) var logs: [RestoredLog]
     private let topics: [ClusterBackup.Topic]
     private let store: any SynchronousStore
-    /// `nil` if the cluster has no schema registry.
-    private var schemas: RestoredSchemas?
+    /// One entry for each schema registry.
+    private var schemas: [RestoredSchemas] = []
     private var groups = RestoredGroups()
     /// The connectors that have source offsets.
     private var connectors: Set<UTF8Key> = []
@@ -48,16 +48,19 @@ final class RestoredContents {
 
     // MARK: Changes
 
-    /// Reads the schemas, and reserves the IDs that the lost registry may have issued.
-    func reserveSchemaIDs(generation: Int32) throws {
-        guard let index = indices(of: RestoredSchemas.topic).first else { return }
-        var found = RestoredSchemas(generation: generation)
-        let visit = { (header: RecordBatchHeader, bytes: [UInt8]) in
-            for record in try RestoredLog.records(header, bytes) { found.replay(record) }
-            return true
+    /// Reads the registries' topics, and reserves the IDs that the lost registries may have issued.
+    func reserveSchemaIDs(in registries: Set<String>, generation: Int32) throws {
+        for index in registries.sorted().compactMap({ indices(of: $0).first }) {
+            var found = RestoredSchemas(generation: generation)
+            let visit = { (header: RecordBatchHeader, bytes: [UInt8]) in
+                for record in try RestoredLog.records(header, bytes) { found.replay(record) }
+                return true
+            }
+            let log = logs[index]
+            try store.run { log.read(log.offsets, from: $0, visit: visit, then: $1) }
+            schemas.append(found)
+            logs[index].appended = found.reservations
         }
-        try store.run { logs[index].read(logs[index].offsets, from: $0, visit: visit, then: $1) }
-        (schemas, logs[index].appended) = (found, found.reservations)
     }
 
     /// Ends each log before its first batch after the recovery point that commits a transaction or
@@ -85,7 +88,7 @@ final class RestoredContents {
         }
         client.producerSnapshot(of: segment) { [self] result in
             result.continuing(then) { snapshot in
-                guard schemas != nil || snapshot?.transactionalProducers.isEmpty != true else {
+                guard !schemas.isEmpty || snapshot?.transactionalProducers.isEmpty != true else {
                     return then(.success(()))
                 }
                 logs[index].read(range, from: client, visit: visit, then: then)
@@ -99,9 +102,10 @@ final class RestoredContents {
             let records = try BatchReader.records(unsafe bytes.span.bytes, limit: bytes.count)
             return try records.contains { try TransactionMarker($0)?.isCommit == true }
         }
-        guard let schemas else { return false }
-        return try RestoredLog.records(header, bytes).contains {
-            schemas.lacksSchema(of: $0.key) || schemas.lacksSchema(of: $0.value)
+        guard !schemas.isEmpty else { return false }
+        // A record does not name its registry, so it must be safe with each of them.
+        return try RestoredLog.records(header, bytes).contains { record in
+            schemas.contains { $0.lacksSchema(of: record.key) || $0.lacksSchema(of: record.value) }
         }
     }
 
@@ -159,21 +163,8 @@ final class RestoredContents {
             + "secrets in clear text; create the connectors again under the same names"
     }
 
-    /// Describes the topics that another schema registry may use instead of `_schemas`.
-    var registryNotes: [String] {
-        let candidates = topics.filter {
-            $0.partitions.count == 1 && $0.configs["cleanup.policy"] == "compact"
-                && $0.name != RestoredSchemas.topic && $0.name.lowercased().contains("schemas")
-        }
-        return candidates.map {
-            "the newest schemas in topic \($0.name), if a schema registry uses it: only "
-                + "\(RestoredSchemas.topic) is protected, so restored records may lack their "
-                + "schemas, and the registry may issue their IDs again"
-        }
-    }
-
     /// Returns the positions, transactions and schemas that are in doubt without a recovery point.
-    func doubts() throws -> [String] {
+    func doubts(_ registries: Set<String>) throws -> [String] {
         let filled = logs.filter { !$0.offsets.isEmpty }
         let changelogs = Set(filled.map(\.catalog.topic)).filter { $0.hasSuffix("-changelog") }
         var owners = groups.names + connectors.sorted().map { "connector \($0.string)" }
@@ -195,7 +186,7 @@ final class RestoredContents {
             "the last transactions of producer \(id) may be restored only in part; it wrote to "
                 + names.sorted().joined(separator: ", ")
         }
-        if !indices(of: RestoredSchemas.topic).isEmpty {
+        if logs.contains(where: { registries.contains($0.catalog.topic) }) {
             doubts.append("the newest records may use schemas that were not uploaded")
         }
         return doubts
@@ -206,7 +197,10 @@ extension SynchronousStore {
     /// Returns the warnings that a restore of a store without a recovery point would print.
     package func warnings(withoutPoint survey: StoreSurvey) throws -> [String] {
         let topics = survey.backup?.topics.filter { survey.topics[$0.id]?.isLive != false } ?? []
-        let selection = PointSelection(nil, of: topics, in: survey, limit: .uploaded)
-        return try selection.warnings + RestoredContents(selection.logs, of: topics, self).doubts()
+        let registries = try RestoredSchemas.topics(among: topics, in: survey, self)
+        let selection = PointSelection(
+            nil, of: topics, in: survey, limit: .uploaded, registries: registries)
+        let contents = try RestoredContents(selection.logs, of: topics, self)
+        return try selection.warnings + contents.doubts(registries)
     }
 }

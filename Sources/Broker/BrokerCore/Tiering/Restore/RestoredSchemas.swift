@@ -1,13 +1,13 @@
+import ClusterController
 import KafkaRecords
 import KafkaText
 import RemoteLog
 
-/// The schema IDs in a restored `_schemas` topic.
+/// The schema IDs in the restored topic of a schema registry.
 ///
 /// The lost registry may have issued further IDs, which clients have cached. The restore reserves
 /// them with a soft-deleted schema, above whose ID any registry continues.
 struct RestoredSchemas {
-    static let topic = "_schemas"
     /// The subject of the reservations.
     static let subject = "_martlet-reserved-ids"
     /// The number of IDs that are reserved for each generation. An earlier restore's reservation
@@ -58,6 +58,44 @@ struct RestoredSchemas {
             ]
             return .init(key: key.bytes, value: value.bytes)
         }
+    }
+}
+
+extension RestoredSchemas {
+    /// Returns whether a compacted topic may be that of a schema registry, which can have any name.
+    static func mayBeIn(_ topic: String, partitions: Int) -> Bool {
+        partitions == 1 && !TopicName.isInternal(topic) && !topic.hasSuffix("-changelog")
+    }
+
+    /// Returns `_schemas`, and the other topics whose first record has a registry's key.
+    ///
+    /// - Parameter unusable: The keys of the objects that cannot be read.
+    static func topics(
+        among topics: [ClusterBackup.Topic], in survey: StoreSurvey, unusable: Set<String> = [],
+        _ store: some SynchronousStore
+    ) throws -> Set<String> {
+        let candidates = topics.filter {
+            $0.isUploaded && $0.name != TopicName.schemas
+                && mayBeIn($0.name, partitions: $0.partitions.count)
+        }
+        let catalogs = candidates.compactMap { survey.topics[$0.id]?.partitions[0]?.catalog }
+        var found: Set<String> = [TopicName.schemas]
+        try store.forEach(catalogs.filter(\.isBackup)) { catalog, client, done in
+            let usable = catalog.segments.split { $0.objectKeys.contains(where: unusable.contains) }
+            guard let start = usable.first?.first?.used.lowerBound,
+                let end = usable.first?.last?.used.upperBound
+            else { return done(.success(())) }
+            let visit = { (header: RecordBatchHeader, bytes: [UInt8]) -> Bool in
+                guard let first = try RestoredLog.records(header, bytes).first else { return true }
+                let key = first.key.flatMap(JSONValue.init(ifValid:))
+                if key?["keytype"]?.string != nil, key?["magic"]?.integer != nil {
+                    found.insert(catalog.topic)
+                }
+                return false
+            }
+            RestoredLog(catalog).read(start..<end, from: client, visit: visit, then: done)
+        }
+        return found
     }
 }
 

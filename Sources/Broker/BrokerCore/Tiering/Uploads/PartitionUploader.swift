@@ -73,7 +73,6 @@ final class PartitionUploader {
         sweeps = SweepSchedule(
             firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
         gauges = UploadGauges(deletionLag)
-        services.pins.leaderStarted()
         uploads = UploadPlanner(cell, survey, services) { [weak self] hasFailed in
             if hasFailed { self?.sweeps.restart(now: services.nowMs) }
             wake()
@@ -321,6 +320,7 @@ final class PartitionUploader {
         let regression = known.regressionCheck()
         writer?.open(known: known.found?.catalog) { [self] result in
             result.continuing(then) { stored in
+                services.pins.partitionClaimed()
                 if let error = regression(stored) { return then(.failure(error)) }
                 hasCatalog = stored != nil
                 if hasCatalog { startWriter(from: stored, then: then) } else { startFirst(then) }
