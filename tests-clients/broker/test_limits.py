@@ -1,5 +1,6 @@
 """Limits of connections and of memory: at each of them, and one past it."""
 
+import socket
 import struct
 import threading
 import time
@@ -48,6 +49,25 @@ def test_an_address_has_its_number_of_connections(new_server):
     held.pop().close()
     held += take(server, 1)
     assert not answers(wire.connect(server.port))
+    server.stop()
+
+
+@pytest.mark.parametrize("address", ["::1", "0:0:0:0:0:0:0:1"])
+def test_an_override_applies_to_an_ipv6_address_in_either_notation(new_server, address):
+    port = free_port()
+    try:
+        socket.create_server(("::1", port), family=socket.AF_INET6).close()
+    except OSError as error:
+        pytest.skip(f"no IPv6 loopback address: {error}")
+    server = new_server(
+        max_connections_per_ip_overrides=f"{address}:2", listener_security_protocol_map="PLAINTEXT:PLAINTEXT,SIX:PLAINTEXT")
+    server.overrides["listeners"] += f",SIX://[::1]:{port}"
+    server.start()
+    held = []
+    for is_admitted in (True, True, False):
+        held.append(socket.create_connection(("::1", port), timeout=30))
+        assert answers(held[-1]) == is_admitted
+    take(server, 3)
     server.stop()
 
 

@@ -14,6 +14,7 @@ import readers
 import wire
 from martlet_server import wait_for
 from numbered_load import Load, check
+from share_queues import martlet
 
 
 @pytest.fixture
@@ -289,3 +290,17 @@ def test_nodes_die_again_and_again(cluster):
         failures.progress()
         restart(cluster, victim)
     failures.check()
+
+
+def test_a_broker_needs_unstable_features_to_join_a_cluster_that_uses_them(new_cluster):
+    cluster = new_cluster(1)
+    unstable = {"unstable.feature.versions.enable": "true"}
+    cluster.node(1).write_config(unstable)
+    cluster.start(120)
+    martlet(cluster, "features", "upgrade", "--release-version", "4.4-IV1")
+    broker = cluster.add(seconds=120, **unstable)
+    broker.stop(60)
+    broker.write_config()
+    broker.wipe()
+    broker.spawn()
+    wait_for(lambda: "set unstable.feature.versions.enable=true" in broker.tail(1000), "the remedy", 120)

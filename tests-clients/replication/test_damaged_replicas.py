@@ -1,17 +1,19 @@
 """Damage to one broker's files is repaired, and never reaches the intact replicas."""
 
+import contextlib
 import os
 import re
 import struct
 import subprocess
 
 import pytest
-from confluent_kafka import Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 import wire
 from file_damage import flip_record, log_bytes, overwrite
 from martlet_server import BINARY, wait_for
+from share_queues import martlet
 
 CORRUPT_MESSAGE = 2
 BATCH_BYTES = len(wire.record_batch([b"value"]))
@@ -102,6 +104,39 @@ def test_a_damaged_leader_is_repaired_and_no_replica_copies_its_loss(new_cluster
         assert batches(intact, topic) == 12
         assert log_bytes(empty, topic) == log_bytes(intact, topic)
         wait_for(lambda name=topic: log_bytes(leader, name) == log_bytes(intact, name), topic, 120)
+
+
+def test_a_consumer_that_checks_no_crc_receives_the_intact_record(new_cluster):
+    cluster = new_cluster(martlet_scrub_interval_ms=0)
+    cluster.start(120)
+    fill(cluster, ["t"])
+    leader = cluster.node(1)
+    intact = log_bytes(leader, "t")
+    leader.stop(60)
+    flip_record(segments(leader, "t")[1], 1)
+    leader.start(120)
+    wait_for(lambda: in_sync(cluster, "t") == [1, 2, 3], "all replicas", 120)
+    election = ["leader-election", "--election-type", "preferred", "--topic", "t", "--partition", 0]
+    wait_for(lambda: martlet(cluster, *election, check=False).returncode == 0, "the election", 120)
+    wait_for(lambda: fetch_error(leader, "t", 0) == 0, "the damaged leader", 120)
+    assert log_bytes(leader, "t") != intact
+
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g", "check.crcs": False, "log_level": 0})
+    consumer.assign([TopicPartition("t", 0, 0)])
+    seen = []
+
+    def has_all():
+        message = consumer.poll(0.1)
+        if message and message.error():
+            print(message.error())  # CORRUPT_MESSAGE, until the leader has withdrawn.
+        elif message:
+            seen.append((message.offset(), message.value()))
+        return len(seen) == 12
+
+    with contextlib.closing(consumer):
+        wait_for(has_all, "12 records", 120)
+    assert seen == [(offset, b"value") for offset in range(12)]
+    wait_for(lambda: log_bytes(leader, "t") == intact, "the repair", 120)
 
 
 def test_followers_set_aside_the_records_that_their_leader_has_lost(new_cluster):
