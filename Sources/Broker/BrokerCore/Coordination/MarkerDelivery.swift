@@ -80,9 +80,18 @@ private struct MarkerSender {
                 WriteTxnMarkersRequest(markers: items.map(\.wire)),
                 timeoutMs: loop.view.transactionSettings.markerTimeoutMs
             ) { outcome, now in
-                finish(
-                    items, of: broker, try? outcome.decoded(WriteTxnMarkersResponse.self).get(),
-                    now)
+                switch outcome.decoded(WriteTxnMarkersResponse.self) {
+                case .success(let response):
+                    loop.markerOutbox.failures.responded(broker)
+                    finish(items, of: broker, response, now)
+                case .failure(let failure):
+                    if loop.markerOutbox.failures.failed(broker, now: now) {
+                        let reason = failure.description
+                        loop.emit(
+                            .report(.coordinator(.markersFailed(broker: broker, reason: reason))))
+                    }
+                    finish(items, of: broker, nil, now)
+                }
                 sendMarkers(to: broker, now)
             }
         }

@@ -13,6 +13,8 @@ struct MarkerOutbox {
     }
     private var queues: [Int32: [Item]] = [:]
     private var inFlight: [Int32: Int] = [:]
+    /// Limits the reports of failed requests.
+    var failures = PeerFailureCounts()
 
     /// The maximum number of in-flight marker requests from one loop to one broker.
     static let maxInFlight = 5

@@ -12,8 +12,7 @@ import KafkaWire
 struct SharePersister {
     private var queues: [Int32: [ShareStateCall]] = [:]
     private var inFlight: [Int32: Int] = [:]
-    /// The consecutive failed requests to each broker.
-    private var failures: [Int32: (count: Int, reports: FailureThrottle)] = [:]
+    fileprivate var failures = PeerFailureCounts()
     /// The operations that wait for the request that creates `__share_group_state`.
     fileprivate var awaitingTopic: [ShareStateCall] = []
     /// The writes that this loop has run on local coordinators, and their total latency in ns.
@@ -61,16 +60,6 @@ struct SharePersister {
     }
 
     fileprivate mutating func finished(for broker: Int32) { inFlight[broker, default: 1] -= 1 }
-
-    fileprivate mutating func responded(_ broker: Int32) { failures[broker] = nil }
-
-    /// Counts a request without a valid response. Returns whether to report it to the operator.
-    fileprivate mutating func failed(_ broker: Int32, now: ClockReading) -> Bool {
-        var (count, reports) = failures[broker] ?? (0, FailureThrottle())
-        count += 1
-        defer { failures[broker] = (count, reports) }
-        return reports.shouldReport(failures: count, now: now)
-    }
 }
 
 /// An operation with its retries.
@@ -261,10 +250,10 @@ extension BrokerLoop {
         ) { [unowned self] outcome, now in
             switch outcome.decoded(Request.Response.self) {
             case .success(let response):
-                sharePersister.responded(broker)
+                sharePersister.failures.responded(broker)
                 finish(calls, response.outcomes, of: broker, now)
             case .failure(let failure):
-                if sharePersister.failed(broker, now: now) {
+                if sharePersister.failures.failed(broker, now: now) {
                     let reason = failure.description
                     emit(.report(.coordinator(.shareStateFailed(broker: broker, reason: reason))))
                 }

@@ -75,6 +75,7 @@ extension BrokerLoop {
         do throws(WireError) {
             envelope = try EnvelopeRequest(forwarding: request, context)
         } catch {
+            reportForwarding(context, "the request cannot be encoded: \(error)")
             return respond(errorResponse(.unknownServerError), to: context)
         }
         let ticket = suspend(context)
@@ -83,6 +84,11 @@ extension BrokerLoop {
             envelope, context, ticket, deadline: context.now.deadline(afterMs: timeoutMs),
             here: here, errorResponse: errorResponse
         ).resume(on: self, now: context.now)
+    }
+
+    /// Logs the cause of an UNKNOWN_SERVER_ERROR, which the response does not carry.
+    fileprivate func reportForwarding(_ context: RequestContext, _ reason: String) {
+        emit(.report(.controller(.requestFailed(api: context.apiKey.name, reason: reason))))
     }
 }
 
@@ -179,21 +185,25 @@ private final class Forwarding: Resumable {
         case .failure(.refused), .failure(.unreachable), .failure(.closed): later(on: loop, now)
         case .failure(.timedOut):
             loop.completed(ticket, message: errorResponse(.requestTimedOut), now: now)
-        case .failure(.unsupportedVersion), .failure(.malformed):
-            loop.completed(ticket, message: errorResponse(.unknownServerError), now: now)
+        case .failure(let failure): fail(failure.description, on: loop, now)
         case .success(let response) where response.errorCode == KafkaError.notController.rawValue:
             sometimes(.forwardedToFormer)
             later(on: loop, now)
+        case .success(let response) where response.errorCode != KafkaError.none.rawValue:
+            let error = KafkaError(code: response.errorCode)
+            fail("its envelope was rejected with \(error.name)", on: loop, now)
         case .success(let response):
-            guard response.errorCode == KafkaError.none.rawValue, let bytes = response.responseData,
-                bytes.hasCorrelationID(context.correlationID)
-            else {
-                return loop.completed(ticket, message: errorResponse(.unknownServerError), now: now)
-            }
+            guard let bytes = response.responseData, bytes.hasCorrelationID(context.correlationID)
+            else { return fail("the envelope holds no matching response", on: loop, now) }
             loop.delayed.remove(ticket)
             loop.muteIfThrottled(by: bytes, context)
             loop.finish(context, with: OutgoingResponse(encoded: bytes))
         }
+    }
+
+    private func fail(_ reason: String, on loop: BrokerLoop, _ now: ClockReading) {
+        loop.reportForwarding(context, reason)
+        loop.completed(ticket, message: errorResponse(.unknownServerError), now: now)
     }
 }
 

@@ -25,3 +25,19 @@ struct FailureThrottle {
         return lastReport != nil
     }
 }
+
+/// The consecutive failed requests to each broker.
+struct PeerFailureCounts {
+    private var failures: [Int32: (count: Int, reports: FailureThrottle)] = [:]
+
+    /// Resets the count after a valid response.
+    mutating func responded(_ broker: Int32) { failures[broker] = nil }
+
+    /// Counts a request without a valid response. Returns whether to report it to the operator.
+    mutating func failed(_ broker: Int32, now: ClockReading) -> Bool {
+        var (count, reports) = failures[broker] ?? (0, FailureThrottle())
+        count += 1
+        defer { failures[broker] = (count, reports) }
+        return reports.shouldReport(failures: count, now: now)
+    }
+}

@@ -6,6 +6,7 @@ public enum CoordinatorEvent: Sendable {
     case recordsSkipped(TopicPartition, count: Int, first: String)
     case deadLettersFailed(TopicPartition, group: String, reason: String)
     case shareStateFailed(broker: Int32, reason: String)
+    case markersFailed(broker: Int32, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -26,6 +27,11 @@ public enum CoordinatorEvent: Sendable {
                 "share group \(group) keeps its dead letters from \(partition) and retries, "
                     + "because \(reason)",
                 [("partition", "\(partition)"), ("group", group), ("reason", reason)])
+        case .markersFailed(let broker, let reason):
+            EventMessage(
+                "transaction-markers-failed", .coordinators, .warn,
+                "transaction markers cannot be sent to broker \(broker) and will be retried: "
+                    + reason, [("broker", "\(broker)"), ("reason", reason)])
         case .shareStateFailed(let broker, let reason):
             EventMessage(
                 "share-state-requests-failed", .coordinators, .warn,
