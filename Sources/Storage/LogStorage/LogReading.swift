@@ -54,7 +54,7 @@ extension PartitionLog {
     /// The first batch may start below `offset`. With `atLeastOneBatch`, it is returned regardless
     /// of its size. With `cachedOnly`, the call never waits for the disk: uncached data is returned
     /// in `cold`, for the caller to prefetch without the lock. With `verifying`, batches that may
-    /// have come from the disk must pass `StoredReadCheck`.
+    /// have been read from the disk must pass `StoredReadCheck`.
     /// - Throws: `offsetOutOfRange` below the local start offset or above the log end offset;
     ///   `corrupt` if the records at `offset` are damaged or missing. A read stops before damage.
     public func read(
