@@ -100,7 +100,9 @@ import MartletClient
         if fields[2] != "-" {
             for header in fields[2].split(separator: ",") {
                 let parts = header.split(separator: "=", omittingEmptySubsequences: false)
-                guard parts.count == 2 else { throw Complaint(text: "'\(header)' is no header") }
+                guard parts.count == 2 else {
+                    throw Complaint(text: "'\(header)' is not a valid header")
+                }
                 record.headers.append(
                     RecordHeader(key: String(parts[0]), value: try bytes(parts[1])))
             }

@@ -107,7 +107,7 @@ private struct OffsetLookup: Sendable {
     /// The results of the timestamp lookups that covered both tiers, by partition.
     var searched: [Int32: Downloads.Found] = [:]
 
-    /// The replica id with which a tool asks any replica for its offsets.
+    /// The replica id with which a tool queries any replica for its offsets.
     private static let debuggingID: Int32 = -2
     /// Whether the requester is a follower or such a tool, which reads up to the log end offset.
     var isReplica: Bool { replicaID >= 0 || replicaID == Self.debuggingID }

@@ -19,7 +19,7 @@ final class RepairJob {
     private let reports: DamageReports
     private let work: RepairWork
     private var input: RepairWork.Input?
-    /// The source of the last records. It is tried first, so that they come from one history.
+    /// The source of the last records. It is tried first, so that they belong to one history.
     private var source: RepairSource?
     /// The sources that have failed to supply the needed offset, or the whole compacted part.
     private var failures: [(source: RepairSource, failure: RepairSource.Failure)] = []

@@ -57,7 +57,7 @@ struct ShiftCheck {
 
     /// Checks the only batch among the offsets from `start` up to `end`.
     ///
-    /// An entry that does not fit there is no evidence: Apache Kafka may pair the position of an
+    /// An entry that does not fit there is not evidence: Apache Kafka may pair the position of an
     /// append's first batch with the offset of its last.
     mutating func shift(of batch: BatchExtent, from start: Offset, upTo end: Offset)
         throws(FileError) -> Shift?

@@ -79,7 +79,7 @@ package final class SegmentScrub {
 
     /// Verifies the batches of about one read, at least one. Returns whether more remain.
     ///
-    /// - Throws: an error that is no evidence of damage, such as a lack of file descriptors.
+    /// - Throws: an error that is not evidence of damage, such as a lack of file descriptors.
     package func step() throws(FileError) -> Bool {
         let limit = min(size, position + UncachedReader.chunkBytes)
         do throws(FileError) {

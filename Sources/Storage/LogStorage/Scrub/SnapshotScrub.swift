@@ -19,7 +19,7 @@ package final class SnapshotScrub {
 
     /// Verifies the batches of about one read. Returns whether more remain.
     ///
-    /// - Throws: an error that is no evidence of damage.
+    /// - Throws: an error that is not evidence of damage.
     package func step() throws(FileError) -> Bool {
         do throws(FileError) {
             let size = try reader.size()

@@ -20,7 +20,7 @@ package struct StateFile: Equatable {
 
     /// Reads the file from the disk, and describes its damage, if any. Needs no lock.
     ///
-    /// - Throws: an error that is no evidence of damage.
+    /// - Throws: an error that is not evidence of damage.
     package func damage(in fileSystem: any FileSystem) throws(FileError) -> String? {
         let reader = UncachedReader(path, in: fileSystem)
         do throws(FileError) {

@@ -81,7 +81,7 @@ final class BrokerIsolation {
         }
     }
 
-    /// A failure is no evidence, so `then` is not called and the next broker is queried.
+    /// A failure is not evidence, so `then` is not called and the next broker is queried.
     private func query<Request: KafkaRequest>(
         _ witness: BrokerRegistration, _ request: Request,
         then: @escaping (Request.Response) -> Void
