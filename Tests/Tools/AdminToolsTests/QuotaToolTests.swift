@@ -157,6 +157,10 @@ import ToolTestSupport
                 "Only connection quota configs can be added for 'ips' using --bootstrap-server."
             ),
             (
+                ["--ip", "localhost", "--add-config", "connection_creation_rate=1"],
+                "localhost is not a valid IP address. Brokers do not resolve host names"
+            ),
+            (
                 ["--ip", "no such host", "--add-config", "connection_creation_rate=1"],
                 "The entity name for ips must be a valid IP or resolvable host"
             ),

@@ -1,3 +1,4 @@
+import KafkaSecurity
 import MartletClient
 import ToolSupport
 
@@ -85,6 +86,12 @@ struct ConfigEntity: Equatable {
         if name.isEmpty, !hasDefault {
             throw .usage("Entity type \(type) has no default entity. Use --entity-name.")
         }
+    }
+
+    /// Whether the entity is of type `ips`, but its name is not an address.
+    var isHostName: Bool {
+        guard type == "ips", let name, !name.isEmpty else { return false }
+        return NetworkAddress(name) == nil
     }
 
     /// Whether `--entity-default` is valid for this entity type.

@@ -131,6 +131,14 @@ struct QuotaConfigs {
     /// Throws unless the changes are valid for these entities and can be applied in one request.
     func check(_ changes: [(name: String, value: String?)]) throws(Failure) {
         if entities[0].type == "ips" {
+            // A quota that was stored for a host name can still be deleted.
+            if let name = entities[0].name, entities[0].isHostName,
+                changes.contains(where: { $0.value != nil })
+            {
+                throw .usage(
+                    "\(name) is not a valid IP address. Brokers do not resolve host names, so set "
+                        + "a quota for each address of the host.")
+            }
             return try reject(changes.map(\.name), "connection quota configs", "added", ", ") {
                 Self.ipQuotaKeys.contains($0)
             }
