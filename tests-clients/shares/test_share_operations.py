@@ -1,6 +1,7 @@
 """The console, `doctor` and `share-groups` explain and unblock a stuck queue, and the guide's quick start works."""
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -154,6 +155,23 @@ def test_commands_skip_retry_and_redrive(node):
     assert lags(node, "mail") == ["0"]
 
 
+def test_redrive_stops_at_a_dead_letter_until_its_record_is_found_or_omitted(node):
+    failed_queue(node, "post", ["ACCEPT"])
+    create_topic(node, "post-b")
+    node.produce("post-b", {"key": "b", "value": "ACCEPT"})
+    for topic, offset in [("post", 0), ("post-b", 0), ("post", 9), ("post-b", 1)]:
+        origin = {"group": "post", "topic": topic, "partition": "0", "offset": str(offset)}
+        node.produce("dlq.post", {"value": None, "headers": {f"__dlq.errors.{k}": v for k, v in origin.items()}})
+
+    def redrive(*options):
+        done = operate(node, "post", "--redrive", "--execute", *options, check=False)
+        return done.returncode, done.stdout.split()[1], re.findall(r"at offset (\d+) of dlq.post-0", done.stderr)
+
+    assert [redrive(), redrive()] == [(1, "1", ["1"]), (1, "0", ["1"])]
+    operate(node, "post", *"--reset-offsets --topic post-b --to-earliest --execute".split())
+    assert [redrive(), redrive("--omit-missing"), redrive()] == [(1, "1", ["2"]), (1, "1", []), (0, "0", [])]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("copies", [0, 1])
 def test_redrive_of_many_letters_reports_those_without_an_original(node, copies):
@@ -167,9 +185,10 @@ def test_redrive_of_many_letters_reports_those_without_an_original(node, copies)
     admin = AdminClient({"bootstrap.servers": node.bootstrap})
     for deletion in admin.delete_records([TopicPartition(name, 0, 1)]).values():
         deletion.result(60)
-    done = operate(node, name, "--redrive", "--execute", "--json", check=False)
+    done = operate(node, name, "--redrive", "--execute", "--json", "--omit-missing", check=False)
     assert done.returncode == 1 and "Nothing is produced" in done.stderr
-    assert json.loads(done.stdout) == {"redriven": 2499 + copies, "withoutHeaders": copies, "omitted": 2 - copies}
+    assert json.loads(done.stdout) == {
+        "redriven": 2499 + copies, "withoutHeaders": copies, "omitted": 2 - copies, "blockedPartitions": 0}
     keys = [record.key().decode() for record in work(node, name, 2499 + copies)]
     assert keys == [f"k{offset}" for offset in range(1 - copies, 2500)]
 

@@ -147,6 +147,7 @@ def test_does_not_delete_a_consumer_group(node):
     ("share-groups --group g --skip-record t:0", "expects topic:partition:offset"),
     ("share-groups --group g --skip-record t:0:0 --dry-run", "can't be used with"),
     ("share-groups --group g --redrive", "--execute, --dry-run"),
+    ("share-groups --group g --skip-record t:0:0 --omit-missing", "--omit-missing"),
     ("share-groups --list --state Assigning", "Invalid state list"),
     ("console-share-consumer --topic t --release --reject", "can't be used with"),
     ("console-share-consumer --topic t --command-property auto.offset.reset=earliest", "share.auto.offset.reset"),

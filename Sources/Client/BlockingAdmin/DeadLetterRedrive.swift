@@ -4,6 +4,7 @@ import MartletClient
 ///
 /// The position in the dead-letter topic is stored after each step, as the start offset of the
 /// share group `martlet.redrive.GROUP`. An interrupted run therefore repeats at most one step.
+/// The position passes a dead letter from which no record can be produced only on request.
 package struct DeadLetterRedrive {
     /// The result of a run.
     package struct Outcome: Sendable {
@@ -11,21 +12,26 @@ package struct DeadLetterRedrive {
         package var redriven = 0
         /// The part of `redriven` that has only the key and value of its dead letter.
         package var withoutHeaders = 0
-        /// The number of dead letters from which no record can be produced.
+        /// The number of dead letters that were passed although no record could be produced.
         package var omitted = 0
-        /// Whether the run reached the end that the dead-letter topic had at its start.
+        /// The dead letters without a record at which their partitions have stopped.
+        package var blocked: [(partition: TopicPartition, offset: Int64)] = []
+        /// Whether the run finished before its deadline.
         package var isComplete = true
 
         /// Describes the dead letters that are not redriven in full.
         package var warnings: [String] {
-            [
+            let cause =
+                "the original is deleted and was not copied, or is not in a partition of the group"
+            let counts = [
                 (withoutHeaders, "The original is deleted, so its headers are lost"),
-                (
-                    omitted,
-                    "Nothing is produced, because the original is deleted and was not copied, or "
-                        + "is not in a partition of the group"
-                ),
+                (omitted, "Nothing is produced, because \(cause)"),
             ].filter { $0.0 > 0 }.map { "\($1): \(Formatting.count($0, "dead letter"))." }
+            return counts
+                + blocked.map {
+                    "Stopped at offset \($0.offset) of \($0.partition), because \(cause). Correct "
+                        + "that, or omit such dead letters with --omit-missing."
+                }
         }
     }
 
@@ -41,15 +47,17 @@ package struct DeadLetterRedrive {
     private let producer: Producer?
     /// The group's partitions. A dead letter's headers cannot direct a record anywhere else.
     private let sources: Set<TopicPartition>
+    private let omitsMissing: Bool
     private var outcome = Outcome()
 
     /// Redrives the dead letters that no earlier run has.
     ///
     /// - Parameters:
     ///   - executes: `false` for a dry run, which only counts.
+    ///   - omitsMissing: whether to pass the dead letters from which no record can be produced.
     ///   - deadline: the time after which no further step starts.
     package static func run(
-        group: String, _ admin: Admin, executes: Bool,
+        group: String, _ admin: Admin, executes: Bool, omitsMissing: Bool,
         until deadline: ContinuousClock.Instant? = nil
     ) async throws(ClientError) -> Outcome {
         guard let topic = try await admin.deadLetterTopic(of: group) else {
@@ -75,7 +83,7 @@ package struct DeadLetterRedrive {
         let consumer = try Consumer(reading)
         var redrive = DeadLetterRedrive(
             group: group, admin: admin, reader: RangeReader(consumer: consumer), producer: producer,
-            sources: sources)
+            sources: sources, omitsMissing: omitsMissing)
         var failure: ClientError?
         do throws(ClientError) {
             try await redrive.run(try await consumer.partitions(of: topic), until: deadline)
@@ -103,44 +111,68 @@ package struct DeadLetterRedrive {
                 if let deadline, deadline < .now { return outcome.isComplete = false }
                 let (records, end) = try await read(id, next..<log.upperBound)
                 let letters = records.compactMap { Letter($0, of: group) }
-                for (source, letters) in Dictionary(grouping: letters, by: \.source) {
-                    try await redrive(letters, to: source)
+                let missing = omitsMissing ? nil : try await firstMissing(of: letters)
+                next = missing ?? end
+                try await redrive(letters.filter { $0.position < next })
+                try await store(next, of: id)
+                if let missing {
+                    outcome.blocked.append((id, missing))
+                    break
                 }
-                try await producer?.flush()
-                try await store(end, of: id)
-                next = end
             }
         }
     }
 
-    /// Produces the records of one partition in their original order.
-    private mutating func redrive(
-        _ letters: [Letter], to source: TopicPartition
+    /// Returns the position of the first dead letter from which no record can be produced.
+    private func firstMissing(of letters: [Letter]) async throws(ClientError) -> Int64? {
+        var positions: [Int64] = []
+        let doubtful = letters.filter { $0.copy.value == nil || !sources.contains($0.source) }
+        try await resolve(doubtful) { letter, record, _ in
+            if record == nil { positions.append(letter.position) }
+        }
+        return positions.min()
+    }
+
+    private mutating func redrive(_ letters: [Letter]) async throws(ClientError) {
+        var counts = outcome
+        try await resolve(letters) { _, record, isOriginal throws(ClientError) in
+            guard let record else { return counts.omitted += 1 }
+            try await producer?.enqueue(record)
+            counts.redriven += 1
+            if !isOriginal { counts.withoutHeaders += 1 }
+        }
+        try await producer?.flush()
+        outcome = counts
+    }
+
+    /// Calls `body` with the record of each dead letter, if it has one, in the original order of
+    /// each partition.
+    private func resolve(
+        _ letters: [Letter],
+        _ body: (Letter, ProducerRecord?, _ isOriginal: Bool) async throws(ClientError) -> Void
     ) async throws(ClientError) {
-        guard sources.contains(source) else { return outcome.omitted += letters.count }
-        let log = try await offsets(of: source)
-        var (originals, end) = ([ConsumerRecord](), log.lowerBound)
-        // A leader change can write a dead letter twice.
-        let distinct = Dictionary(letters.map { ($0.offset, $0) }) { first, _ in first }
-        for (offset, letter) in distinct.sorted(by: { $0.key < $1.key }) {
-            if offset >= end, offset < log.upperBound {
-                (originals, end) = try await read(source, offset..<log.upperBound)
-            }
-            var record = letter.copy
-            // A value that differs from the copy is from a topic that was created again.
-            if let original = originals.first(where: { $0.offset.rawValue == offset }),
-                record.value == nil || record.value == original.value
-            {
+        for (source, letters) in Dictionary(grouping: letters, by: \.source) {
+            let isKnown = sources.contains(source)
+            let log = isKnown ? try await offsets(of: source) : 0..<0
+            var (originals, end) = ([ConsumerRecord](), log.lowerBound)
+            // A leader change can write a dead letter twice.
+            let distinct = Dictionary(letters.map { ($0.offset, $0) }) { first, _ in first }
+            for (offset, letter) in distinct.sorted(by: { $0.key < $1.key }) {
+                if offset >= end, offset < log.upperBound {
+                    (originals, end) = try await read(source, offset..<log.upperBound)
+                }
+                var record = letter.copy
+                // A value that differs from the copy is from a topic that was created again.
+                guard let original = originals.first(where: { $0.offset.rawValue == offset }),
+                    record.value == nil || record.value == original.value
+                else {
+                    try await body(letter, isKnown && record.value != nil ? record : nil, false)
+                    continue
+                }
                 (record.key, record.value) = (original.key, original.value)
                 record.headers = original.headers
-            } else if record.value != nil {
-                outcome.withoutHeaders += 1
-            } else {
-                outcome.omitted += 1
-                continue
+                try await body(letter, record, true)
             }
-            try await producer?.enqueue(record)
-            outcome.redriven += 1
         }
     }
 
@@ -175,6 +207,8 @@ package struct DeadLetterRedrive {
 
 /// A dead letter, with the origin that its headers state (KIP-1191).
 private struct Letter {
+    /// The offset in the dead-letter topic.
+    let position: Int64
     let source: TopicPartition
     let offset: Int64
     /// The key and value that were copied from the original, if any.
@@ -191,7 +225,7 @@ private struct Letter {
             let partition = Int32(header("partition")), let offset = Int64(header("offset"))
         else { return nil }
         source = TopicPartition(topic: header("topic"), partition: partition)
-        self.offset = offset
+        (self.offset, position) = (offset, record.offset.rawValue)
         // In a compacted dead-letter topic, this key replaces a null key.
         let substitute = Array("\(source.topic):\(partition):\(offset)".utf8)
         copy = ProducerRecord(

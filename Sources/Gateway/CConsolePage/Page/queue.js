@@ -179,6 +179,8 @@ function changeRecord(verb, group, row, then) {
  * @param {(report: string) => unknown} then
  */
 function redrive(group, then) {
+    const omit = h('input', { type: 'checkbox' });
+    const flags = () => (omit.checked ? ['--omit-missing'] : []);
     change({
         title: `Redrive the dead letters of ${group}`,
         action: 'Redrive',
@@ -189,10 +191,13 @@ function redrive(group, then) {
                 'Produces the original of each dead letter that has not been redriven yet to its ' +
                     'partition again. Every group that reads the topic receives these records.',
             ),
+            h('label', { class: 'check' }, omit, 'Omit dead letters whose record is missing'),
         ],
-        command: () => command('share-groups', '--group', group, '--redrive', '--execute'),
+        command: () => command('share-groups', '--group', group, '--redrive', '--execute', flags()),
         async submit() {
-            const { redriven, warnings, isComplete } = await post(['groups', group, 'redrive']);
+            const { redriven, warnings, isComplete } = await post(['groups', group, 'redrive'], {
+                omitMissing: omit.checked,
+            });
             const rest = isComplete ? [] : ['More remain: redrive again to continue.'];
             return [`Redrove ${counted(redriven, 'dead letter')}.`, ...warnings, ...rest].join(' ');
         },

@@ -48,7 +48,8 @@ extension ConsoleAPI {
 
     private func redrive(_ call: ConsoleCall) async throws -> JSONValue {
         let outcome = try await DeadLetterRedrive.run(
-            group: call.name("group"), admin, executes: true, until: .now + Self.maxRedriveTime)
+            group: call.name("group"), admin, executes: true,
+            omitsMissing: try call.body.flag("omitMissing"), until: .now + Self.maxRedriveTime)
         await snapshots.forget()
         return .object([
             "redriven": .integer(outcome.redriven), "isComplete": .boolean(outcome.isComplete),

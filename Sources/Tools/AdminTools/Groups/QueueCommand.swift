@@ -21,6 +21,10 @@ enum QueueCommand {
                 + "except those already redriven. Requires --execute or --dry-run."),
     ]
     static let actions = options.map(\.name)
+    static let omitMissing = OptionSpec.flag(
+        "--omit-missing",
+        help: "With --redrive, omit a dead letter whose record cannot be found instead of "
+            + "stopping at it.")
 
     /// Parses one of `actions`, and rejects the options that it would ignore.
     init(_ action: String, _ options: ParsedOptions) throws(Failure) {
@@ -56,18 +60,21 @@ enum QueueCommand {
                 "Offset \(offset) of \(id) \(command == .skip ? "was skipped" : "is due now").")
             return 0
         case .redrive(let executes):
+            let omits = options.has("--omit-missing")
             let outcome = try cluster.call {
-                try await DeadLetterRedrive.run(group: group, $0, executes: executes)
+                try await DeadLetterRedrive.run(
+                    group: group, $0, executes: executes, omitsMissing: omits)
             }
             for warning in outcome.warnings { console.error("WARN \(warning)") }
             let json = JSONValue.members([
                 "redriven": .integer(outcome.redriven), "omitted": .integer(outcome.omitted),
                 "withoutHeaders": .integer(outcome.withoutHeaders),
+                "blockedPartitions": .integer(outcome.blocked.count),
             ])
             let letters = Formatting.count(outcome.redriven, "dead letter")
             let text = "\(executes ? "Redrove" : "Would redrive") \(letters)."
             console.print(options.has("--json") ? json.description : text)
-            return outcome.omitted == 0 ? 0 : 1
+            return outcome.omitted == 0 && outcome.blocked.isEmpty ? 0 : 1
         }
     }
 }

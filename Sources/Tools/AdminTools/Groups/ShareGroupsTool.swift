@@ -10,6 +10,7 @@ enum ShareGroupsTool: Tool {
 
     static let options: [OptionSpec] =
         GroupOptions.leading + QueueCommand.options + [
+            QueueCommand.omitMissing,
             GroupOptions.group, GroupOptions.allGroups,
             .value(
                 "--topic", label: "topic[:p1,p2]",
@@ -55,7 +56,7 @@ enum ShareGroupsTool: Tool {
             common + [
                 ("--all-groups", ["--list", "--describe", "--delete"]),
                 ("--topic", ["--reset-offsets", "--delete-offsets"]),
-                ("--all-topics", ["--reset-offsets"]),
+                ("--all-topics", ["--reset-offsets"]), ("--omit-missing", ["--redrive"]),
             ]
         try options.check(action, allows: allowed)
         try options.forbid("--group", with: ["--all-groups"])
