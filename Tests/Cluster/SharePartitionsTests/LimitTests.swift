@@ -56,6 +56,20 @@ import Testing
         #expect(queue.work() == 0 && queue.isBlocked(by: .lookAhead))
     }
 
+    /// The first record awaits its retry, which takes one range, and the others await their key.
+    @Test(arguments: [false, true]) func recordsWaitForTheirKeyUpToTheLimit(alternates: Bool) {
+        let queue = Queue { ($0.ordersByKey, $0.backoffMs) = (true, 1000) }
+        let (pattern, count): ([UInt64], Int) = alternates ? ([1, 0], 39_999) : ([1], 50_000)
+        for done in stride(from: 0, to: count, by: 100) {
+            queue.append(
+                keys: Array(repeatElement(pattern, count: min(100, count - done)).joined()))
+        }
+        #expect(queue.work { $0 == 0 } == (alternates ? count + 1 : 1))
+        #expect(queue.status.waiting == count)
+        queue.append(keys: [1, 0])
+        #expect(queue.work() == 0 && queue.isBlocked(by: alternates ? .storedRanges : .lookAhead))
+    }
+
     @Test func onlyLockedRecordsCountAgainstTheLocks() {
         let queue = Queue { $0.maxHeaderDelayMs = Self.day }
         queue.append(2000, of: [Self.day, 0])
