@@ -43,10 +43,6 @@ extension PartitionReplica {
             && followers.contains { $0.broker == broker && $0.logEndOffset == end }
     }
 
-    /// Removes and returns the delayed follower fetches, to be woken when the log start offset
-    /// changes.
-    public func takeFollowerFetches() -> Wakes { waiters.takeReplicas() }
-
     /// Records a follower's fetch offset, which may advance the high watermark or expand the ISR.
     ///
     /// - Parameters:

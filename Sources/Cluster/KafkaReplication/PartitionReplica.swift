@@ -248,9 +248,10 @@ public final class PartitionReplica {
     }
 
     /// Raises the high watermark to the log start offset if DeleteRecords or retention moved the
-    /// start past it.
-    public func logStartOffsetMoved() {
+    /// start past it. Returns the follower fetches to wake, which carry the new offset.
+    public func logStartOffsetMoved() -> Wakes {
         if highWatermark < log.logStartOffset { highWatermark = log.logStartOffset }
+        return waiters.takeReplicas()
     }
 
     /// The offset below which retention may advance the log start offset. A follower deletes only

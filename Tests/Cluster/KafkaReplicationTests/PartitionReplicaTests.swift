@@ -120,7 +120,7 @@ import Testing
         try append(5, to: replica)
         _ = replica.advanceHighWatermark(durability: .replicated)
         try replica.log.deleteRecords(before: Offset(5))
-        replica.logStartOffsetMoved()
+        #expect(replica.logStartOffsetMoved().isEmpty)
         #expect(replica.highWatermark == Offset(5))
         #expect(replica.visibleEnd(readCommitted: true) == Offset(5))
     }

@@ -23,8 +23,7 @@ extension ShareMachine: HostedMachine {
                         !cell.partition.holds.keepsStart,
                         (try? replica.log.deleteRecords(before: offset)) != nil
                     else { return }
-                    replica.logStartOffsetMoved()
-                    loop.emit(.wake(replica.takeFollowerFetches()))
+                    loop.emit(.wake(replica.logStartOffsetMoved()))
                 }
             }
         }

@@ -65,7 +65,7 @@ private struct DeleteRecordsHandler {
                     failPartitions(&topics, in: directory, view, .kafkaStorageError)
                 }
             }
-            for cell in touched { effects.wakes += cell.locked { $0.takeFollowerFetches() } }
+            for cell in touched { effects.wakes += cell.locked { $0.logStartOffsetMoved() } }
             return DeleteRecordsResponse(topics: topics)
         }) { response, now in
             DeletedRecords(
@@ -169,7 +169,6 @@ private func raiseLogStart(
     }
     do {
         try replica.log.deleteRecords(before: offset)
-        replica.logStartOffsetMoved()
         result.lowWatermark = replica.log.logStartOffset.rawValue
         touched.append(cell)
     } catch {

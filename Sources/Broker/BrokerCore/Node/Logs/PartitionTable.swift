@@ -107,7 +107,7 @@ final class PartitionTable {
             defer { cell.leave() }
             let start = replica.log.logStartOffset
             replica.log.config = config
-            if replica.log.logStartOffset > start { wakes += replica.takeFollowerFetches() }
+            if replica.log.logStartOffset > start { wakes += replica.logStartOffsetMoved() }
         }
         return wakes
     }

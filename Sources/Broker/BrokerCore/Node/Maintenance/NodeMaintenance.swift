@@ -172,7 +172,7 @@ public struct NodeMaintenance: Sendable {
         replica.log.expireProducers(now: now)
         let start = replica.log.logStartOffset
         let reasons = try replica.log.expire(now: now, upTo: replica.retentionEnd)
-        if replica.log.logStartOffset > start { outcome.wakes += replica.takeFollowerFetches() }
+        if replica.log.logStartOffset > start { outcome.wakes += replica.logStartOffsetMoved() }
         return reasons
     }
 

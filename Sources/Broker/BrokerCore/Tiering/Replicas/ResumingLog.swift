@@ -35,7 +35,8 @@ struct ResumingLog: Sendable {
             try withReplica { replica throws(LogError) -> Int in
                 try replica.log.endCopy(at: catalog.endOffset, epochs: catalog.epochs)
                 try replica.log.deleteRecords(before: catalog.logStartOffset)
-                replica.logStartOffsetMoved()
+                // No request waits for a withheld replica.
+                _ = replica.logStartOffsetMoved()
                 return try abortTransactions(replica.log)
             }
         }

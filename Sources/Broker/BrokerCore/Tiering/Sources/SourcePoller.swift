@@ -184,7 +184,8 @@ extension PartitionCell {
                 let hasMoved = try Self.advance(replica, to: source.stableOffsets, nowMs: nowMs)
                 remote = RemoteTier(catalog: source.catalog, store: .source)
                 replica.log.uploadedEnd = replica.log.logEndOffset
-                return hasMoved ? replica.appended(durability: durability) : []
+                guard hasMoved else { return [] }
+                return replica.logStartOffsetMoved() + replica.appended(durability: durability)
             }
         } catch {
             return .failure(error)
@@ -211,7 +212,6 @@ extension PartitionCell {
         try log.restart(.readOnly(start..<end), now: nowMs)
         // A follower that has led in an earlier epoch needs the end of that epoch.
         log.begin(epoch: epoch)
-        replica.logStartOffsetMoved()
         return true
     }
 }

@@ -283,8 +283,7 @@ extension PartitionCell {
             }
             // This fails only beyond the log end, which does not decrease within an epoch.
             guard (try? replica.log.deleteRecords(before: offset)) != nil else { return [] }
-            replica.logStartOffsetMoved()
-            return replica.takeFollowerFetches()
+            return replica.logStartOffsetMoved()
         }
     }
 }
