@@ -23,7 +23,8 @@ public struct FuzzTarget: Sendable {
         public static let all: [FuzzTarget] = [
             messageTargets, recordTargets, codecTargets, fileTargets, logTargets, catalogTargets,
             cacheTargets, followerTargets, manifestTargets, objectStoreTargets, mysqlTargets,
-            postgresTargets, parquetTargets, messagingTargets, javaTargets, clusterBackupTargets,
+            postgresTargets, parquetTargets, avroTargets, messagingTargets, javaTargets,
+            clusterBackupTargets,
             tierTextTargets, quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,

@@ -40,7 +40,9 @@ enum Seeds {
         for name in ["cluster-backup", "remote-catalog", "tier-text", "java-serialization"] {
             all[name] = try Corpus.inputs(of: name)
         }
-        for name in ["parquet", "postgres-messages", "postgres-text", "mqtt", "stomp"] {
+        for name in [
+            "parquet", "avro-container", "postgres-messages", "postgres-text", "mqtt", "stomp",
+        ] {
             all[name] = try Corpus.inputs(of: name)
         }
         all["log"] = try logs()

@@ -25,14 +25,11 @@ enum AvroFile {
         }
     }
 
-    /// The bytes at the start of a file.
-    static let magic = Array("Obj\u{1}".utf8)
-
     /// Returns the file header.
     ///
     /// - Parameter marker: the 16-byte sync marker that ends each block.
     static func header(schema: String, codec: Codec, marker: [UInt8]) -> [UInt8] {
-        var bytes = magic
+        var bytes = AvroContainer.magic
         bytes.append(zigZag: 2)
         for text in ["avro.schema", schema, "avro.codec", codec.rawValue] {
             bytes.append(data: Array(text.utf8))
