@@ -58,6 +58,15 @@ import Testing
         #expect(try JavaArray.values(JavaArray.bytes(values)) == values)
     }
 
+    @Test func keysUseModifiedUTF8AndReadStandardUTF8() throws {
+        let values: [JavaValue] = [.text("\0é€😀")]
+        let start = JavaArray.bytes([.text("")]).dropLast()
+        let modified = try #require(Hex.decode("0dc080c3a9e282aceda0bdedb880".utf8))
+        #expect(JavaArray.bytes(values) == Array(start) + modified)
+        #expect(try JavaArray.values(Array(start) + modified) == values)
+        #expect(try JavaArray.values(Array(start) + [10] + Array("\0é€😀".utf8)) == values)
+    }
+
     @Test func keysAreReadAndWrittenAsInJava() throws {
         let bytes = try #require(Hex.decode(java.utf8))
         let values: [JavaValue] = [

@@ -50,6 +50,37 @@ package enum JavaArray {
     }
 
     package struct Unreadable: Error {}
+
+    /// Encodes a string as Java does: NUL takes two bytes, and each surrogate three.
+    package static func modifiedUTF8(_ text: String) -> [UInt8] {
+        var body: [UInt8] = []
+        for unit in text.utf16 {
+            let low = 0x80 | UInt8(unit & 0x3f)
+            switch unit {
+            case 1..<0x80: body.append(UInt8(unit))
+            case ..<0x800: body += [0xc0 | UInt8(unit >> 6), low]
+            default: body += [0xe0 | UInt8(unit >> 12), 0x80 | UInt8((unit >> 6) & 0x3f), low]
+            }
+        }
+        return body
+    }
+
+    /// Decodes modified UTF-8, and also the standard UTF-8 that earlier releases stored.
+    fileprivate static func string(modifiedUTF8 bytes: ArraySlice<UInt8>) -> String {
+        var (rest, units) = (bytes, [UInt16]())
+        while let lead = rest.first {
+            let length = min(max((~lead).leadingZeroBitCount, 1), 4)
+            let sequence = rest.prefix(length)
+            rest = rest.dropFirst(length)
+            guard length == 2 || length == 3 else {
+                units += String(decoding: sequence, as: UTF8.self).utf16
+                continue
+            }
+            let high = UInt16(lead & (length == 2 ? 0x1f : 0x0f))
+            units.append(sequence.dropFirst().reduce(high) { $0 << 6 | UInt16($1 & 0x3f) })
+        }
+        return String(decoding: units, as: UTF16.self)
+    }
 }
 
 extension JavaArray {
@@ -80,13 +111,12 @@ extension JavaArray {
                 bytes.append(Token.object)
                 describe("java.lang.Long", 0x3b8b_e490_cc8f_23df, field: "J")
                 add(UInt64(bitPattern: number))
-            case .text(let text) where text.utf8.count > UInt16.max:
-                bytes.append(Token.longString)
-                add(UInt64(text.utf8.count))
-                bytes += text.utf8
             case .text(let text):
-                bytes.append(Token.string)
-                add(text)
+                let body = JavaArray.modifiedUTF8(text)
+                let isLong = body.count > UInt16.max
+                bytes.append(isLong ? Token.longString : Token.string)
+                if isLong { add(UInt64(body.count)) } else { add(UInt16(body.count)) }
+                bytes += body
             }
             next += 1
         }
@@ -219,7 +249,7 @@ extension JavaArray {
 
         private mutating func text(isLong: Bool = false) throws(Unreadable) -> String {
             let count: UInt64 = try isLong ? number() : UInt64(number() as UInt16)
-            return String(decoding: try take(Int(clamping: count)), as: UTF8.self)
+            return JavaArray.string(modifiedUTF8: try take(Int(clamping: count)))
         }
 
         private mutating func number<Value: FixedWidthInteger>() throws(Unreadable) -> Value {
