@@ -187,6 +187,19 @@ import Testing
         #expect(try cluster.end("eu-schemas") == 1)
     }
 
+    @Test func searchForRegistriesPassesDamageAfterThePoint() throws {
+        let old = try cluster.backUp("state", batches(0, 1))
+        try cluster.takePoint([(old, 2)])
+        cluster.sequence = 2
+        let new = try cluster.upload("state", old.topicID, [batches(0, 1, 2)], isBackup: true)
+        var bytes = try cluster.get(new.segments[0].logKey)
+        // The first batch's record starts at byte 61.
+        bytes[62] ^= 1
+        try cluster.put(new.segments[0].logKey, bytes)
+        try cluster.restore()
+        #expect(try cluster.log("state").localRecords().count == 2)
+    }
+
     @Test(arguments: ["_schemas", "registry"])
     func recordsHaveTheirSchemaAndLostIDsAreReserved(topic: String) throws {
         let schemas = try [("a", 1), ("b", 2), (":.eu:a", 1)].enumerated().map {

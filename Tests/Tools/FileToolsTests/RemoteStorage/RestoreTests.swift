@@ -193,7 +193,7 @@ import ToolSupport
         let cluster = try LostCluster()
         try cluster.upload("a", try cluster.addTopic("a"), [try batches(0)])
         let id = try cluster.addTopic("t", Self.compacted)
-        // The plan reads only the first segment, so the restore fails after it is stored.
+        // The restore fails after its plan is stored.
         let key = try cluster.upload("t", id, [batches(0), batches(1)], isBackup: true).segments[1]
             .logKey
         let intact = try cluster.get(key)

@@ -78,7 +78,14 @@ extension RestoredSchemas {
             $0.isUploaded && $0.name != TopicName.schemas
                 && mayBeIn($0.name, partitions: $0.partitions.count)
         }
-        let catalogs = candidates.compactMap { survey.topics[$0.id]?.partitions[0]?.catalog }
+        var catalogs: [Catalog] = []
+        for topic in candidates {
+            guard let newest = survey.topics[topic.id]?.partitions[0]?.catalog else { continue }
+            let parts = survey.points.compactMap { $0.content[newest.layout] }
+            let pinned = parts.compactMap { survey.catalog(for: $0, newest.layout) }
+            catalogs.append(newest)
+            catalogs += pinned.filter { $0.version != newest.version }
+        }
         var found: Set<String> = [TopicName.schemas]
         try store.forEach(catalogs.filter(\.isBackup)) { catalog, client, done in
             let usable = catalog.segments.split { $0.objectKeys.contains(where: unusable.contains) }
@@ -93,7 +100,13 @@ extension RestoredSchemas {
                 }
                 return false
             }
-            RestoredLog(catalog).read(start..<end, from: client, visit: visit, then: done)
+            RestoredLog(catalog).read(start..<end, from: client, visit: visit) { result in
+                // The restore may use another catalog. If it needs this object, it reports it.
+                if case .failure(let error) = result, error.kind == .corrupt {
+                    return done(.success(()))
+                }
+                done(result)
+            }
         }
         return found
     }
