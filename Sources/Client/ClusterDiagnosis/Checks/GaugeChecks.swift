@@ -108,6 +108,15 @@ extension GaugeCheck {
             remedy: "raise martlet.scrub.bytes.per.second or the interval",
             command: "martlet scrub status"),
         GaugeCheck(
+            name: "metadata-damaged", summary: "a node that has found damage in its metadata files",
+            metric: "martlet_metadata_damage_total",
+            cause: { count, _ in
+                "it has found damaged metadata \(Formatting.count(count, "time")) since it started"
+            },
+            effect: "the node replaces such files, but its disk may damage more",
+            remedy: "check the disk of metadata.log.dir and the kernel log; a restart then clears "
+                + "this finding"),
+        GaugeCheck(
             name: "metadata-incomplete", summary: "a node that has lost part of its metadata log",
             metric: "martlet_metadata_incomplete",
             cause: { _, _ in "its metadata log is incomplete after damage or a replaced disk" },
