@@ -2,8 +2,8 @@
 
     make build clients && .build/venv/bin/python bench/stored_reads.py
 
-One node serves the same partition from the page cache: as appended, which needs no check; after a restart, to the
-first consumer; and to a second one. MARTLET overrides the binary's path.
+One node serves the same partition from the page cache: as appended, which needs no check, and after a restart.
+MARTLET overrides the binary's path.
 """
 
 import argparse
@@ -65,11 +65,9 @@ def main() -> None:
             node.start(120)
             fill(node, count)
             results = {"as appended": [read(node, count) for _ in range(options.rounds)]}
-            for _ in range(options.rounds):
-                node.stop(120)
-                node.start(120)
-                for name in ("stored, first consumer", "stored, second consumer"):
-                    results.setdefault(name, []).append(read(node, count))
+            node.stop(120)
+            node.start(120)
+            results["stored"] = [read(node, count) for _ in range(options.rounds)]
         finally:
             node.kill()
     print("| batches | broker CPU, s/GB |\n|---|---|")

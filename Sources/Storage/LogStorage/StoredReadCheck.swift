@@ -1,12 +1,8 @@
 import KafkaRecords
 import KafkaWire
 
-/// Verifies a read for a consumer if its bytes may have been read from the disk. Not all clients
-/// check CRCs, and none can check the list of aborted transactions.
-///
-/// Batches that have passed are trusted like appended ones, until an eviction is noticed or the
-/// next retention check runs. Reads with transactions are always verified, because each has its own
-/// list.
+/// Verifies a read for a consumer if its bytes may have come from the disk. Not all clients check
+/// CRCs, and none can check the list of aborted transactions.
 struct StoredReadCheck {
     /// How far beyond a read the markers of its transactions are sought, in bytes.
     static let lookAheadBytes = 4 << 20
@@ -22,7 +18,6 @@ struct StoredReadCheck {
     /// The first offset in the read of each transaction whose marker has not been seen.
     private var open: [ProducerID: Offset] = [:]
     private var next = Offset.zero
-    private var hasTransactions = false
 
     /// - Parameter index: the index of the segment that was read.
     init(_ log: PartitionLog, segment index: Int, aborted: [AbortedTransaction]?) {
@@ -35,16 +30,12 @@ struct StoredReadCheck {
     /// - Throws: `damage` if that is the first batch, or if a marker contradicts the read.
     mutating func verified(_ read: LogRead) throws(FileError) -> LogRead {
         guard let slice = read.slice else { return read }
-        let segment = log.segments[index]
-        let range = slice.position..<slice.position + slice.count
-        guard range.clamped(to: segment.verified) != range else { return read }
         let end = try intactEnd(of: slice)
         guard end > slice.position else {
-            let path = segment.path(.log)
+            let path = log.segments[index].path(.log)
             throw .damage(in: path, "the batch at position \(end) has a wrong checksum")
         }
-        if !hasTransactions { segment.markVerified(slice.position..<end) }
-        guard end < range.upperBound else {
+        guard end < slice.position + slice.count else {
             try findMarkers(from: end)
             return read
         }
@@ -126,7 +117,6 @@ struct StoredReadCheck {
         // Compaction or an accepted loss may have removed markers from a gap.
         if !open.isEmpty, !header.isDense(from: next) { open = [:] }
         next = header.nextOffset
-        if header.isTransactional { hasTransactions = true }
         guard aborted != nil, header.hasProducerID else { return false }
         let isOpen = open[header.producerID] != nil
         if opens, !isOpen, header.isTransactional, !header.isControl, header.recordCount > 0 {

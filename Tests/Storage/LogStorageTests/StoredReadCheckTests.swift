@@ -29,41 +29,11 @@ import Testing
         let batchBytes = log.active.size / 4
         #expect(try read(log, from: 0).slice?.count == 4 * batchBytes)
         try files.flipBit(of: log.active.path(.log), at: 3 * batchBytes - 2)
-        log.active.markEvicted()
         let before = try read(log, from: 0)
         #expect(before.nextOffset == Offset(2) && before.slice?.count == 2 * batchBytes)
         #expect(throws: LogError.self) { try read(log, from: 2) }
         #expect(log.hasDamage)
         #expect(try read(log, from: 3).slice?.count == batchBytes)
-    }
-
-    @Test func trustsVerifiedBatchesUntilTheRetentionCheck() throws {
-        var log = try TestLog.open(files, LogConfig())
-        for _ in 0..<4 { try log.append(testBatch([TestRecord("k", "value")])) }
-        log = try reopened(log)
-        let batchBytes = log.active.size / 4
-        for batch in [0, 2] {
-            try files.flipBit(of: log.active.path(.log), at: (batch + 1) * batchBytes - 2)
-        }
-        #expect(try read(log, from: 3).slice?.count == batchBytes)
-        #expect(try read(log, from: 1).slice?.count == batchBytes)
-        #expect(log.active.verified == batchBytes..<2 * batchBytes)
-
-        try files.flipBit(of: log.active.path(.log), at: 2 * batchBytes - 2)
-        func second() throws -> LogRead {
-            try log.read(
-                from: Offset(1), maxBytes: 0, upTo: log.logEndOffset, atLeastOneBatch: true,
-                verifying: true)
-        }
-        #expect(try second().slice?.count == batchBytes)
-        _ = try log.deleteExpired(because: [], now: 0, highWatermark: log.logEndOffset)
-        #expect(throws: LogError.self) { try second() }
-    }
-
-    @Test func verifiesEveryReadWithTransactions() throws {
-        let log = try abortedLog(segments: 1)
-        #expect(try read(log, from: 0).aborted.count == 1)
-        #expect(log.active.verified.isEmpty)
     }
 
     /// Returns a log whose first batch is aborted in the last of its segments.

@@ -16,10 +16,8 @@ final class LogSegment {
     let fileSystem: any FileSystem
     /// The size of all batches in bytes: the `.log` file plus `unwritten`.
     private(set) var size: Int
-    /// The position below which bytes may have been read from the disk instead of appended.
+    /// The position below which bytes may have come from the disk instead of from an append.
     private(set) var storedBytes: Int
-    /// The positions of batches that need no further `StoredReadCheck` until `forgetBatches`.
-    private(set) var verified = 0..<0
     /// `index.interval.bytes` at the time of opening.
     let indexIntervalBytes: Int
     /// When the segment was created or opened, in milliseconds since the epoch.
@@ -146,19 +144,8 @@ final class LogSegment {
         closeIndexFiles()
     }
 
-    /// Drops the cached batch positions, so that the next read checks the batches in the file.
-    func forgetBatches() {
-        (recent, upcoming, verified) = (RecentBatches(), UpcomingBatches(), 0..<0)
-    }
-
-    /// Adds `range` to `verified` if they touch; otherwise replaces it.
-    func markVerified(_ range: Range<Int>) {
-        let (old, new) = (verified, range)
-        let touches = new.lowerBound <= old.upperBound && old.lowerBound <= new.upperBound
-        verified =
-            touches
-            ? min(old.lowerBound, new.lowerBound)..<max(old.upperBound, new.upperBound) : new
-    }
+    /// Drops the cached batch positions, so that the next read checks the headers in the file.
+    func forgetBatches() { (recent, upcoming) = (RecentBatches(), UpcomingBatches()) }
 
     /// Records that the page cache has lost data. The disk may return other bytes than those that
     /// were appended or checked.
