@@ -124,6 +124,24 @@ import Testing
         #expect(back.records.last == .partitionChangeRecord(change))
     }
 
+    /// Otherwise a cluster of three could create no topic with three replicas during a restart.
+    @Test func stoppedBrokerReceivesNewReplicas() throws {
+        var cluster = try TestCluster(brokers: 2)
+        try cluster.create("t", partitions: -1, replicas: -1, assignments: [[1]])
+        let request = CreateTopicsRequest(topics: [
+            .init(name: "new", numPartitions: 1, replicationFactor: 2)
+        ])
+        #expect(try !cluster.heartbeat(1, wantShutDown: true).shouldShutDown)
+        let rejected = try cluster.createTopics(request).topics.map(\.errorCode)
+        #expect(rejected == [KafkaError.invalidReplicationFactor.rawValue])
+
+        for broker: Int32 in [2, 1] { try cluster.heartbeat(broker, wantShutDown: broker == 1) }
+        #expect(cluster.image.brokers[1]?.isFenced == true)
+        #expect(try cluster.createTopics(request).topics.map(\.errorCode) == [0])
+        let partition = try cluster.partition("new")
+        #expect(partition.replicas == [2, 1] && partition.isr == [2])
+    }
+
     /// The registration response is lost and the process shuts down cleanly, so the next process
     /// presents the previous epoch. A broker that was unfenced in between may have lost newer data.
     @Test(arguments: [false, true])

@@ -184,11 +184,11 @@ public struct ReplicaPlacer {
 
 extension MetadataImage {
     /// The brokers that can receive new replicas, sorted by id. They are not shutting down and have
-    /// an uncordoned directory.
+    /// an uncordoned directory. A broker that has finished its shutdown is fenced, and counts
+    /// although its registration keeps `inControlledShutdown`.
     var usableBrokers: [UsableBroker] {
-        brokers.values.filter { !$0.inControlledShutdown && $0.hasUncordonedDirs }.map {
-            UsableBroker(id: $0.id, rack: $0.rack, isFenced: $0.isFenced)
-        }
+        brokers.values.filter { ($0.isFenced || !$0.inControlledShutdown) && $0.hasUncordonedDirs }
+            .map { UsableBroker(id: $0.id, rack: $0.rack, isFenced: $0.isFenced) }
     }
 
     /// Returns the directory to record for a new replica on `broker`.
