@@ -12,8 +12,15 @@ enum ClientQuotaKind: String, Sendable {
     /// The rate of partition creations and deletions (KIP-599).
     case mutations = "controller_mutation_rate"
 
-    /// The number of internal units per quota unit; time is counted in ns.
-    var scale: Double { self == .requests ? 1e7 : 1 }
+    /// The number of internal units per quota unit. Time is counted in ns, and partitions in
+    /// millionths, because their rate is often a fraction.
+    var scale: Int {
+        switch self {
+        case .produce, .fetch: 1
+        case .requests: 10_000_000
+        case .mutations: 1_000_000
+        }
+    }
 }
 
 /// One quota of a client: the rate, and the token bucket of all clients that share the quota.
@@ -67,7 +74,7 @@ final class ClientQuotas: @unchecked Sendable {
         let share = Share(
             kind: kind, user: found.isByUser ? UTF8Key(user) : nil,
             clientID: found.isByClientID ? UTF8Key(clientID) : nil)
-        let rate = Int64(max(1, min(found.value * kind.scale, 1e15)))
+        let rate = Int64(max(1, min(found.value * Double(kind.scale), 1e15)))
         return ClientLimit(
             rate: rate, bucket: bucket(of: share, now), burst: Int(rate.saturatingProduct(seconds)),
             longestPauseMs: kind == .requests ? windowMs : .max)

@@ -14,11 +14,13 @@ struct ClientMutationQuota: MutationQuota {
         guard !isStrict || !limit.bucket.isExceeded(rate: limit.rate, now: now) else {
             return false
         }
-        limit.bucket.use(partitions, rate: limit.rate, now: now)
+        limit.bucket.use(partitions * ClientQuotaKind.mutations.scale, rate: limit.rate, now: now)
         return true
     }
 
     var pauseMs: Int32 {
-        Int32(clamping: limit.bucket.pauseMs(rate: limit.rate, now: now) ?? 0)
+        // The bucket pauses for 1 ms after the debt is repaid, which Kafka does not report.
+        let pauseMs = limit.bucket.pauseMs(rate: limit.rate, now: now)
+        return Int32(clamping: pauseMs.map { max(1, $0 - 1) } ?? 0)
     }
 }

@@ -44,6 +44,13 @@ import Testing
         #expect(try create("b", 1).error == .none)
     }
 
+    /// The burst is ten seconds' worth, and the throttle time repays the rest.
+    @Test(arguments: [(0.25, 150_000), (2, 10_000), (2.5, 6000)] as [(Double, Int32)])
+    func throttleTimeFollowsRate(_ rate: Double, _ expectedMs: Int32) throws {
+        try client.setQuota("controller_mutation_rate", to: rate)
+        #expect(try create("a", 40).throttleMs == expectedMs)
+    }
+
     /// Older clients do not know the error code, so they only get a throttle time.
     @Test func olderClientsAreOnlyThrottled() throws {
         #expect(try create("a", 40, version: 5).error == .none)
