@@ -235,6 +235,11 @@ extension NodeOptions {
         if controllerListener.name == listener, controllerListener.port == 0 {
             controllerListener.port = port
         }
+        if let index = otherControllerListeners.firstIndex(where: {
+            $0.name == listener && $0.port == 0
+        }) {
+            otherControllerListeners[index].port = port
+        }
         guard let own = quorum?.listeners else { return }
         for index in own.indices where own[index].name == listener && own[index].endpoint.port == 0
         {

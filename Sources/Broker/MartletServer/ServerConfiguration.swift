@@ -111,18 +111,19 @@ extension ServerConfiguration {
                 name: endpoint.name, host: endpoint.host ?? host, port: UInt16(endpoint.port),
                 securityProtocol: Int16(endpoint.securityProtocol.code))
         }
+        let controllerListeners = config.advertisedControllerListeners.map(advertised)
         var node = NodeOptions(
             nodeID: BrokerID(config.nodeID), logDirectories: config.logDirs.map(absolute),
             metadataDirectory: absolute(config.metadataLogDir),
             listeners: config.brokerListeners.map { bound in
                 advertised(config.advertisedListeners.first { $0.name == bound.name } ?? bound)
             },
-            controllerListener: config.advertisedControllerListeners.first.map(advertised)
+            controllerListener: controllerListeners.first
                 ?? .init(name: config.controllerListenerNames.first ?? "", host: "", port: 0))
         node.isBroker = config.isBroker
         node.isController = config.isController
-        node.quorum = QuorumSettings(
-            config, listeners: config.advertisedControllerListeners.map(advertised))
+        node.otherControllerListeners = Array(controllerListeners.dropFirst())
+        node.quorum = QuorumSettings(config, listeners: controllerListeners)
         node.rack = config.text(.brokerRack)
         node.durability = config.durability == .flushed ? .flushed : .replicated
         node.staticConfigs = config.staticConfigs

@@ -37,7 +37,10 @@ public struct NodeOptions: Sendable {
     public var metadataDirectory: String
     /// The addresses advertised to clients (`advertised.listeners`).
     public var listeners: [Listener]
+    /// The first of `controller.listener.names`, through which other nodes reach this controller.
     public var controllerListener: Listener
+    /// The other controller listeners, which serve clients with `bootstrap.controllers`.
+    public var otherControllerListeners: [Listener] = []
     /// How this node finds the metadata quorum; `nil`: it is the only voter.
     public var quorum: QuorumSettings?
     public var rack: String?

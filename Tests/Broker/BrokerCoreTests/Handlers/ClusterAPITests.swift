@@ -57,6 +57,17 @@ import Testing
         #expect(code(neither.errorCode) == .unsupportedEndpointType)
     }
 
+    @Test func controllerIsDescribedOnEachOfItsListeners() throws {
+        let node = try TestNode(customize: {
+            $0.otherControllerListeners = [.init(name: "ADMIN", host: "outside", port: 9094)]
+        })
+        for (listener, address) in [("CONTROLLER", "localhost:9093"), ("ADMIN", "outside:9094")] {
+            let client = node.connect(listener: listener, serves: .controller)
+            let response = try client.call(DescribeClusterRequest(endpointType: 2))
+            #expect(response.brokers.map { "\($0.host):\($0.port)" } == [address])
+        }
+    }
+
     @Test func partitionsAreDescribedPageByPage() throws {
         let client = try TestNode().connect()
         try client.createTopic("a", partitions: 3)

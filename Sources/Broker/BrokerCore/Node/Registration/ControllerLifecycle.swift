@@ -41,12 +41,11 @@ final class ControllerLifecycle {
         var request = ControllerRegistrationRequest()
         request.controllerID = context.nodeID
         request.incarnationID = incarnationID
-        let listener = context.options.controllerListener
-        request.listeners = [
+        let options = context.options
+        request.listeners = ([options.controllerListener] + options.otherControllerListeners).map {
             .init(
-                name: listener.name, host: listener.host, port: listener.port,
-                securityProtocol: listener.securityProtocol)
-        ]
+                name: $0.name, host: $0.host, port: $0.port, securityProtocol: $0.securityProtocol)
+        }
         request.features = metadata.registeredFeatures.map {
             .init(name: $0.name, minSupportedVersion: $0.min, maxSupportedVersion: $0.max)
         }
