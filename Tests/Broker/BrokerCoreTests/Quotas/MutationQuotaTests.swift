@@ -44,11 +44,12 @@ import Testing
         #expect(try create("b", 1).error == .none)
     }
 
-    /// The burst is ten seconds' worth, and the throttle time repays the rest.
+    /// Only a rejected request is throttled, until the use beyond ten seconds' worth is repaid.
     @Test(arguments: [(0.25, 150_000), (2, 10_000), (2.5, 6000)] as [(Double, Int32)])
     func throttleTimeFollowsRate(_ rate: Double, _ expectedMs: Int32) throws {
         try client.setQuota("controller_mutation_rate", to: rate)
-        #expect(try create("a", 40).throttleMs == expectedMs)
+        #expect(try create("a", 40).throttleMs == 0)
+        #expect(try create("b", 1).throttleMs == expectedMs)
     }
 
     /// Older clients do not know the error code, so they only get a throttle time.
