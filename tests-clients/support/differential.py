@@ -232,6 +232,14 @@ def summary(item: Any) -> Any:
     return item.get("field", item) if isinstance(item, dict) else item
 
 
+def allow_null_enums(value: Any) -> None:
+    """Makes the elements of enum arrays optional, which is a documented difference from Debezium."""
+    if isinstance(value, dict) and value.get("items", {}).get("name") == "io.debezium.data.Enum":
+        value["items"]["optional"] = True
+    for part in value.values() if isinstance(value, dict) else value if isinstance(value, list) else []:
+        allow_null_enums(part)
+
+
 class Comparison:
     """Compares scenarios on one database and one worker. Debezium is started when it is first needed."""
 
@@ -257,6 +265,7 @@ class Comparison:
     def differences(self, scenario: Scenario) -> list[str]:
         """Returns a line for each difference between the records of the two sides, topic by topic."""
         theirs = normalized(self.expected(scenario), self.database.positions)
+        allow_null_enums(theirs)
         ours = normalized(self.actual(scenario), self.database.positions)
         return [line for topic in sorted(ours | theirs)
                 for line in differences(ours.get(topic, []), theirs.get(topic, []), topic)]

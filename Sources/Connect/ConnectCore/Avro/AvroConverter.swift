@@ -9,7 +9,18 @@ struct AvroConverter: Converter {
     private var texts = BoundedCache<ConnectSchema?, String>(limit: RegistryCache.limit)
     private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
     private var readers = BoundedCache<TopicSchema, AvroReader>(limit: RegistryCache.limit)
+    private var substitutes = BoundedCache<[UTF8Key], Substitute>(limit: RegistryCache.limit)
+    /// The schema of the record that is waiting for its ID.
+    private var waiting: ConnectSchema?
     private let options: AvroOptions
+
+    /// A registered schema that is used instead of one that the registry rejected.
+    private struct Substitute {
+        let id: Int32
+        let writer: RegisteredAvroWriter
+        /// The step after which the generated schema is accepted.
+        let remedy: String
+    }
 
     /// A registered schema in a topic, whose subject determines the schema's version.
     private struct TopicSchema: Hashable {
@@ -47,6 +58,11 @@ struct AvroConverter: Converter {
             data.schema?.type == .struct
             ? try link.subject(topic, record: data.schema?.name ?? AvroSchemaGenerator.unnamed)
             : link.subject(ofTopic: topic)
+        if substitutes.last != nil, let substitute = substitutes[[UTF8Key(subject), UTF8Key(text)]]
+        {
+            return try write(data.value, with: substitute, of: subject)
+        }
+        waiting = data.schema
         var bytes = MessagePrefix(schemaID: try link.target(of: text, under: subject).id).bytes
         // A top-level `bytes` value is written without Avro's length prefix; it fills the rest of
         // the message.
@@ -61,6 +77,46 @@ struct AvroConverter: Converter {
         }
         try AvroWriter.write(data.value, data.schema, options, to: &bytes)
         return bytes
+    }
+
+    private func write(
+        _ value: ConnectValue, with substitute: Substitute, of subject: String
+    ) throws(DataError) -> [UInt8] {
+        var bytes = MessagePrefix(schemaID: substitute.id).bytes
+        do throws(DataError) { try substitute.writer.write(value, to: &bytes) } catch {
+            throw DataError(
+                "the registry rejected the record's schema, and the earlier schema "
+                    + "\(substitute.id) of subject \(subject) cannot hold the record: \(error). "
+                    + substitute.remedy)
+        }
+        return bytes
+    }
+
+    /// Chooses the newest of a subject's schemas that can hold all of the data or, failing that,
+    /// the newest that has its fields.
+    private mutating func substitute(
+        for new: SchemaLookup.NewSchema, from schemas: [SchemaLookupResult], reason: String
+    ) throws(DataError) {
+        let compatibility =
+            "the compatibility of subject \(new.subject) to NONE for one registration (PUT "
+            + #"/config/\#(new.subject) with {"compatibility": "NONE"})"#
+        let remedy =
+            new.isRegistered
+            ? "If its consumers can read the new schema, set \(compatibility), and restart the task"
+            : "Register the new schema, or run the task once with auto.register.schemas=true. If "
+                + "the registry reports a conflict, set \(compatibility)"
+        let fitting = schemas.reversed().compactMap { found -> Substitute? in
+            // A version in another schema language does not parse, and is not a candidate.
+            guard let waiting, case .avro(let schema)? = try? link.parse(found) else { return nil }
+            return RegisteredAvroWriter(waiting, as: schema, options).map {
+                Substitute(id: found.id, writer: $0, remedy: remedy)
+            }
+        }
+        guard let chosen = fitting.first(where: \.writer.isComplete) ?? fitting.first else {
+            throw DataError(
+                "\(reason). No schema of the subject has the record's fields and types. \(remedy)")
+        }
+        substitutes[[UTF8Key(new.subject), UTF8Key(new.text)]] = chosen
     }
 
     // MARK: Deserialization
@@ -91,6 +147,9 @@ struct AvroConverter: Converter {
     mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
         throws(DataError)
     {
+        if case .id(let new) = lookup.query, let (reason, schemas) = answer.rejection {
+            return try substitute(for: new, from: schemas, reason: reason)
+        }
         guard let (id, source) = try link.applyLookup(lookup, answer) else { return }
         guard case .avro = source.schema else { throw DataError("schema \(id) is not Avro") }
         sources[id] = source

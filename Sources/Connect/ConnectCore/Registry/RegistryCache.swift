@@ -125,7 +125,8 @@ struct RegistryCache: Sendable {
         return nil
     }
 
-    private func parse(_ answer: SchemaLookupResult) throws(DataError) -> ParsedSchema {
+    /// Parses the schema in a result.
+    func parse(_ answer: SchemaLookupResult) throws(DataError) -> ParsedSchema {
         try ParsedSchema(
             language, answer.text,
             imports: answer.imports.map { SchemaImport(name: $0.name, text: $0.text) },

@@ -51,6 +51,9 @@ public struct SchemaLookupResult: Sendable {
     public let imports: [(name: String, text: String)]
     /// The schema's version under each subject that contains it.
     public let versions: [String: Int32]
+    /// The registry's error and the subject's schemas, oldest first, if it rejected an Avro schema.
+    /// The other properties are then empty.
+    package var rejection: (reason: String, schemas: [SchemaLookupResult])?
 
     public init(
         id: Int32, text: String = "", imports: [(name: String, text: String)] = [],

@@ -2,6 +2,7 @@ import ConnectCore
 import ConnectWorkerCore
 import KafkaText
 import KafkaWire
+import Logging
 import MartletRegistryClient
 import Synchronization
 
@@ -9,11 +10,15 @@ import Synchronization
 final class SchemaLookups: Sendable {
     /// The HTTP clients, keyed by the registry's connection properties.
     private let clients = Mutex<[[String: String]: HTTPCalls]>([:])
+    /// The schemas of the subjects that have rejected an Avro schema. They are cached, because the
+    /// lookup is repeated for each record that none of them can hold.
+    private let rejecting = Mutex<[SchemaLookup: [SchemaLookupResult]]>([:])
 
     /// The registry's rejection of the schema, or the schema id, of one record.
     private struct SchemaRejection: Error {
         /// The registry's error codes: schema not found, incompatible schema, invalid schema.
         static let codes: Set<Int> = [40403, 409, 40901, 42201]
+        let code: Int
         let reason: String
     }
 
@@ -34,11 +39,7 @@ final class SchemaLookups: Sendable {
             case .latest(let subject):
                 let found = try await requests.latest(under: subject)
                 return SchemaLookupResult(id: found.id, text: found.text, imports: found.imports)
-            case .id(let new):
-                return SchemaLookupResult(
-                    id: try await requests.id(
-                        of: new.text, new.language, under: new.subject,
-                        registers: new.isRegistered, normalizes: new.isNormalized))
+            case .id(let new): return try await id(of: new, lookup, requests)
             }
         } catch let error as RegistryUnavailableError {
             throw RetriableError(error.description)
@@ -48,6 +49,37 @@ final class SchemaLookups: Sendable {
             throw RunFailure(
                 "schema lookup failed: \(error). Check the converter's schema.registry.url, its "
                     + "credentials and the subject")
+        }
+    }
+
+    /// Returns the ID of a schema. If the registry does not have or accept an Avro schema, returns
+    /// the subject's schemas instead, one of which may fit the data.
+    private func id(
+        of new: SchemaLookup.NewSchema, _ lookup: SchemaLookup, _ requests: SchemaRequests
+    ) async throws -> SchemaLookupResult {
+        do {
+            return SchemaLookupResult(
+                id: try await requests.id(
+                    of: new.text, new.language, under: new.subject, registers: new.isRegistered,
+                    normalizes: new.isNormalized))
+        } catch let rejection as SchemaRejection
+            where new.language == "AVRO" && rejection.code != 42201
+        {
+            var schemas = rejecting.withLock { $0[lookup] } ?? []
+            do {
+                if schemas.isEmpty {
+                    schemas = try await requests.all(under: new.subject).map {
+                        SchemaLookupResult(id: $0.id, text: $0.text, imports: $0.imports)
+                    }
+                }
+            } catch is DataError { throw rejection }
+            rejecting.withLock {
+                if $0.count >= 100 { $0 = [:] }
+                $0[lookup] = schemas
+            }
+            var result = SchemaLookupResult(id: 0)
+            result.rejection = (rejection.reason, schemas)
+            return result
         }
     }
 
@@ -70,7 +102,7 @@ final class SchemaLookups: Sendable {
         if response.status == 408 { throw RegistryUnavailableError(reason) }
         let code = PlainJSON.value(response.body)?.map?["error_code"]?.integer
         if let code, SchemaRejection.codes.contains(Int(code)) {
-            throw SchemaRejection(reason: reason)
+            throw SchemaRejection(code: Int(code), reason: reason)
         }
     }
 
@@ -148,7 +180,15 @@ extension TaskRun {
             do throws(RecordFailure) { return try body(&pipeline) } catch { failure = error }
             guard let lookup = pipeline.takeLookup() else { throw failure }
             do {
-                try pipeline.applyLookup(lookup, try await schemas.reply(lookup))
+                let result = try await schemas.reply(lookup)
+                try pipeline.applyLookup(lookup, result)
+                if let reason = result.rejection?.reason {
+                    log.warning(
+                        """
+                        task \(id) is writing with an earlier schema of the subject that has the \
+                        same fields, because \(secrets.hide(reason))
+                        """)
+                }
             } catch let error as RetriableError {
                 try await wait(&delays, after: error)
             } catch let error as DataError {

@@ -46,7 +46,7 @@ struct ColumnType: Sendable {
             guard let element = ColumnType(entry.element, modifier, types, options) else {
                 return nil
             }
-            self = .array(of: element, allowsNull: types.resolve(entry.element, -1)?.0.kind != "e")
+            self = .array(of: element)
             return
         }
         let known: ColumnType? =
@@ -146,9 +146,9 @@ struct ColumnType: Sendable {
 
     // MARK: Collections
 
-    private static func array(of element: ColumnType, allowsNull: Bool) -> ColumnType {
+    private static func array(of element: ColumnType) -> ColumnType {
         var items = element.schema
-        items.isOptional = allowsNull
+        items.isOptional = true
         let schema = (try? items.build()) ?? .optionalString
         let read = element.read
         return ColumnType(SchemaBuilder(array: schema), zero: .array([])) {
@@ -159,7 +159,6 @@ struct ColumnType: Sendable {
                 if let item, !item.isArray {
                     values.append(try read(item.text[...]).fitted(to: schema))
                 } else {
-                    guard allowsNull else { throw DataError("an enum array cannot contain NULL") }
                     values.append(.null)
                 }
             }

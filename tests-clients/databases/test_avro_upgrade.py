@@ -1,0 +1,87 @@
+"""Avro pipelines continue with subjects that earlier releases registered."""
+# ruff: noqa: F811  # Tests name the imported fixtures as parameters.
+
+import json
+
+import pytest
+from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroDeserializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from martlet_server import wait_for
+from test_postgres import avro, new_topics, new_worker, postgres, registry, source  # noqa: F401
+
+pytestmark = pytest.mark.slow
+TABLE = """CREATE TYPE mood AS ENUM ('calm');
+    CREATE TABLE t (id int PRIMARY KEY, small smallint DEFAULT 0, moods mood[], host inet DEFAULT '::1');
+    INSERT INTO t VALUES (1, 2, '{calm,NULL}', NULL), (2, 3, '{calm}', '::2')"""
+
+
+def as_in_afffd38(fields):
+    small = fields["small"]["type"][0]
+    fields["small"]["type"][0] = {"type": "int", "connect.type": small.pop("connect.type")} | small
+    fields["host"].update(type=[{"type": "string", "connect.default": "::1"}, "null"], default="::1")
+
+
+def as_in_aa34933(fields):
+    array = fields["moods"]["type"][1]
+    array["items"] = array["items"][1]
+
+
+def without_the_key(fields):
+    del fields["id"]
+
+
+def test_subjects_of_earlier_releases(new_worker, new_topics, postgres, registry):
+    postgres.sql("postgres", "CREATE DATABASE upgrade")
+    postgres.sql("upgrade", TABLE)
+    client, worker = SchemaRegistryClient({"url": registry}), new_worker().start()
+
+    def start(prefix, registers, **more):
+        config = source(postgres, "upgrade", prefix, name=prefix) | avro(registry) | more | {
+            "snapshot.mode": "initial_only", "value.converter.auto.register.schemas": registers}
+        worker.call("PUT", f"/connectors/{prefix}/config", config, status=201)
+
+    def register(prefix, change):
+        schema = json.loads(today.replace("today", prefix))
+        row = schema["fields"][0]["type"][1]
+        fields = {field["name"]: field for field in row["fields"]}
+        change(fields)
+        row["fields"] = list(fields.values())
+        return client.register_schema(f"{prefix}.public.t-value", Schema(json.dumps(schema), "AVRO"))
+
+    def rows(prefix, count, schema_id):
+        records = new_topics(prefix).wait(count, worker.tail)[f"{prefix}.public.t"]
+        assert {int.from_bytes(record.value()[1:5]) for record in records} == {schema_id}
+        context = SerializationContext(records[0].topic(), MessageField.VALUE)
+        return [list(AvroDeserializer(client)(record.value(), context)["after"].values()) for record in records]
+
+    def failure(prefix):
+        return wait_for(lambda: [task["trace"] for task in worker.get(f"/connectors/{prefix}/status")["tasks"]
+                                 if task["state"] == "FAILED"], "failed task", 60)[0]
+
+    start("today", "true")
+    new_topics("today").wait(2, worker.tail)
+    today = client.get_latest_version("today.public.t-value").schema.schema_str
+    expected = [[1, 2, ["calm", None], None], [2, 3, ["calm"], "::2"]]
+
+    first = register("first", as_in_afffd38)
+    start("first", "false")
+    assert rows("first", 2, first) == expected
+    plain = register("plain", as_in_afffd38)
+    start("plain", "false", **{"value.converter.connect.meta.data": "false"})
+    assert rows("plain", 2, plain) == expected
+
+    second = register("second", as_in_aa34933)
+    start("second", "false", **{"snapshot.select.statement.overrides": "public.t",
+                                "snapshot.select.statement.overrides.public.t": "SELECT * FROM t WHERE id = 2"})
+    assert rows("second", 1, second) == expected[1:]
+    register("nulls", as_in_aa34933)
+    start("nulls", "false")
+    assert "field moods" in failure("nulls")
+
+    register("keyless", without_the_key)
+    start("keyless", "true")
+    assert "compatibility of subject keyless.public.t-value to NONE" in failure("keyless")
+    client.set_compatibility("keyless.public.t-value", "NONE")
+    worker.call("POST", "/connectors/keyless/tasks/0/restart", status=204)
+    assert len(new_topics("keyless").wait(2, worker.tail)["keyless.public.t"]) == 2
