@@ -151,7 +151,7 @@ struct PostgresSourceSettings: ConnectorSettings {
             "The TLS mode, with the same values as libpq's sslmode."),
         .init("database.sslrootcert", "The PEM file with the trusted CA certificates."),
         .init("database.sslcert", "The PEM file with the client certificate."),
-        .init("database.sslkey", "The PEM file with the client's private key."),
+        .init("database.sslkey", "The PEM, DER or PKCS12 file with the client's private key."),
         .init(
             "database.initial.statements",
             "Statements to run on each new connection, separated by ; (write ;; for a literal one)."

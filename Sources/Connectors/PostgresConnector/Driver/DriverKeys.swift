@@ -37,9 +37,9 @@ extension DriverOptions {
         "sslcert": "the PEM file with the client certificate.",
         "sslfactory":
             "LibPQFactory, DefaultJavaSSLFactory or NonValidatingFactory of org.postgresql.ssl.",
-        "sslkey": "the client's private key, in PEM or in unencrypted DER (.pk8, .der).",
+        "sslkey": "the client's private key, in PEM, unencrypted DER (.pk8, .der) or PKCS12.",
         "sslmode": "disable, allow, prefer, require, verify-ca or verify-full.",
-        "sslpassword": "the password of an encrypted PEM private key.",
+        "sslpassword": "the password of an encrypted PEM private key or of a PKCS12 store.",
         "sslrootcert": "the PEM file with the trusted CA certificates.",
         "targetServerType": "any, primary, secondary, preferPrimary or preferSecondary.",
         "user": "the database user.",

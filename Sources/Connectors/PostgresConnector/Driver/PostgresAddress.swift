@@ -38,9 +38,10 @@ struct PostgresAddress: Sendable {
     /// The paths of the PEM files with the trusted CA certificates and the client certificate.
     var rootCertificate: String?
     var certificate: String?
-    /// The path of the client's private key: PEM, or DER if the name ends in `.pk8` or `.der`.
+    /// The path of the client's private key: PEM, DER if the name ends in `.pk8` or `.der`, or a
+    /// PKCS12 store, which also has the certificate.
     var key: String?
-    /// The password of an encrypted PEM private key.
+    /// The password of an encrypted PEM private key or of a PKCS12 store.
     var keyPassword: Secret?
     var trust = Trust.bySSLMode
     var connectTimeoutSeconds: Int64 = 10
@@ -83,10 +84,11 @@ struct PostgresAddress: Sendable {
     }
 
     /// The configured root certificate, or else the driver's default file if it exists.
-    private var rootFile: String? {
-        let fallback = NSHomeDirectory() + "/.postgresql/root.crt"
-        return rootCertificate
-            ?? (FileManager.default.fileExists(atPath: fallback) ? fallback : nil)
+    private var rootFile: String? { rootCertificate ?? Self.defaultFile("root.crt") }
+
+    private static func defaultFile(_ name: String) -> String? {
+        let path = NSHomeDirectory() + "/.postgresql/" + name
+        return FileManager.default.fileExists(atPath: path) ? path : nil
     }
 
     /// Creates the client's TLS context. Throws if a certificate or key cannot be loaded.
@@ -100,11 +102,26 @@ struct PostgresAddress: Sendable {
         return try ClientTLS(configuration)
     }
 
-    private func identity() throws(StoreError) -> KeyStore? {
-        guard let certificate, let key else { return nil }
-        return key.hasSuffix(".pk8") || key.hasSuffix(".der")
-            ? try KeyStore(certificateFile: certificate, derKeyFile: key)
-            : try KeyStore(
-                .file(certificate), key: .file(key), password: nil, keyPassword: keyPassword?.text)
+    /// Loads the client's certificate and key; nil if neither is configured. As in the JDBC driver,
+    /// a PKCS12 key overrides `sslcert`, and a missing half is read from its default file.
+    func identity() throws(StoreError) -> KeyStore? {
+        guard let configured = key ?? certificate else { return nil }
+        let password = keyPassword?.text
+        let isStore = [".p12", ".pfx"].contains { key?.lowercased().hasSuffix($0) == true }
+        do throws(StoreError) {
+            guard !isStore, let certificate = certificate ?? Self.defaultFile("postgresql.crt"),
+                let key = key ?? Self.defaultFile("postgresql.pk8")
+            else {
+                return try KeyStore(.file(configured), password: password, keyPassword: password)
+            }
+            return key.hasSuffix(".pk8") || key.hasSuffix(".der")
+                ? try KeyStore(certificateFile: certificate, derKeyFile: key)
+                : try KeyStore(
+                    .file(certificate), key: .file(key), password: nil, keyPassword: password)
+        } catch {
+            throw StoreError(
+                "cannot load the client certificate: \(error). Set sslcert and sslkey to a "
+                    + "certificate and its key, or sslkey and sslpassword to a PKCS12 store")
+        }
     }
 }
