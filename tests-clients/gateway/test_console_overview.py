@@ -1,7 +1,9 @@
 """The console's overview, topic tabs and connectors in Chromium."""
 
 import re
+import socket
 
+import pytest
 from playwright.sync_api import expect
 
 import tiered
@@ -156,10 +158,29 @@ def test_a_connector_form_validates_and_failed_tasks_are_red(browser, node, tmp_
         expect(page.locator("main .badge.bad")).to_have_text("1 of 1 task failed")
         expect(page.locator("main .badge.good")).to_have_count(0)
         user.shoot("light-connectors")
+        check_drafts_do_not_connect(user)
         user.leave()
     finally:
         gateway.stop()
         worker.kill()
+
+
+def check_drafts_do_not_connect(user):
+    """While the user types, the address may be another host's, so the worker gets no password and does not connect."""
+    with socket.create_server(("127.0.0.1", 0)) as database:
+        database.setblocking(False)
+        bodies = []
+        user.page.on("request", lambda request: bodies.append(request.post_data or ""))
+        user.button("Add a connector")
+        user.button("Edit as text")
+        user.fill("Configuration", "\n".join([
+            "name=draft", "connector.class=MySqlConnector", "database.hostname=127.0.0.1", "topic.prefix=draft",
+            f"database.port={database.getsockname()[1]}", "database.user=u", "database.password=sesame",
+            "schema.history.internal=io.debezium.relational.history.MemorySchemaHistory"]))
+        expect(user.page.get_by_text("The configuration is valid.")).to_be_visible()
+        assert "database.password" in "".join(bodies) and "sesame" not in "".join(bodies)
+        with pytest.raises(BlockingIOError):
+            database.accept()
 
 
 def test_history_findings_and_schemas_follow_the_users_acls(browser, tmp_path):

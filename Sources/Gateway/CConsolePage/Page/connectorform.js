@@ -18,6 +18,10 @@ import { counted } from './format.js';
  */
 
 const classKey = 'connector.class';
+/** The value with which the worker redacts a secret. It does not connect with such a config. */
+const hidden = '[hidden]';
+/** A key that is always redacted in a draft, whose secrets may also be in a URL or unknown keys. */
+const draftKey = 'martlet.console.draft';
 
 /** @param {Config} config */
 const asText = (config) =>
@@ -171,17 +175,30 @@ export async function configure(existing, then) {
         Object.fromEntries(
             Object.entries(config).map(([key, value]) => [
                 key,
-                secrets.has(key) && value !== '[hidden]' ? 'SECRET' : value,
+                secrets.has(key) && value !== hidden ? 'SECRET' : value,
             ]),
         );
     const name = () => existing?.name ?? config.name ?? 'NAME';
 
-    /** @returns {Promise<Entry[]>} */
-    async function validate() {
+    /**
+     * @param {boolean} [isFinal] whether the worker may connect to the external system. While the
+     *     user types, the address may be that of another host, which must receive no credentials.
+     * @returns {Promise<Entry[]>}
+     */
+    async function validate(isFinal = false) {
         if (!textField.hidden) config = fromText(text.value);
         if (!config[classKey]) throw new Error('choose a connector class');
-        return (await post(['connector-plugins', config[classKey], 'validate'], { config }))
-            .configs;
+        const sent = { ...config };
+        if (!isFinal) {
+            for (const key of Object.keys(sent))
+                if (secrets.has(key) || /password$/i.test(key)) sent[key] = hidden;
+            sent[draftKey] = hidden;
+        }
+        /** @type {{configs: Entry[]}} */
+        const { configs } = await post(['connector-plugins', config[classKey], 'validate'], {
+            config: sent,
+        });
+        return configs.filter(({ value }) => value.name !== draftKey);
     }
 
     /** @type {(entries: Entry[], showsAll?: boolean) => Entry[]} */
@@ -258,7 +275,7 @@ export async function configure(existing, then) {
             config[classKey] &&
             connectCommand('PUT', `/connectors/${encodeURIComponent(name())}/config`, masked()),
         async submit() {
-            const invalid = show(await validate(), true);
+            const invalid = show(await validate(true), true);
             dialog.querySelector('[aria-invalid=true]')?.focus();
             if (invalid.length)
                 throw new Error(`correct ${counted(invalid.length, 'setting')} first`);
