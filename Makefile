@@ -52,8 +52,8 @@ JOBS ?= $(shell nproc)
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
     ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore KafkaCoordinators DiskStates FuzzTargets \
     HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
-    Layering LogStorage MetadataQuorum MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire RESTCore \
-    Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \
+    Layering LogStorage MetadataQuorum MySQLOffsets MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire \
+    RESTCore Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \
     protocolgen
 CPU_BOUND_TESTS := ^($(subst $() ,|,$(CPU_BOUND)))Tests[.]
 # Tests of tools block their threads, so the number that run at once is limited.
@@ -320,7 +320,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/tiering/test_{backup_faults,lost_partitions,restore_drill,topic_restore}.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/databases/test_mysql{,_differential,_kills}.py
+	    tests-clients/databases/test_{mysql{,_differential,_kills,_operations},avro_upgrade}.py
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: programs clients

@@ -193,10 +193,13 @@ let swiftTargets: [Target] = [
         [
             "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "CryptoExtras",
             "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
-            "MartletConnect", "MySQLSchema", "MySQLWire", "NIOSSL",
+            "MartletConnect", "MySQLOffsets", "MySQLSchema", "MySQLWire", "NIOSSL",
         ]),
+    core("Connectors/MySQLOffsets", ["ConnectCore", "KafkaText", "MySQLSchema", "MySQLWire"]),
     core("Connectors/MySQLSchema", ["KafkaText"]),
-    core("Connectors/MySQLWire", ["CMartletCodecs", "Crypto", "KafkaRecords", "KafkaText"]),
+    core(
+        "Connectors/MySQLWire",
+        ["CMartletCodecs", "CMartletZstd", "Crypto", "KafkaRecords", "KafkaText"]),
     shell(
         "Connectors/PostgresConnector",
         [
@@ -331,6 +334,9 @@ let cTargets: [Target] = [
     .systemLibrary(
         name: "CMartletLMDB", path: "Sources/Streams/CMartletLMDB",
         providers: [.apt(["liblmdb-dev"])]),
+    .systemLibrary(
+        name: "CMartletZstd", path: "Sources/Connectors/CMartletZstd", pkgConfig: "libzstd",
+        providers: [.apt(["libzstd-dev"]), .brew(["zstd"])]),
     .target(name: "CConsolePage", path: "Sources/Gateway/CConsolePage", exclude: ["Page"]),
 ]
 
@@ -503,8 +509,11 @@ let testTargets: [Target] = [
     tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MQTTWire", "MartletConnect"]),
     tests(
         "Connectors/MySQLConnector",
-        ["ConnectCore", "MartletConnect", "MySQLConnector", "MySQLSchema", "MySQLWire"],
+        ["ChangeCapture", "ConnectCore", "MartletConnect", "MySQLConnector", "MySQLSchema"],
         data: ["Golden"]),
+    tests(
+        "Connectors/MySQLOffsets",
+        ["ConnectCore", "KafkaWire", "MySQLOffsets", "MySQLSchema", "MySQLWire"], data: ["Golden"]),
     tests("Connectors/MySQLSchema", ["KafkaText", "MySQLSchema"]),
     tests("Connectors/MySQLWire", ["KafkaText", "MySQLWire"]),
     tests(
