@@ -91,6 +91,9 @@ public final class ByteConnection: Sendable {
         state.withLock { $0.wake = (TimeAmount(interval), .now() + TimeAmount(interval)) }
     }
 
+    /// Makes a `read` that is waiting now return an empty array.
+    public func wakeReader() { inbox.wake() }
+
     /// Waits for data and returns all bytes that are available. See also `wakeReader`.
     ///
     /// - Throws: `ConnectionFailure` when the connection has ended, `CancellationError`.

@@ -3,6 +3,7 @@ import ConnectCore
 import ConnectWorkerCore
 import Logging
 import MartletConnect
+import MySQLOffsets
 import MySQLWire
 
 /// The records of the snapshot that `snapshot.mode` calls for, followed by the streamed changes.
@@ -31,8 +32,14 @@ struct MySQLChanges: AsyncSequence {
         }
 
         mutating func next() async throws -> [SourceRecord]? {
-            do { return try await step() } catch let error as MySQLError where error.isRetriable {
-                throw RetriableError(error.description)
+            let retries = context.retries
+            do { return try await retries.attempt { try await step() } } catch {
+                let pause = (error as? SnapshotLock.Unavailable)?.pause
+                guard pause != nil || error.isRetriable else { throw error }
+                if let failure = retries.failure(after: "\(error)", pause: pause) {
+                    throw RunFailure(failure)
+                }
+                throw RetriableError("\(error)")
             }
         }
 
@@ -116,4 +123,9 @@ struct MySQLChanges: AsyncSequence {
             return .binlog(BinlogReader(stream, schemas, from: offset, progress: progress))
         }
     }
+}
+
+extension Error {
+    /// Whether a new run of the task may succeed.
+    var isRetriable: Bool { self is RetriableError || (self as? MySQLError)?.isRetriable == true }
 }

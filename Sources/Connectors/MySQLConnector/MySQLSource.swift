@@ -3,6 +3,7 @@ import ConnectCore
 import ConnectWorkerCore
 import Logging
 public import MartletConnect
+import MySQLOffsets
 import MySQLWire
 
 /// The connectors for MySQL and MariaDB.
@@ -44,11 +45,12 @@ struct MySQLSource<Class: ConnectorClass>: SourceConnector {
     init(_ settings: Settings, _ task: TaskContext) async throws {
         try RunFailure.throwIfAny(Self.check(settings))
         let config = settings.config
+        let log = task.log.naming(connector: task.id.connector)
         context = CaptureContext(
             config: config, records: ChangeRecords(config.capture),
-            history: try SchemaHistory(config.history, task.log),
-            signalTopic: try config.capture.signalTopic.map { try SignalTopic($0, task.log) },
-            log: task.log)
+            history: try SchemaHistory(config.history, log),
+            signalTopic: try config.capture.signalTopic.map { try SignalTopic($0, log) },
+            retries: RetryPolicy(config.capture), lock: SnapshotLock(config), log: log)
     }
 
     static func check(_ settings: Settings) -> [(key: String, error: String)] {
@@ -59,7 +61,8 @@ struct MySQLSource<Class: ConnectorClass>: SourceConnector {
         let config = settings.config
         do {
             let connection = try await MySQLConnection.open(config.address)
-            return try await ServerStatus(connection).problems(config, connection)
+            let server = try await ServerStatus(connection)
+            return try await server.problems(config, connection) + server.lockProblems(config)
         } catch {
             let isDenied = [1044, 1045].contains((error as? MySQLError)?.code)
             return [(isDenied ? "database.user" : "database.hostname", "\(error)")]
@@ -90,6 +93,8 @@ struct CaptureContext: Sendable {
     let records: ChangeRecords
     let history: SchemaHistory
     let signalTopic: SignalTopic?
+    let retries: RetryPolicy
+    let lock: SnapshotLock
     let log: Logger
 
     /// Returns a record with its source offset.

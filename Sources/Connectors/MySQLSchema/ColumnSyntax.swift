@@ -91,7 +91,7 @@ extension SQLTokens {
         guard isCollation || take("CHARSET") || take("CHARACTER", "SET") || take("CHAR", "SET")
         else { return nil }
         take("=")
-        let name = try name()
+        let name = try name().withoutQuotes
         guard isCollation else { return name.uppercased() == "DEFAULT" ? nil : name }
         let charset = name.prefix { $0 != "_" }
         // MariaDB's UCA collations apply to any character set.

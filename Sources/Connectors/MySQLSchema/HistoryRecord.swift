@@ -49,40 +49,88 @@ package struct HistoryRecord: Sendable {
     /// The `topic.prefix` of the connector that wrote the record.
     package var server: String? { document["source"]?["server"]?.string }
     package var position: JSONObject? { document["position"]?.object }
-}
+    package var statement: String { document["ddl"]?.string ?? "" }
 
-extension SchemaCatalog {
-    /// Applies a stored change. The stored definitions take precedence over the statement, whose
-    /// meaning may have depended on its session.
-    ///
-    /// - Throws: `DataError` for an invalid table definition.
-    package mutating func replay(_ record: HistoryRecord, dialect: SQLDialect) throws(DataError) {
-        let document = record.document
-        let statement = document["ddl"]?.string ?? ""
-        if statement.hasPrefix("SET character_set_server="), record.position?["snapshot"] != nil {
-            // A snapshot describes all tables again.
-            self = SchemaCatalog(foldsCase: foldsCase)
-        }
-        serverCharset = document["martlet.charset"]?.string ?? serverCharset
-        let changes = document["tableChanges"]?.array ?? []
-        let database = document["databaseName"]?.string ?? ""
-        if changes.isEmpty { _ = apply(statement, database: database, dialect: dialect) }
-        for change in changes {
+    /// Whether the record is the first of a snapshot, which describes all tables again. Debezium's
+    /// blocking snapshots describe only their own tables.
+    package var startsSnapshot: Bool {
+        statement.hasPrefix("SET character_set_server=")
+            && position?["snapshot"].map { $0.string != "BLOCKING" } == true
+    }
+
+    /// The names of the changed tables, as one string.
+    package var tableNames: String {
+        (document["tableChanges"]?.array ?? []).compactMap { $0["id"]?.string }.joined()
+    }
+
+    fileprivate var database: String { document["databaseName"]?.string ?? "" }
+
+    /// Returns the stored results. A dropped table has no definition.
+    fileprivate func results() throws(DataError) -> [(
+        id: TableID, previous: TableID?, definition: TableDefinition?
+    )] {
+        try (document["tableChanges"]?.array ?? []).map { change throws(DataError) in
             guard let id = change["id"]?.string.flatMap(TableID.init(historyName:)) else {
                 throw DataError("a table change has no valid id")
             }
-            if let previous = change["previousId"]?.string.flatMap(TableID.init(historyName:)) {
-                self[previous] = nil
-            } else if change["type"]?.string == "ALTER", self[id] == nil {
-                // Debezium does not store the old name for ALTER TABLE … RENAME.
-                _ = apply(statement, database: database, dialect: dialect)
-            }
-            if change["type"]?.string == "DROP" {
-                self[id] = nil
-            } else {
-                self[id] = try TableDefinition(change)
-            }
+            return (
+                id, change["previousId"]?.string.flatMap(TableID.init(historyName:)),
+                change["type"]?.string == "DROP" ? nil : try TableDefinition(change)
+            )
         }
+    }
+}
+
+extension SchemaCatalog {
+    /// Applies a change that Martlet stored. The stored definitions take precedence over the
+    /// statement, whose meaning may have depended on its session.
+    ///
+    /// - Throws: `DataError` for an invalid table definition.
+    package mutating func replay(_ record: HistoryRecord, dialect: SQLDialect) throws(DataError) {
+        prepare(for: record)
+        let results = try record.results()
+        if results.isEmpty {
+            _ = apply(record.statement, database: record.database, dialect: dialect)
+        }
+        for (id, previous, definition) in results {
+            if let previous { self[previous] = nil }
+            self[id] = definition
+        }
+    }
+
+    /// Applies a change that Debezium stored. Debezium itself recovers from the statements, and its
+    /// stored definitions have errors that do not affect it. They are used only if the statement
+    /// cannot be applied or results in other columns, as when the history has a gap.
+    ///
+    /// - Throws: `DataError` for an invalid table definition.
+    package mutating func adopt(_ record: HistoryRecord, dialect: SQLDialect) throws(DataError) {
+        prepare(for: record)
+        _ = apply(record.statement, database: record.database, dialect: dialect)
+        for (id, previous, stored) in try record.results() {
+            if let previous, folded(previous) != folded(id), self[id] == nil {
+                self[previous] = nil
+            }
+            guard let stored else {
+                self[id] = nil
+                continue
+            }
+            var table = stored.completed
+            if let own = self[id], own.columns.count == stored.columns.count,
+                stored.columns.allSatisfy({ own.index(of: $0.name) != nil })
+            {
+                table = own
+                // The record key must not change when Martlet takes over.
+                let key = stored.key.compactMap(own.index(of:)).map { own.columns[$0].name }
+                if !key.isEmpty, key.count == stored.key.count { table.key = key }
+            }
+            table.isInherited = record.position?["snapshot"] == nil
+            self[id] = table
+        }
+    }
+
+    private mutating func prepare(for record: HistoryRecord) {
+        if record.startsSnapshot { self = SchemaCatalog(foldsCase: foldsCase) }
+        serverCharset = record.document["martlet.charset"]?.string ?? serverCharset
     }
 }
 
@@ -113,7 +161,8 @@ extension TableDefinition {
         else { throw DataError("a table change has no valid list of columns") }
         self.init(
             key: table["primaryKeyColumnNames"]?.array?.compactMap(\.string) ?? [],
-            charset: table["defaultCharsetName"]?.string, comment: change["comment"]?.string)
+            charset: table["defaultCharsetName"]?.string?.withoutQuotes,
+            comment: change["comment"]?.string)
         for column in stored {
             guard let name = column["name"]?.string, let type = column["typeName"]?.string else {
                 throw DataError("a column has no name or no type")
@@ -123,7 +172,8 @@ extension TableDefinition {
             }
             columns.append(
                 ColumnDefinition(
-                    name: name, typeName: type.uppercased(), charset: column["charsetName"]?.string,
+                    name: name, typeName: type.uppercased(),
+                    charset: column["charsetName"]?.string?.withoutQuotes,
                     length: size("length"), scale: size("scale"),
                     isOptional: column["optional"]?.boolean ?? true,
                     isGenerated: column["generated"]?.boolean ?? false,
@@ -131,6 +181,29 @@ extension TableDefinition {
                     defaultExpression: column["defaultValueExpression"]?.string,
                     members: column["enumValues"]?.array?.compactMap(\.string) ?? []))
         }
+        // Debezium's keys keep an earlier spelling of their columns.
+        key = key.map { name in
+            columns.contains { $0.name.hasSameBytes(as: name) }
+                ? name : index(of: name).map { columns[$0].name } ?? name
+        }
+    }
+
+    /// The definition with the attributes that Debezium may omit, as the parser would set them.
+    fileprivate var completed: TableDefinition {
+        var table = self
+        for (index, var column) in columns.enumerated() {
+            if column.typeName == "SERIAL" { column.typeName = "BIGINT UNSIGNED" }
+            if column.kind == .decimal {
+                (column.length, column.scale) = (column.length ?? 10, column.scale ?? 0)
+            }
+            if column.kind == .bit { column.length = column.length ?? 1 }
+            if column.kind?.hasCharset != true || column.charset?.uppercased() == "DEFAULT" {
+                column.charset = nil
+            }
+            table.columns[index] = column
+        }
+        table.resolveCharsets()
+        return table
     }
 
     fileprivate func json(_ includesComments: Bool) -> JSONValue {

@@ -17,8 +17,12 @@ package struct SQLDialect: Sendable, Equatable {
 /// A statement that cannot be parsed, or that contradicts the known schema.
 package struct DDLError: Error, Equatable, CustomStringConvertible {
     package let description: String
+    /// Whether the statement also wrote rows that are not in the binlog.
+    package let hidesRows: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, hidesRows: Bool = false) {
+        (self.description, self.hidesRows) = (description, hidesRows)
+    }
 }
 
 /// A token of a statement.
@@ -203,5 +207,30 @@ struct SQLTokens {
     /// Returns a part of the statement.
     func text(from start: Int, to end: Int) -> String {
         String(decoding: bytes[start..<max(start, end)], as: UTF8.self)
+    }
+}
+
+extension String {
+    /// The SQL text up to its first semicolon that is not quoted or in a comment.
+    package var firstStatement: String {
+        var tokens = SQLTokens(self, SQLDialect())
+        while !tokens.isAtEnd { tokens.next() }
+        return tokens.text(from: 0, to: tokens.start)
+    }
+
+    /// Returns whether SQL text has an identifier, in any case, that does not qualify another.
+    package func hasIdentifier(_ name: String) -> Bool {
+        var tokens = SQLTokens(self, SQLDialect(sqlMode: 4, isMariaDB: true))
+        while let token = tokens.next() {
+            if token.isName, token.text.lowercased() == name.lowercased(), tokens.keyword != "." {
+                return true
+            }
+        }
+        return false
+    }
+
+    /// The string without quotation marks, which no name of a character set contains.
+    var withoutQuotes: String {
+        String(decoding: utf8.filter { !"'\"`".utf8.contains($0) }, as: UTF8.self)
     }
 }

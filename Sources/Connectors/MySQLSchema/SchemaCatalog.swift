@@ -26,6 +26,16 @@ package struct SchemaChange: Sendable, Equatable {
     package var definition: TableDefinition?
 }
 
+extension SchemaChange {
+    /// Creates a change whose result was read from the server instead of derived from `statement`.
+    package init(_ kind: Kind, of table: TableID, to definition: TableDefinition, statement: String)
+    {
+        self.init(
+            kind: kind, database: table.database, statement: statement, table: table,
+            definition: definition)
+    }
+}
+
 /// The definitions of a server's tables at one position of its binlog (ADR 42).
 package struct SchemaCatalog: Sendable {
     /// Whether the server ignores the case of database and table names (`lower_case_table_names`).
@@ -78,7 +88,8 @@ package struct SchemaCatalog: Sendable {
 
     private func folded(_ name: String) -> String { foldsCase ? name.lowercased() : name }
 
-    private func folded(_ table: TableID) -> TableID {
+    /// Returns a name as row events and snapshots spell it.
+    package func folded(_ table: TableID) -> TableID {
         foldsCase ? TableID(database: folded(table.database), name: folded(table.name)) : table
     }
 }
@@ -118,6 +129,16 @@ package enum StatementKind: Sendable, Equatable {
             self = .dataChange(Self.names(&tokens, database, until: ["WHERE"]))
         default: self = .definition
         }
+    }
+
+    /// Returns the table if the statement is the DELETE with which MySQL 5.7 reports that a restart
+    /// has emptied a MEMORY table. A client could send the same text.
+    package static func emptiedTable(_ statement: String) -> TableID? {
+        var tokens = SQLTokens(statement, SQLDialect())
+        guard tokens.take("DELETE", "FROM"), let name = try? tokens.tableName(), tokens.isAtEnd,
+            let table = name.database.map({ TableID(database: $0, name: name.name) })
+        else { return nil }
+        return statement.utf8.starts(with: "DELETE FROM \(table.quoted)".utf8) ? table : nil
     }
 
     private static func names(

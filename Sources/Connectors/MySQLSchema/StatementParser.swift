@@ -123,7 +123,7 @@ struct StatementParser {
             catalog[id] = catalog[original]
             // As in Debezium, the copy has no comment.
             catalog[id]?.comment = nil
-            return catalog[id].map { [change(.create, id, $0)] } ?? [unknown(original, affects: id)]
+            return [change(catalog[id] == nil ? .other : .create, id, catalog[id])]
         }
         var table = TableDefinition(charset: catalog.charset(of: id.database))
         var keys: [ParsedKey] = []
@@ -146,7 +146,7 @@ struct StatementParser {
         var charset: String?
         while !tokens.isAtEnd {
             guard tokens.keyword != "SELECT" else {
-                throw DDLError("CREATE TABLE … SELECT was logged as a statement")
+                throw DDLError("CREATE TABLE … SELECT was logged as a statement", hidesRows: true)
             }
             if try !tokens.tableOption(&table, charset: &charset) { tokens.skip() }
         }
@@ -258,11 +258,5 @@ struct StatementParser {
 
     private mutating func databaseChange(_ name: String) -> SchemaChange {
         SchemaChange(kind: .database, database: name, statement: trimmedStatement())
-    }
-
-    private func unknown(_ original: TableID, affects table: TableID) -> SchemaChange {
-        SchemaChange(
-            kind: .failed(DDLError("the definition of \(original) is not known")),
-            database: table.database, statement: statement, table: table)
     }
 }

@@ -55,6 +55,24 @@ package struct TableDefinition: Sendable, Equatable {
     /// The default character set of new columns.
     package var charset: String?
     package var comment: String?
+    /// Whether Debezium's history has derived the character sets, which it may have done wrongly.
+    package var isInherited = false
+
+    /// Returns whether both tables have the same column names in the same order.
+    package func hasColumnNames(of other: TableDefinition) -> Bool {
+        columns.elementsEqual(other.columns) { $0.isNamed($1.name) }
+    }
+
+    /// Returns the table with the character sets of the server's own definition.
+    package func withCharsets(of other: TableDefinition) -> TableDefinition {
+        var table = self
+        (table.charset, table.isInherited) = (other.charset, false)
+        for (index, column) in columns.enumerated() where column.charset != nil {
+            table.columns[index].charset =
+                other.index(of: column.name).flatMap { other.columns[$0].charset } ?? column.charset
+        }
+        return table
+    }
 
     /// Returns the position of a column.
     package func index(of name: String) -> Int? { columns.firstIndex { $0.isNamed(name) } }

@@ -14,19 +14,22 @@ struct PostgresSource: SourceConnector {
     static let version = SourceBlock.version
 
     private let settings: PostgresSourceSettings
-    private let task: TaskContext
     private let records: ChangeRecords
     private let signalTopic: SignalTopic?
     private let offset = StoredOffset()
     private let contention = SlotContention()
     private let lateTables = LateTables()
+    private let retries: RetryPolicy
+    private let log: Logger
 
     init(_ settings: PostgresSourceSettings, _ task: TaskContext) async throws {
         try requireValidConfig(Self.check(settings))
         self.settings = settings
-        self.task = task
+        let log = task.log.naming(connector: task.id.connector)
+        self.log = log
+        retries = RetryPolicy(settings.capture)
         records = ChangeRecords(settings.capture)
-        signalTopic = try settings.capture.signalTopic.map { try SignalTopic($0, task.log) }
+        signalTopic = try settings.capture.signalTopic.map { try SignalTopic($0, log) }
         // In mode `filtered`, update the publication now, so that newly included tables are
         // published before the task reports RUNNING.
         guard settings.publications == .filtered, settings.capture.snapshotMode.streams else {
@@ -34,11 +37,11 @@ struct PostgresSource: SourceConnector {
         }
         do {
             let control = try await PostgresConnection.open(settings.address())
-            lateTables.add(try await Publication(settings, control, task.log).update())
+            lateTables.add(try await Publication(settings, control, log).update())
         } catch {
             // Only warn: the update is repeated before streaming starts, where an error is retried
             // or fails the task.
-            task.log.warning("cannot update the publication yet: \(error)")
+            log.warning("cannot update the publication yet: \(error)")
         }
     }
 
@@ -54,7 +57,7 @@ struct PostgresSource: SourceConnector {
         await signalTopic?.close()
         guard settings.dropsSlot else { return }
         do { try await ReplicationSlot.drop(settings) } catch {
-            task.log.error("cannot drop the slot \(settings.slot) (slot.drop.on.stop): \(error)")
+            log.error("cannot drop the slot \(settings.slot) (slot.drop.on.stop): \(error)")
         }
     }
 
@@ -64,7 +67,8 @@ struct PostgresSource: SourceConnector {
         return PostgresChanges(
             settings: settings, records: records, start: stored.flatMap { LogPosition($0) },
             stored: offset,
-            contention: contention, lateTables: lateTables, signalTopic: signalTopic, log: task.log)
+            contention: contention, lateTables: lateTables, signalTopic: signalTopic,
+            retries: retries, log: log)
     }
 
     func stored(_ offsets: [(partition: ConnectMap, offset: ConnectMap)]) {
@@ -91,6 +95,7 @@ struct PostgresChanges: AsyncSequence {
     let contention: SlotContention
     let lateTables: LateTables
     let signalTopic: SignalTopic?
+    let retries: RetryPolicy
     let log: Logger
 
     func makeAsyncIterator() -> Iterator { Iterator(changes: self) }
@@ -109,9 +114,13 @@ struct PostgresChanges: AsyncSequence {
         init(changes: PostgresChanges) { self.changes = changes }
 
         mutating func next() async throws -> [SourceRecord]? {
-            do { return try await step() } catch let error as PostgresError {
-                if error.isRetriable { throw RetriableError(error.description) }
-                throw error
+            do { return try await changes.retries.attempt { try await step() } } catch {
+                guard error is RetriableError || (error as? PostgresError)?.isRetriable == true
+                else { throw error }
+                if let failure = changes.retries.failure(after: "\(error)") {
+                    throw RunFailure(failure)
+                }
+                throw RetriableError("\(error)")
             }
         }
 

@@ -42,8 +42,9 @@ private func fuzzBinlog(_ bytes: RawSpan) {
                     _ = try BinaryJSON.text(of: document)
                 }
             }
-        case .transactionPayload(var events):
-            while !events.isEmpty { try take(try decoder.nextEvent(in: &events, of: event)) }
+        case .transactionPayload(let payload):
+            let events = PayloadReader(payload, maxEventSize: 1 << 20)
+            while let inner = try decoder.nextEvent(in: events, of: event) { try take(inner) }
         case .previousGTIDs(let set):
             require(GTIDSet(set.description) == set, "a GTID set changed in a round trip")
         default: break
@@ -57,10 +58,13 @@ private func fuzzBinlog(_ bytes: RawSpan) {
 /// Applies each line as a statement, and checks that the history restores each changed table.
 private func fuzzDDL(_ bytes: RawSpan) {
     var catalog = SchemaCatalog()
+    var temporary = TemporaryTables()
     let dialect = SQLDialect(isMariaDB: true)
     for line in bytes.toArray().split(separator: 10) {
         _ = StatementKind(line.utf8String, database: "d", dialect: dialect)
+        temporary.note(line.utf8String, database: "d", dialect: dialect, thread: 1)
         if let stored = try? HistoryRecord(parsing: Array(line)) {
+            try? catalog.adopt(stored, dialect: dialect)
             try? catalog.replay(stored, dialect: dialect)
         }
         for change in catalog.apply(line.utf8String, database: "d", dialect: dialect) {

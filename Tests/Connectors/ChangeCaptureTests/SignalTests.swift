@@ -30,7 +30,8 @@ import Testing
         ("execute-snapshot", "{", "not valid JSON"),
         ("execute-snapshot", "[]", "not a JSON object"),
         ("execute-snapshot", #"{"data-collections": ["a("]}"#, "not a valid regular expression"),
-        ("execute-snapshot", #"{"data-collections": ["a"], "type": "blocking"}"#, "'blocking'"),
+        ("execute-snapshot", #"{"data-collections": ["a"], "type": "eager"}"#, "'eager'"),
+        ("stop-snapshot", #"{"type": "blocking"}"#, "'blocking'"),
         (
             "execute-snapshot",
             #"{"data-collections": ["a"], "additional-conditions": [{"filter": "x"}]}"#, "filter"
@@ -43,6 +44,18 @@ import Testing
     }
 
     // MARK: Progress
+
+    @Test func aBlockingSnapshotIsStoredInTheOffset() throws {
+        let table =
+            #"[{"incremental_snapshot_collections_id":"d.t","#
+            + #""incremental_snapshot_collections_additional_condition":"id > 1","#
+            + #""incremental_snapshot_collections_surrogate_key":null,"#
+            + #""incremental_snapshot_collections_correlation_id":"one"}]"#
+        let stored: ConnectMap = ["martlet.blocking.snapshot": .string(table)]
+        let progress = try #require(SnapshotProgress(stored))
+        #expect(progress.blocking.map(\.filter) == ["id > 1"] && progress.tables.isEmpty)
+        #expect(progress.entries == stored.entries)
+    }
 
     /// The bytes that Java serialized for `new Object[] {1, 10L, "x", 1, 2L, null, "x"}`.
     private let java = """

@@ -1,8 +1,8 @@
+import ChangeCapture
 import ConnectCore
 import Foundation
 import MartletConnect
 import MySQLSchema
-import MySQLWire
 import Testing
 
 @testable import MySQLConnector
@@ -31,10 +31,24 @@ import Testing
     @Test func rejectsWhatItCannotApplyByKey() throws {
         #expect(try errors([:]) == [])
         #expect(try errors(["converters": "a", "a.type": "com.example.A"]) == ["converters"])
-        #expect(
-            try errors(["read.only": "true", "signal.data.collection": "a.b"]) == ["read.only"])
+        let topic = [
+            "signal.enabled.channels": "kafka", "signal.kafka.bootstrap.servers": "k:9092",
+        ]
+        #expect(try errors(topic) == ["signal.enabled.channels"])
+        #expect(try errors(topic.merging(["read.only": "true"]) { $1 }) == [])
         #expect(try errors(["database.history": "com.example.H"]) == ["schema.history.internal"])
         #expect(throws: (any Error).self) { try errors(["database.requireSSL": "true"]) }
+    }
+
+    @Test(
+        arguments: [(nil, false), ("-1", false), ("3", false), ("2", true), ("0", true)]
+            as [(String?, Bool)])
+    func limitsTheRetries(limit: String?, fails: Bool) {
+        let properties = limit.map { ["errors.max.retries": $0] } ?? [:]
+        let retries = RetryPolicy(MySQLConfig(properties, host: "h", MySQLClass.dialect).capture)
+        let failures = (0..<3).map { _ in retries.failure(after: "lost") }
+        #expect((failures[2] != nil) == fails)
+        #expect((failures[1] != nil) == (limit == "0"))
     }
 
     @Test func theMariaDBClassDoesNotIgnoreUseSSL() {
@@ -48,32 +62,23 @@ import Testing
     }
 }
 
-@Suite struct OffsetTests {
-    private let uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
-
-    private func offset(_ file: String, _ position: Int64, _ gtids: String? = nil) -> BinlogOffset {
-        var offset = BinlogOffset(file: file, position: position)
-        offset.gtids = gtids.flatMap { GTIDSet("\(uuid):\($0)") }
-        return offset
-    }
-
-    @Test func survivesStorage() {
-        var stored = offset("b.000002", 9, "1-4")
-        (stored.event, stored.row, stored.identity, stored.isInSnapshot) = (2, 3, "i", true)
-        #expect(BinlogOffset(stored.map()) == stored)
-        #expect(
-            BinlogOffset(["file": .string("b"), "pos": .int64(4), "gtids": .string("x")]) == nil)
-    }
-
-    @Test func aStatementIsRecoveredOnlyIfItIsNotStreamedAgain() {
-        func isRecovered(_ recorded: BinlogOffset, at stored: BinlogOffset) -> Bool {
-            stored.includes(recorded, gtid: nil) { _ in true }
-        }
-        let statement = offset("b.999999", 50, "1-4")
-        #expect(!isRecovered(statement, at: offset("b.999999", 50, "1-4")))
-        #expect(isRecovered(statement, at: offset("other.000001", 4, "1-5")))
-        #expect(!isRecovered(statement, at: offset("b.999999", 49)))
-        #expect(isRecovered(statement, at: offset("b.999999", 50)))
-        #expect(isRecovered(statement, at: offset("b.1000000", 4)))
+@Suite struct DefaultTests {
+    /// The expected values are those of Debezium 3.6.3.
+    @Test(arguments: [
+        ("BINARY(32) NOT NULL DEFAULT ''", ConnectValue.bytes([])),
+        ("BINARY(4) DEFAULT 'ab'", .bytes([97, 98])), ("YEAR DEFAULT 1", .int32(2001)),
+        ("YEAR DEFAULT '69'", .int32(2069)), ("YEAR DEFAULT 70", .int32(1970)),
+        ("INT DEFAULT 1e2", .int32(100)), ("INT DEFAULT '1.5'", .int32(2)),
+        ("DECIMAL(6,2) DEFAULT 1e2", .decimal(ConnectDecimal(10_000, scale: 2))),
+    ])
+    func defaultsAreDebeziums(declaration: String, expected: ConnectValue) throws {
+        var catalog = SchemaCatalog()
+        let change = catalog.apply("CREATE TABLE t (c \(declaration))", database: "d").first
+        let (id, column) = (
+            try #require(change?.table), try #require(change?.definition?.columns.first)
+        )
+        let config = MySQLConfig([:], host: "h", MySQLClass.dialect)
+        let converter = try ColumnConverter(column, of: id, config, charset: .utf8)
+        #expect(try converter.defaultValue(of: column, config) == expected)
     }
 }

@@ -47,6 +47,47 @@ import Testing
         }
     }
 
+    /// Returns a zstd frame with events of one size, whose bodies are blocks of a repeated byte.
+    private func payload(count: Int, blocks: Int, dropping: Int = 0) throws -> TransactionPayload {
+        var event: [UInt8] = []
+        event.append(19 << 3, size: 3)
+        event += [0, 0, 0, 0, 28, 0, 0, 0, 0]
+        event.append(19 + blocks << 17, size: 4)
+        event += [0, 0, 0, 0, 0, 0]
+        for _ in 0..<blocks { event += [2, 0, 0x10, 7] }
+        let frame =
+            hex("00 28b52ffd 00 38") + repeatElement(event, count: count).joined() + [1, 0, 0]
+        var reader = PacketReader(frame.dropLast(dropping))
+        return try TransactionPayload(&reader)
+    }
+
+    @Test func decompressesATransactionAbove1GiBOneEventAtATime() throws {
+        let events = PayloadReader(try payload(count: 1030, blocks: 8))
+        var sizes: [Int] = []
+        while let event = try events.next() { sizes.append(event.count) }
+        #expect(sizes == Array(repeating: 19 + 1 << 20, count: 1030))
+    }
+
+    @Test func rejectsATruncatedPayloadAndAnEventBeyondTheLimit() throws {
+        let (size, whole) = (19 + 1 << 17, try payload(count: 1, blocks: 1))
+        #expect(try PayloadReader(whole, maxEventSize: size).next()?.count == size)
+        #expect(throws: MySQLError.self) { try PayloadReader(whole, maxEventSize: size - 1).next() }
+        for dropping in [1, 3, 5] {
+            let events = PayloadReader(try payload(count: 2, blocks: 1, dropping: dropping))
+            #expect(throws: MySQLError.self) { while try events.next() != nil {} }
+        }
+    }
+
+    @Test func onlyAnXATransactionWithTwoPhasesIsPrepared() throws {
+        var decoder = BinlogDecoder()
+        let xids = try ["00", "01"].map { flag -> String? in
+            let body = try decoder.event(event(38, flag + "07000000 01000000 02000000 ab cdef"))
+                .body
+            return if case .prepare(let xid) = body { xid } else { nil }
+        }
+        #expect(xids == ["x'ab',x'cdef',7", nil])
+    }
+
     @Test func positionsContinueBeyond4GiB() throws {
         var decoder = BinlogDecoder()
         _ = try decoder.event(event(16, "", end: 0xffff_fff0))

@@ -16,8 +16,8 @@ import Testing
     ]
     /// The modules from outside this package that a core may import. None performs I/O.
     private static let pure: Set<String> = [
-        "Builtin", "CMartletCodecs", "Crypto", "CryptoExtras", "DequeModule", "HeapModule",
-        "Histogram",
+        "Builtin", "CMartletCodecs", "CMartletZstd", "Crypto", "CryptoExtras", "DequeModule",
+        "HeapModule", "Histogram",
     ]
 
     /// The targets that may call NIOSSL's BoringSSL (ADR 34).

@@ -19,11 +19,14 @@ package struct CaptureDialect: Sendable {
     package let skipsLogEvents: Bool
     /// Whether the connector polls a `SignalTopic`. If not, that signal channel is rejected.
     package let readsSignalTopic: Bool
+    /// Whether the connector takes the snapshots that need no watermarks in the signal table:
+    /// blocking ones, and incremental ones with `read.only`.
+    package let hasReadOnlySnapshots: Bool
 
     package init(
         name: String, namespace: Namespace, source: ConnectSchema, snapshotModes: [String],
         defaults: [String: String] = [:], skipsLogEvents: Bool = false,
-        readsSignalTopic: Bool = false
+        readsSignalTopic: Bool = false, hasReadOnlySnapshots: Bool = false
     ) {
         self.name = name
         self.namespace = namespace
@@ -32,5 +35,6 @@ package struct CaptureDialect: Sendable {
         self.defaults = defaults
         self.skipsLogEvents = skipsLogEvents
         self.readsSignalTopic = readsSignalTopic
+        self.hasReadOnlySnapshots = hasReadOnlySnapshots
     }
 }

@@ -6,7 +6,7 @@ extension CaptureSettings {
     /// Returns the keys, for a connector's `otherKeys`. Connection keys are not among them.
     package static func keys(_ dialect: CaptureDialect) -> [PluginKey] {
         topicKeys(dialect) + filterKeys(dialect) + recordKeys(dialect) + snapshotKeys(dialect)
-            + signalKeys + SignalTopic.keys + unsupportedKeys + irrelevantKeys
+            + retryKeys + signalKeys + SignalTopic.keys + unsupportedKeys + irrelevantKeys
     }
 
     private static func topicKeys(_ dialect: CaptureDialect) -> [PluginKey] {
@@ -157,6 +157,17 @@ extension CaptureSettings {
             }
     }
 
+    private static let retryKeys = [
+        PluginKey(
+            "errors.max.retries", .long, default: "-1", allowed: .atLeast(-1),
+            "The number of consecutive retries after connection failures and lock timeouts, after "
+                + "which the task fails; -1 for no limit."),
+        PluginKey(
+            "retriable.restart.connector.wait.ms", .long, default: nil, allowed: .atLeast(0),
+            "The minimum time in milliseconds before a retry. The worker's backoff, up to "
+                + "errors.retry.delay.max.ms, also applies."),
+    ]
+
     private static let signalKeys = [
         PluginKey(
             "signal.data.collection", .string, default: nil,
@@ -226,13 +237,7 @@ extension CaptureSettings {
         ("Snapshots select only captured columns.", ["internal.snapshot.scan.all.columns.force"]),
         ("Each chunk reads the table's columns.", ["incremental.snapshot.allow.schema.changes"]),
         ("Signals are read whenever the log is.", ["signal.poll.interval.ms"]),
-        (
-            "Connection failures are retried without limit, with errors.retry.delay.max.ms.",
-            [
-                "errors.max.retries", "retriable.restart.connector.wait.ms",
-                "internal.custom.retriable.exception",
-            ]
-        ),
+        ("It names Java exceptions.", ["internal.custom.retriable.exception"]),
         ("Statements have no timeout.", ["database.query.timeout.ms"]),
         ("Validation has a fixed timeout.", ["connection.validation.timeout.ms"]),
         ("The config is not logged.", ["custom.sanitize.pattern"]),

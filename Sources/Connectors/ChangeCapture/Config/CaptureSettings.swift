@@ -1,4 +1,5 @@
 import KafkaConfig
+import KafkaText
 
 /// The settings that all change data capture sources share.
 package final class CaptureSettings: Sendable {
@@ -31,6 +32,12 @@ package final class CaptureSettings: Sendable {
     /// The number of rows to request at once in the initial snapshot, at least 1.
     package let snapshotFetchRows: Int
     package let snapshotLockTimeoutMs: Int64
+    /// `errors.max.retries`; nil for no limit.
+    let maxRetries: Int64?
+    /// `retriable.restart.connector.wait.ms`
+    let retryDelay: Duration?
+    /// Whether incremental snapshots use log positions instead of rows as their watermarks.
+    package let isReadOnly: Bool
     /// The table into which users insert signals; nil if none is configured.
     package let signalTable: TableName?
     /// Nil unless signals are also read from a topic.
@@ -65,8 +72,15 @@ package final class CaptureSettings: Sendable {
         let fetchRows = Int(Int32(clamping: values.number("snapshot.fetch.size")))
         snapshotFetchRows = fetchRows > 0 ? fetchRows : Int(Int32.max)
         snapshotLockTimeoutMs = values.number("snapshot.lock.timeout.ms")
-        let channels = Self.signalChannels(&values, dialect)
-        signalTable = channels.isEmpty ? nil : Self.signalTable(&values, dialect.namespace)
+        maxRetries = values.numberIfSet("errors.max.retries").flatMap { $0 < 0 ? nil : $0 }
+        retryDelay = values.numberIfSet("retriable.restart.connector.wait.ms").map {
+            .milliseconds(Int32(clamping: $0))
+        }
+        isReadOnly =
+            dialect.hasReadOnlySnapshots && config["read.only"]?.javaTrimmed.lowercased() == "true"
+        let channels = Self.signalChannels(&values, dialect, isReadOnly: isReadOnly)
+        signalTable =
+            channels.contains("source") ? Self.signalTable(&values, dialect.namespace) : nil
         signalTopic = channels.contains("kafka") ? SignalTopic.Settings(&values) : nil
         chunkRows = Int(values.number("incremental.snapshot.chunk.size"))
         watermarks = values.choice("incremental.snapshot.watermarking.strategy")
@@ -87,21 +101,22 @@ package final class CaptureSettings: Sendable {
         }
     }
 
-    private static func signalChannels(_ values: inout KeyValues, _ dialect: CaptureDialect)
-        -> [String]
-    {
+    private static func signalChannels(
+        _ values: inout KeyValues, _ dialect: CaptureDialect, isReadOnly: Bool
+    ) -> [String] {
         let key = "signal.enabled.channels"
         let channels = values.list(key).map { $0.lowercased() }
         let supported = dialect.readsSignalTopic ? ["source", "kafka"] : ["source"]
         if let other = channels.first(where: { !supported.contains($0) }) {
             values.reject(key, "expected \(supported.joined(separator: " or ")), got '\(other)'")
-        } else if channels.contains("kafka"),
+        } else if channels.contains("kafka"), !isReadOnly,
             !channels.contains("source") || values.nonEmptyText("signal.data.collection") == nil
         {
             values.reject(
                 key,
                 "kafka also requires source and signal.data.collection, because incremental "
-                    + "snapshots write their watermarks to the signal table")
+                    + "snapshots write their watermarks to the signal table"
+                    + (dialect.hasReadOnlySnapshots ? "; or set read.only=true" : ""))
         }
         return channels
     }

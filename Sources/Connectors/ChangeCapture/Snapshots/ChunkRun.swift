@@ -6,7 +6,7 @@ import Synchronization
 final class ChunkRun: Sendable {
     /// The prefix of the IDs of the chunk's opening and closing watermark rows in the signal table.
     let id: String
-    private let work: Task<Result<SnapshotChunk, DataError>, any Error>
+    private let work: Task<Result<SnapshotChunk?, DataError>, any Error>
     private let outcome: Outcome
 
     private final class Outcome: Sendable {
@@ -40,10 +40,11 @@ final class ChunkRun: Sendable {
     private static func read(
         _ table: SnapshotProgress.Table, _ progress: SnapshotProgress, _ source: any ChunkSource,
         _ watermarks: CaptureSettings.Watermarks, _ id: String
-    ) async throws -> Result<SnapshotChunk, DataError> {
+    ) async throws -> Result<SnapshotChunk?, DataError> {
         let opened = #""openWindowTimestamp":"\#(now)""#
-        try await source.insertSignal(id: id + "-open", type: Signal.openType, data: "{\(opened)}")
-        let outcome: Result<SnapshotChunk, DataError>
+        try await source.insertSignal(
+            id: id + "-open", type: WatermarkType.open, data: "{\(opened)}")
+        let outcome: Result<SnapshotChunk?, DataError>
         do {
             outcome = .success(
                 try await source.readChunk(
@@ -54,7 +55,7 @@ final class ChunkRun: Sendable {
         switch watermarks {
         case .insertInsert:
             try await source.insertSignal(
-                id: id + "-close", type: Signal.closeType,
+                id: id + "-close", type: WatermarkType.close,
                 data: #"{\#(opened),"closeWindowTimestamp":"\#(now)"}"#)
         case .insertDelete: try await source.deleteSignal(id: id + "-open")
         }
@@ -70,7 +71,7 @@ final class ChunkRun: Sendable {
     var failure: (any Error)? { outcome.failure.withLock { $0 } }
 
     /// Returns the chunk, which is available once the closing watermark is in the log.
-    func chunk() async throws -> Result<SnapshotChunk, DataError> { try await work.value }
+    func chunk() async throws -> Result<SnapshotChunk?, DataError> { try await work.value }
 }
 
 /// A table's changes in the log between a chunk's watermarks.

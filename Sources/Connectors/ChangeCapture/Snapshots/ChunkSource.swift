@@ -13,10 +13,11 @@ package protocol ChunkSource: Sendable {
     /// - Parameters:
     ///   - lastKey: the key of the last row that was read; nil for the first chunk.
     ///   - maximumKey: the key at which the table's snapshot ends; nil if it must be determined.
+    /// - Returns: nil if the chunk must be read again, once the log has advanced.
     /// - Throws: `DataError` if the table cannot be read, and must be skipped.
     func readChunk(
         of table: SnapshotProgress.Table, after lastKey: [JavaValue]?, upTo maximumKey: [JavaValue]?
-    ) async throws -> SnapshotChunk
+    ) async throws -> SnapshotChunk?
 
     /// Returns whether an error is a lost connection or a conflict, which a restart may resolve.
     func isTransient(_ error: any Error) -> Bool
@@ -70,7 +71,12 @@ package struct ChunkStatement {
         self.table = table
         self.columns = columns.joined(separator: ", ")
         self.key = key
-        condition = filter.flatMap { $0.isEmpty ? nil : "(\($0))" }
+        condition = filter.flatMap { $0.isEmpty ? nil : Self.parenthesized($0) }
+    }
+
+    /// Returns a user's SQL in parentheses, the second of which no trailing comment can hide.
+    package static func parenthesized(_ sql: String) -> String {
+        sql.contains("--") || sql.contains("#") ? "(\(sql)\n)" : "(\(sql))"
     }
 
     /// The statement that selects the row with the largest key.

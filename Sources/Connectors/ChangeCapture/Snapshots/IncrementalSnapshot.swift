@@ -75,7 +75,7 @@ package struct IncrementalSnapshot {
             signal table: \(error)
             """
         )
-        progress = SnapshotProgress()
+        progress.remove { _ in true }
         readNext()
     }
 
@@ -99,13 +99,14 @@ package struct IncrementalSnapshot {
         case .closes: return try await close(id, at: position)
         case .execute(let patterns, let conditions, let surrogateKey):
             let tables = select(patterns, from: try await capturedTables(), signal: id)
-            add(
-                tables.map { table in
-                    let condition = conditions.first { $0.tables.names(table) }
-                    return .init(
-                        name: table, filter: condition?.filter, surrogateKey: surrogateKey,
-                        signal: id)
-                }, signal: id)
+            add(requests(tables, conditions, surrogateKey, signal: id), signal: id)
+        case .block where !records.settings.dialect.hasReadOnlySnapshots:
+            log.warning(
+                "ignoring the signal '\(id)': blocking snapshots are not supported; use incremental"
+            )
+        case .block(let patterns, let conditions):
+            let tables = select(patterns, from: try await capturedTables(), signal: id)
+            progress.blocking += requests(tables, conditions, nil, signal: id)
         case .stop(let tables): stop(tables)
         case .pause:
             log.info("paused the incremental snapshot")
@@ -145,6 +146,20 @@ package struct IncrementalSnapshot {
         }
         return tables
     }
+
+    private func requests(
+        _ tables: [TableName], _ conditions: [Signal.Condition], _ surrogateKey: String?,
+        signal: String
+    ) -> [SnapshotProgress.Table] {
+        tables.map { table in
+            let condition = conditions.first { $0.tables.names(table) }
+            return .init(
+                name: table, filter: condition?.filter, surrogateKey: surrogateKey, signal: signal)
+        }
+    }
+
+    /// Removes the first `count` tables of `progress.blocking`, which the caller has read.
+    package mutating func finishBlocking(count: Int) { progress.blocking.removeFirst(count) }
 
     private mutating func add(_ tables: [SnapshotProgress.Table], signal: String) {
         guard !tables.isEmpty else { return }
@@ -197,7 +212,10 @@ package struct IncrementalSnapshot {
         guard let table = progress.tables.first else { return [] }
         let chunk: SnapshotChunk
         switch try await run.chunk() {
-        case .success(let found): chunk = found
+        case .success(let found?): chunk = found
+        case .success(nil):
+            readNext()
+            return []
         case .failure(let error):
             log.error("the incremental snapshot is skipping the table \(table.name): \(error)")
             progress.finishTable()

@@ -1,6 +1,12 @@
 import ConnectCore
 import KafkaText
 
+/// The signal types of the connector's own watermarks around a chunk.
+package enum WatermarkType {
+    package static let open = "snapshot-window-open"
+    package static let close = "snapshot-window-close"
+}
+
 /// The command in a row of the signal table.
 enum Signal: Equatable {
     struct Condition: Equatable {
@@ -11,6 +17,8 @@ enum Signal: Equatable {
 
     /// Starts a snapshot of the tables with these names or patterns.
     case execute([NamePattern], [Condition], surrogateKey: String?)
+    /// The same, with streaming suspended while the tables are read.
+    case block([NamePattern], [Condition])
     /// Stops the snapshot of these tables, or of all if the list is empty.
     case stop([NamePattern])
     case pause
@@ -20,26 +28,28 @@ enum Signal: Equatable {
     case opens
     case closes
 
-    static let openType = "snapshot-window-open"
-    static let closeType = "snapshot-window-close"
-
     /// Parses the `type` and `data` columns of a signal row. Throws `DataError` if they are
     /// invalid.
     init(type: String, data: String?) throws(DataError) {
         switch type {
-        case Self.openType: self = .opens
-        case Self.closeType: self = .closes
+        case WatermarkType.open: self = .opens
+        case WatermarkType.close: self = .closes
         case "pause-snapshot": self = .pause
         case "resume-snapshot": self = .resume
         case "execute-snapshot":
             let data = try Self.object(data)
-            try Self.checkType(data)
+            let isBlocking = data["type"]?.string?.lowercased() == "blocking"
+            if !isBlocking { try Self.checkType(data) }
             guard let tables = try Self.tables(data), !tables.isEmpty else {
                 throw DataError(
                     #"the signal data must name tables: {"data-collections": ["public.orders"]}"#)
             }
             let surrogateKey = data["surrogate-key"]?.string.flatMap { $0.isEmpty ? nil : $0 }
-            self = .execute(tables, try Self.conditions(data), surrogateKey: surrogateKey)
+            let conditions = try Self.conditions(data)
+            self =
+                isBlocking
+                ? .block(tables, conditions)
+                : .execute(tables, conditions, surrogateKey: surrogateKey)
         case "stop-snapshot":
             let data = try Self.object(data)
             try Self.checkType(data)
@@ -71,7 +81,8 @@ enum Signal: Equatable {
 
     private static func checkType(_ data: ConnectMap) throws(DataError) {
         guard let type = data["type"]?.string, type.lowercased() != "incremental" else { return }
-        throw DataError("the snapshot type '\(type)' is not supported; use incremental")
+        throw DataError(
+            "the snapshot type '\(type)' is not supported by this signal; use incremental")
     }
 
     private static func tables(_ data: ConnectMap) throws(DataError) -> [NamePattern]? {

@@ -34,7 +34,12 @@ package struct SnapshotProgress: Sendable, Equatable {
     }
 
     /// The remaining tables; the first is being read.
-    private(set) var tables: [Table] = []
+    package private(set) var tables: [Table] = []
+    /// The tables of blocking snapshots, which start again after a restart.
+    package internal(set) var blocking: [Table] = [] {
+        didSet { blockingText = Self.text(blocking) }
+    }
+    private var blockingText = ""
     /// The key of the last emitted row; nil before the first.
     var lastKey: [JavaValue]?
     /// The largest key when the table's snapshot started. Later rows are captured from the WAL.
@@ -76,10 +81,15 @@ package struct SnapshotProgress: Sendable, Equatable {
     private static let surrogateKey = prefix + "_collections_surrogate_key"
     private static let signalKey = prefix + "_collections_correlation_id"
 
+    /// The field with the tables of blocking snapshots, which Debezium ignores.
+    private static let blockingKey = "martlet.blocking.snapshot"
+
     /// The entries to append to an offset; empty if no tables remain.
     package var entries: [ConnectMap.Entry] {
-        guard !tables.isEmpty else { return [] }
-        return [
+        let own: [ConnectMap.Entry] =
+            blocking.isEmpty ? [] : [.init(.string(Self.blockingKey), .string(blockingText))]
+        guard !tables.isEmpty else { return own }
+        return own + [
             .init(.string(Self.prefix + "_primary_key"), Self.stored(lastKey)),
             .init(.string(Self.prefix + "_maximum_key"), Self.stored(maximumKey)),
             .init(.string(Self.prefix + "_collections"), .string(tablesText)),
@@ -88,18 +98,12 @@ package struct SnapshotProgress: Sendable, Equatable {
         ]
     }
 
-    /// Restores the progress from a source offset. Returns nil if it has no incremental snapshot.
+    /// Restores the progress from a source offset. Returns nil if it has no snapshot in progress.
     init?(_ offset: ConnectMap) {
-        guard let text = offset[Self.prefix + "_collections"]?.string,
-            let found = PlainJSON.value(Array(text.utf8))?.array, !found.isEmpty
-        else { return nil }
-        tables = found.compactMap { entry in
-            guard let table = entry.map, let name = table[Self.idKey]?.string else { return nil }
-            return Table(
-                name: TableName(name), filter: table[Self.filterKey]?.string,
-                surrogateKey: table[Self.surrogateKey]?.string,
-                signal: table[Self.signalKey]?.string)
-        }
+        tables = Self.tables(offset[Self.prefix + "_collections"])
+        blocking = Self.tables(offset[Self.blockingKey])
+        guard !tables.isEmpty || !blocking.isEmpty else { return nil }
+        if !blocking.isEmpty { blockingText = Self.text(blocking) }
         tablesText = self.text
         signal = offset[Self.prefix + "_correlation_id"]?.string
         maximumKey = Self.key(offset[Self.prefix + "_maximum_key"])
@@ -107,7 +111,19 @@ package struct SnapshotProgress: Sendable, Equatable {
         if maximumKey != nil { lastKey = Self.key(offset[Self.prefix + "_primary_key"]) }
     }
 
-    private var text: String {
+    private static func tables(_ stored: ConnectValue?) -> [Table] {
+        let found = stored?.string.flatMap { PlainJSON.value(Array($0.utf8))?.array } ?? []
+        return found.compactMap { entry in
+            guard let table = entry.map, let name = table[idKey]?.string else { return nil }
+            return Table(
+                name: TableName(name), filter: table[filterKey]?.string,
+                surrogateKey: table[surrogateKey]?.string, signal: table[signalKey]?.string)
+        }
+    }
+
+    private var text: String { Self.text(tables) }
+
+    private static func text(_ tables: [Table]) -> String {
         let entries = tables.map { table -> ConnectValue in
             .map([
                 Self.idKey: .string(table.name.description),

@@ -34,6 +34,9 @@ final class MySQLConfig: Sendable {
         case atLeastOnce = "minimal_at_least_once"
         case percona = "minimal_percona"
         case perconaOnly = "minimal_percona_no_table_locks"
+
+        /// Whether the mode takes Percona Server's backup lock instead of the global read lock.
+        var isPercona: Bool { self == .percona || self == .perconaOnly }
     }
     /// The response to changes that cannot be decoded.
     enum Failures: String, CaseIterable, Sendable { case fail, warn, skip, ignore }
@@ -111,9 +114,6 @@ final class MySQLConfig: Sendable {
         }.filter { $0.seconds > 0 }
         ignoresBuiltInTables = values.flag("table.ignore.builtin")
         booleanConverters = Self.converters(&values)
-        if capture.signalTable != nil, values.flag("read.only") {
-            values.reject("read.only", "incremental snapshots write to the signal table; set false")
-        }
         if capture.modes.times == .adaptive {
             values.reject("time.precision.mode", "use adaptive_time_microseconds, not adaptive")
         }
@@ -143,6 +143,9 @@ final class MySQLConfig: Sendable {
             return (values.patterns(name + ".selector"), checksLength)
         }
     }
+
+    /// Whether signals are read from a table or a topic.
+    var readsSignals: Bool { capture.signalTable != nil || capture.signalTopic != nil }
 
     /// Returns whether the table is one of the server's own, and is ignored for that reason.
     func isBuiltIn(_ table: TableID) -> Bool {

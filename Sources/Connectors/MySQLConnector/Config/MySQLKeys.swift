@@ -93,7 +93,8 @@ extension MySQLConfig {
         .choice(
             "snapshot.locking.mode", Locking.minimal,
             "Whether writes are blocked while the snapshot reads the table definitions (minimal), "
-                + "during the whole snapshot (extended), or not at all (none)."),
+                + "during the whole snapshot (extended), or not at all (none). The percona modes "
+                + "block only DDL and non-transactional writes, and need Percona Server."),
         .choice(
             "inconsistent.schema.handling.mode", Failures.fail,
             "Whether rows of a table whose definition is unknown or outdated fail the task, or are "
@@ -106,8 +107,8 @@ extension MySQLConfig {
                 + "with or without a warning."),
         PluginKey(
             "read.only", .boolean, default: "false",
-            "Whether the connector must not write to the database. True is rejected together with "
-                + "signal.data.collection."),
+            "Whether incremental snapshots use binlog positions as their watermarks, instead of "
+                + "writing to the signal table. MySQL needs gtid_mode=ON."),
     ]
 
     private static let recordKeys: [PluginKey] = [
@@ -172,8 +173,8 @@ extension MySQLConfig {
             historyKey("file.filename", .string, "The file of a FileSchemaHistory."),
             historyKey(
                 "skip.unparseable.ddl", .boolean, default: "false",
-                "Whether a statement that cannot be parsed is only logged. Its table's definition "
-                    + "is unknown afterwards."),
+                "Whether a statement that cannot be parsed is only logged if its result cannot be "
+                    + "read from the server. Its table's definition is unknown afterwards."),
             historyKey(
                 "store.only.captured.tables.ddl", .boolean, default: "false",
                 older: ["store.only.monitored.tables.ddl"],

@@ -30,7 +30,7 @@ final class CapturedTable: Sendable {
             var schema = converter.schema
             schema.isOptional = schema.isOptional || column.isOptional
             // As in Debezium, a default that the field cannot represent is omitted.
-            schema.defaultValue = (try? converter.convert(column.defaultValue)) ?? .null
+            schema.defaultValue = (try? converter.defaultValue(of: column, config)) ?? .null
             let type = DeclaredType(
                 name: column.typeName, isCharacterType: column.kind?.hasCharset == true,
                 length: column.length, scale: column.scale)
@@ -41,6 +41,11 @@ final class CapturedTable: Sendable {
                     zero: converter.zero,
                     comment: config.includesComments ? column.comment : nil,
                     isRequired: !column.isOptional))
+        }
+        if let name = definition.key.first(where: { definition.index(of: $0) == nil }) {
+            throw DataError(
+                "the schema history gives \(id) the key column \(name), which the table lacks; "
+                    + "delete the history and set snapshot.mode=recovery")
         }
         self.converters = converters
         format = try TableFormat(

@@ -175,6 +175,22 @@ struct ColumnConverter: Sendable {
         }
     }
 
+    /// Returns the default of a column's field. As in Debezium, a BINARY default is not padded, and
+    /// a year of two digits is adjusted.
+    ///
+    /// - Throws: `DataError` if the field cannot represent it.
+    func defaultValue(of column: ColumnDefinition, _ config: MySQLConfig) throws(DataError)
+        -> ConnectValue
+    {
+        switch (column.defaultValue, conversion) {
+        case (.bytes(let bytes), .bytes(let type, _)): try type.convert(Array(bytes))
+        case (.integer(let year), _)
+        where column.kind == .year && config.adjustsYears && (1...99).contains(year):
+            try convert(year + (year < 70 ? 2000 : 1900))
+        case (let value, _): try convert(value)
+        }
+    }
+
     private static var mismatch: DataError { DataError("it does not have the column's type") }
 
     private static func integer(_ number: Int64, as type: SchemaType) -> ConnectValue {

@@ -100,8 +100,21 @@ extension ColumnDefinition {
         return ColumnValue(parsing: Array(text.utf8)[...], kind)
     }
 
-    /// Rounds a number in plain notation half up. Returns nil for other text.
-    private static func rounded(_ text: String, scale: Int) -> String? {
+    /// Returns a number with an exponent in plain notation, and other text unchanged.
+    private static func plain(_ text: String) -> String {
+        let parts = text.lowercased().split(separator: "e")
+        guard parts.count == 2, let exponent = Int8(parts[1]) else { return text }
+        let sign = text.hasPrefix("-") ? "-" : ""
+        let number = parts[0].dropFirst(sign.count)
+        let zeros = String(repeating: "0", count: Int(exponent.magnitude))
+        let digits = zeros + number.filter { $0 != "." } + zeros
+        let point = zeros.count + number.prefix { $0 != "." }.count + Int(exponent)
+        return "\(sign)\(digits.prefix(point)).\(digits.dropFirst(point))"
+    }
+
+    /// Rounds a number half up. Returns nil for other text.
+    private static func rounded(_ number: String, scale: Int) -> String? {
+        let text = plain(number)
         let isNegative = text.hasPrefix("-")
         let parts = text.utf8.dropFirst(isNegative ? 1 : 0)
             .split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)

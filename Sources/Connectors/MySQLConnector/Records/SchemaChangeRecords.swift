@@ -1,5 +1,6 @@
 import ChangeCapture
 import ConnectCore
+import MySQLOffsets
 import MySQLSchema
 
 /// Builds the events of the schema change topic.

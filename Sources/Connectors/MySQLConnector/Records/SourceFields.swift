@@ -1,5 +1,6 @@
 import ChangeCapture
 import ConnectCore
+import MySQLOffsets
 
 extension CaptureDialect {
     /// Returns the dialect of the connector `mysql` or `mariadb`.
@@ -18,27 +19,11 @@ extension CaptureDialect {
                 "configuration_based", "schema_only", "schema_only_recovery", "never",
             ], defaults: ["time.precision.mode": "adaptive_time_microseconds"],
             skipsLogEvents: true,
-            readsSignalTopic: true)
+            readsSignalTopic: true, hasReadOnlySnapshots: true)
     }
 }
 
-/// The origin of a change: the `source` field of its record.
-struct SourceFields: Sendable {
-    var file: String
-    /// The start of the event in its file.
-    var position: Int64
-    /// The row's index in its event.
-    var row: Int32 = 0
-    var serverID: Int64 = 0
-    var gtid: String?
-    var thread: Int64?
-    var query: String?
-    /// The time of the change, in µs since 1970.
-    var time: Int64 = 0
-
-    /// The file and position, for messages.
-    var location: String { "\(file):\(position)" }
-
+extension SourceFields {
     /// Returns the field's value.
     func value(
         _ records: ChangeRecords, database: String, table: String?, _ mark: SnapshotMark = .streamed

@@ -3,21 +3,24 @@ import ConnectCore
 import ConnectWorkerCore
 import KafkaText
 import Logging
+import MySQLOffsets
 import MySQLSchema
 import MySQLWire
 import Synchronization
 
 /// Keeps the catalog at the reader's position in the binlog, and records its changes in the schema
-/// history (ADR 42). Only `definition(of:)` may be called concurrently with other methods.
+/// history (ADR 42). Only `definition(of:)` and `presentDefinition(of:)` may be called
+/// concurrently with other methods.
 final class SchemaTracker: Sendable {
-    /// The field of a history position with the statement's own GTID, which Debezium ignores.
-    private static let gtidKey = "martlet.gtid"
-
     let context: CaptureContext
     let server: ServerStatus
     /// The connection for queries while the binlog is streamed.
     let control: OnDemandConnection
     private let catalog: Mutex<SchemaCatalog>
+    /// The catalog that was recovered from the history.
+    private let recovered = Mutex(SchemaCatalog())
+    private let snapshot = Mutex<BinlogOffset?>(nil)
+    private let temporary = Mutex(TemporaryTables())
     private let changeRecords: SchemaChangeRecords
     private let loadedCharsets = Mutex<[String: Charset]>([:])
     private let collations = Mutex<[Int: String]>([:])
@@ -34,89 +37,171 @@ final class SchemaTracker: Sendable {
         changeRecords = SchemaChangeRecords(context)
     }
 
+    /// The dialect of the server's own statements.
+    var dialect: SQLDialect { SQLDialect(isMariaDB: server.isMariaDB) }
+
+    /// The position of the last snapshot of the definitions; nil if there was none.
+    var snapshotOffset: BinlogOffset? { snapshot.withLock { $0 } }
+
+    /// Records the position of a snapshot that this run has taken.
+    func noteSnapshot(at offset: BinlogOffset) { snapshot.withLock { $0 = offset } }
+
+    /// Returns a table's name as row events and snapshots spell it.
+    func folded(_ table: TableID) -> TableID { catalog.withLock { $0.folded(table) } }
+
+    /// Returns whether a statement's session hides a table with a temporary one.
+    func isTemporary(_ table: TableID, for query: BinlogEvent.Query) -> Bool {
+        query.isThreadSpecific && temporary.withLock { $0.contains(table, thread: query.thread) }
+    }
+
     /// A copy of the catalog.
     var currentCatalog: SchemaCatalog { catalog.withLock { $0 } }
 
     /// Returns the definition of a table; nil if it is not known.
     func definition(of table: TableID) -> TableDefinition? { catalog.withLock { $0[table] } }
 
-    /// Returns whether a table exists, and its changes become records.
-    func isKnownAndCaptured(_ table: TableID) -> Bool {
-        definition(of: table) != nil && config.captures(table)
-    }
-
     /// The known tables whose changes become records, sorted by name.
     var capturedTables: [TableID] { catalog.withLock { $0.tableIDs }.filter(config.captures) }
 
     /// Replays the history up to an offset. Returns false if it has no record up to there.
     func recover(at offset: BinlogOffset) async throws -> Bool {
-        var recovered = currentCatalog
-        var isFound = false
-        let dialect = SQLDialect(isMariaDB: server.isMariaDB)
-        try await context.history.read { record in
-            guard record.server.hasSameBytes(as: config.capture.names.prefix) else { return }
-            let fields = record.position.flatMap {
-                PlainJSON.value(JSONValue.object($0).bytes)?.map
-            }
-            guard let fields, let position = BinlogOffset(fields) else {
-                throw DataError("its position is not a binlog offset")
-            }
-            let gtid = fields[Self.gtidKey]?.string.flatMap { GTIDSet($0) }
-            guard offset.includes(position, gtid: gtid, config.gtidSources.passes) else { return }
-            try recovered.replay(record, dialect: dialect)
-            isFound = true
-        }
-        catalog.withLock { $0 = recovered }
-        return isFound
+        let replay = try await replay(upTo: offset)
+        catalog.withLock { $0 = replay.catalog }
+        recovered.withLock { $0 = replay.catalog }
+        snapshot.withLock { $0 = replay.snapshot }
+        return replay.isFound
     }
 
-    /// Applies a statement of the binlog, and stores its changes before it returns them.
-    func apply(
-        _ statement: String, _ query: BinlogEvent.Query, _ dialect: SQLDialect,
-        at position: BinlogOffset, gtid: GTID?
+    private func replay(after start: BinlogOffset? = nil, upTo end: BinlogOffset) async throws
+        -> HistoryReplay
+    {
+        var empty = SchemaCatalog(foldsCase: server.foldsCase)
+        empty.serverCharset = server["character_set_server"]
+        var replay = HistoryReplay(
+            empty, server: config.capture.names.prefix, dialect: dialect, after: start, upTo: end,
+            isRelevant: config.gtidSources.passes)
+        try await context.history.read { try replay.take($0) }
+        return replay
+    }
+
+    /// Finds the definition at an offset of a table that the catalog lacks, or the character sets
+    /// of one that it has from Debezium, and stores the result.
+    ///
+    /// - Parameter fits: whether a definition agrees with the binlog.
+    /// - Returns: the change, if the definition was read from the server.
+    func lookUp(
+        _ id: TableID, at offset: BinlogOffset, fits: (TableDefinition) -> Bool = { _ in true }
     ) async throws -> [SchemaChange] {
+        // An earlier run may have read the definition before the server replaced it.
+        if let stored = try await replay(upTo: offset).catalog[id], fits(stored) {
+            catalog.withLock { $0[id] = stored }
+            return []
+        }
+        guard var change = try await definition(of: id, onServerAt: offset),
+            let found = change.definition.map({ definition(of: id)?.withCharsets(of: $0) ?? $0 }),
+            fits(found)
+        else { return [] }
+        change.definition = found
+        try await store([change], at: offset.ofDefinitions)
+        catalog.withLock { $0[id] = found }
+        context.log.info("read the definition of \(id) from the server")
+        return [change]
+    }
+
+    // MARK: Statements
+
+    /// Applies the cursor's statement, and stores its changes before it returns them.
+    func apply(_ statement: LoggedStatement, at cursor: BinlogCursor) async throws -> [SchemaChange]
+    {
+        let query = statement.query
         if let collation = query.serverCollation, let name = try await charsetName(collation) {
             catalog.withLock { $0.serverCharset = name }
         }
-        let changes = try apply(statement, database: query.database, dialect: dialect)
-        for change in changes where query.isThreadSpecific && server.isMariaDB {
-            let tables = [change.previous, change.table].compactMap { $0 }
-            guard change.kind == .alter, let table = tables.first(where: config.captures) else {
-                continue
-            }
-            throw RunFailure(
-                "the statement before \(position) may have changed \(table) or a temporary table "
-                    + "with that name; set binlog_format=ROW for all sessions, and take a new "
-                    + "snapshot by resetting the offsets")
+        temporary.withLock {
+            $0.note(
+                statement.text, database: query.database, dialect: statement.dialect,
+                thread: query.thread)
         }
-        try await store(changes, at: position, gtid: gtid)
+        let before = query.isThreadSpecific ? currentCatalog : nil
+        var changes = catalog.withLock { statement.apply(to: &$0) }
+        if let before, try await concernsTemporaryTable(changes, query, before, at: cursor) {
+            catalog.withLock { $0 = before }
+            return []
+        }
+        for index in changes.indices {
+            changes[index] = try await repaired(changes[index], at: cursor)
+        }
+        try check(changes)
+        try await store(changes, at: cursor.historyPosition, gtid: cursor.gtid)
         return changes
     }
 
-    /// Applies a statement to the catalog only.
+    /// Returns whether a statement changed a temporary table instead of the one with its name. The
+    /// binlog marks all statements of a procedure that has used any temporary table.
+    private func concernsTemporaryTable(
+        _ changes: [SchemaChange], _ query: BinlogEvent.Query, _ before: SchemaCatalog,
+        at cursor: BinlogCursor
+    ) async throws -> Bool {
+        guard let change = changes.first, change.kind != .create, change.kind != .drop,
+            let name = change.table, case let subject = change.previous ?? name
+        else { return false }
+        if isTemporary(subject, for: query) {
+            temporary.withLock { $0.rename(subject, to: name, thread: query.thread) }
+            return true
+        }
+        // The temporary table may have been created before this run started.
+        guard changes.count == 1, change.kind == .alter, config.captures(subject),
+            let old = before[subject], definition(of: subject)?.hasColumnNames(of: old) != true
+        else { return false }
+        let actual = try await definition(of: subject, onServerAt: cursor.afterStatement)
+        return actual?.definition?.hasColumnNames(of: old) == true
+    }
+
+    /// Replaces the failure to apply a statement to a captured table with the server's result, if
+    /// that is known.
+    private func repaired(_ change: SchemaChange, at cursor: BinlogCursor) async throws
+        -> SchemaChange
+    {
+        guard case .failed(let error) = change.kind, !error.hidesRows, let id = change.table,
+            config.captures(id)
+        else { return change }
+        let end = cursor.afterStatement
+        var result = try await replay(after: cursor.committed, upTo: end).catalog[id]
+        if result == nil { result = try await definition(of: id, onServerAt: end)?.definition }
+        guard let result else { return change }
+        context.log.info("read the definition of \(id) from the server after the error: \(error)")
+        catalog.withLock { $0[id] = result }
+        let isNew = change.statement.uppercased().hasPrefix("CREATE")
+        return SchemaChange(
+            isNew ? .create : .alter, of: id, to: result, statement: change.statement)
+    }
+
+    /// Applies one of the server's own statements to the catalog only.
     ///
     /// - Throws: `RunFailure` if it cannot be parsed and may affect a captured table.
-    func apply(_ statement: String, database: String, dialect: SQLDialect) throws -> [SchemaChange]
-    {
+    func apply(_ statement: String, database: String) throws -> [SchemaChange] {
         let changes = catalog.withLock { $0.apply(statement, database: database, dialect: dialect) }
+        try check(changes)
+        return changes
+    }
+
+    private func check(_ changes: [SchemaChange]) throws {
         for change in changes {
             guard case .failed(let error) = change.kind else { continue }
-            let problem = "cannot apply the statement '\(statement.prefix(1000))': \(error)"
+            let problem = "cannot apply the statement '\(change.statement.prefix(1000))': \(error)"
             if change.table.map(config.captures) ?? true, !config.skipsUnparseableDDL {
                 throw RunFailure(
-                    "\(problem). Exclude the table, or take a new snapshot by resetting the offsets"
-                )
+                    "\(problem). Exclude the table, set \(SchemaHistory.prefix)skip.unparseable.ddl"
+                        + "=true, or take a new snapshot by resetting the offsets")
             }
             context.log.warning("\(problem). The definition of its table is now unknown")
         }
-        return changes
     }
 
     /// Appends changes to the history.
     func store(_ changes: [SchemaChange], at position: BinlogOffset, gtid: GTID? = nil) async throws
     {
-        let own = gtid.map { [ConnectMap.Entry(.string(Self.gtidKey), .string($0.description))] }
-        let json = try JSONValue(parsing: PlainJSON.bytes(.map(position.map(progress: own ?? []))))
+        let json = try position.historyPosition(gtid: gtid)
         let charset = catalog.withLock { $0.serverCharset }
         try await context.history.append(
             changes.filter(isStored).map {
@@ -128,8 +213,13 @@ final class SchemaTracker: Sendable {
     }
 
     private func isStored(_ change: SchemaChange) -> Bool {
-        isPublished(change) || change.kind == .databaseOptions
-            || change.kind != .truncate && change.previous.map(config.captures) == true
+        // The history must stay correct for a table that was captured earlier, and may be again.
+        let isRecorded = [change.table, change.previous].contains { table in
+            table.flatMap { id in recovered.withLock { $0[id] } } != nil
+        }
+        return isPublished(change) || change.kind == .databaseOptions
+            || change.kind != .truncate
+                && (isRecorded || change.previous.map(config.captures) == true)
     }
 
     private func isPublished(_ change: SchemaChange) -> Bool {

@@ -11,6 +11,14 @@ final class MySQLConnection: Sendable {
     /// The number of unread bytes at which socket reads pause, which bounds the size of batches.
     private static let readAhead = 128 << 10
 
+    /// Overrides the server's defaults that would truncate, abort or pad the result of a snapshot.
+    /// Each server ignores the other's comment.
+    private static let sessionSettings = """
+        SET NAMES utf8mb4, autocommit = 1, sql_select_limit = \(UInt64.max), sql_big_selects = 1, \
+        sql_mode = REPLACE(@@sql_mode, 'PAD_CHAR_TO_FULL_LENGTH', '') \
+        /*!50708 , max_execution_time = 0 */ /*M! , max_statement_time = 0 */
+        """
+
     let socket: ByteConnection
     private let splitter = Mutex(PacketSplitter())
 
@@ -38,7 +46,7 @@ final class MySQLConnection: Sendable {
         } catch let failure as ConnectionFailure { throw MySQLError(failure) }
         // Disable the read timeout, because a statement may run for any length of time.
         connection.socket.keepAlive(idleTimeout: nil)
-        try await connection.query("SET NAMES utf8mb4, autocommit = 1")
+        try await connection.query(sessionSettings)
         for statement in address.initialStatements where !isForBinlog {
             try await connection.query(statement)
         }

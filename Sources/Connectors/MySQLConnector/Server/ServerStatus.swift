@@ -1,4 +1,5 @@
 import ChangeCapture
+import MySQLOffsets
 import MySQLWire
 
 /// The server does not have the binlog from the stored offset on.
@@ -16,7 +17,7 @@ struct ServerStatus: Sendable {
     private static let names = [
         "version", "log_bin", "binlog_format", "binlog_row_image", "gtid_mode",
         "binlog_row_value_options", "log_slave_updates", "log_replica_updates",
-        "lower_case_table_names", "character_set_server", "collation_server",
+        "lower_case_table_names", "character_set_server", "collation_server", "have_backup_locks",
     ]
     private let variables: [String: String]
 
@@ -64,6 +65,18 @@ struct ServerStatus: Sendable {
         }
         let lists = [row[2], row[3]].map { ($0 ?? "").split(separator: ",").map(String.init) }
         return (offset, lists[0], lists[1])
+    }
+
+    /// Returns the position of the session's consistent snapshot or, outside of one, of the last
+    /// commit that is visible. Only MariaDB and Percona Server report it.
+    func snapshotPosition(_ connection: MySQLConnection) async throws -> BinlogOffset {
+        let rows = try await connection.query("SHOW STATUS LIKE 'binlog_snapshot_%'")
+        func value(_ name: String) -> String? {
+            rows.first { $0[0]?.lowercased() == "binlog_snapshot_" + name }?[1]
+        }
+        guard let file = value("file"), let position = value("position").flatMap({ Int64($0) })
+        else { throw MySQLError.malformed("the snapshot has no binlog position") }
+        return BinlogOffset(file: file, position: position)
     }
 
     /// Returns the value of an expression that is a set of GTIDs.
@@ -115,7 +128,24 @@ struct ServerStatus: Sendable {
         if let problem = try await grantProblem(config, connection) {
             problems.append(("database.user", problem))
         }
+        if config.capture.isReadOnly, config.readsSignals, !hasGTIDs {
+            problems.append(
+                (
+                    "read.only",
+                    "read.only=true needs gtid_mode=ON, but the server has \(self["gtid_mode"]). "
+                        + "Enable GTIDs, or set read.only=false."
+                ))
+        }
         return problems.map { (key: $0.0, error: $0.1) }
+    }
+
+    /// Returns the error of a locking mode that the server lacks, which affects only snapshots.
+    func lockProblems(_ config: MySQLConfig) -> [(key: String, error: String)] {
+        guard config.locking.isPercona, self["have_backup_locks"] != "YES" else { return [] }
+        let error =
+            "snapshot.locking.mode=\(config.locking.rawValue) needs the backup locks of Percona "
+            + "Server, which this server (\(self["version"])) lacks. Use minimal or none."
+        return [("snapshot.locking.mode", error)]
     }
 
     private var settingProblems: [String] {
@@ -150,22 +180,14 @@ struct ServerStatus: Sendable {
     private func grantProblem(
         _ config: MySQLConfig, _ connection: MySQLConnection
     ) async throws -> String? {
-        let grants = try await connection.query("SHOW GRANTS").compactMap { row in
-            row[0].map { $0.split(separator: " TO ").first ?? "" }
-        }
-        func has(_ privilege: String, globally: Bool = false) -> Bool {
-            grants.contains {
-                ($0.contains(privilege) || $0.contains("ALL PRIVILEGES"))
-                    && (!globally || $0.hasSuffix(" ON *.*"))
-            }
-        }
+        let grants = try await Grants(connection)
         var missing: [String] = []
-        if !has("SELECT") { missing.append("SELECT") }
+        if !grants.has("SELECT") { missing.append("SELECT") }
         let locks = config.locking != .none && config.capture.snapshotMode.name != "never"
-        if locks, !has("RELOAD", globally: true), !has("FLUSH_TABLES"), !has("LOCK TABLES") {
+        if locks, !grants.allowFlush, !grants.has("LOCK TABLES") {
             missing.append("RELOAD")
         }
-        if config.capture.snapshotMode.streams, !has("REPLICATION SLAVE", globally: true) {
+        if config.capture.snapshotMode.streams, !grants.has("REPLICATION SLAVE", globally: true) {
             missing.append("REPLICATION SLAVE")
         }
         if try await unlessDenied(statusStatement, connection) == nil {
@@ -185,6 +207,28 @@ struct ServerStatus: Sendable {
     {
         do { return try await connection.query(statement) } catch MySQLError.server(1227, _) {
             return nil
+        }
+    }
+}
+
+/// The privileges of a connection's account.
+struct Grants {
+    private let lines: [Substring]
+
+    init(_ connection: MySQLConnection) async throws {
+        lines = try await connection.query("SHOW GRANTS").compactMap { row in
+            row[0].map { $0.split(separator: " TO ").first ?? "" }
+        }
+    }
+
+    /// Whether the account may request the global read lock.
+    var allowFlush: Bool { has("RELOAD", globally: true) || has("FLUSH_TABLES", globally: true) }
+
+    /// Returns whether the account has a privilege on any object or, with `globally`, on all.
+    func has(_ privilege: String, globally: Bool = false) -> Bool {
+        lines.contains {
+            ($0.contains(privilege) || $0.contains("ALL PRIVILEGES"))
+                && (!globally || $0.hasSuffix(" ON *.*"))
         }
     }
 }

@@ -9,36 +9,52 @@ import Synchronization
 /// Rows are converted with the catalog's definition, which lags behind the server's. A chunk is
 /// read again if that definition has changed when its closing watermark arrives.
 final class ChunkReader: ChunkSource {
+    /// Where the watermarks go.
+    enum Watermarks { case table(TableID), log(LogWatermarks) }
+
     private let schemas: SchemaTracker
-    private let signals: TableID
+    private let watermarks: Watermarks
     private let connection: OnDemandConnection
     /// The definition with which the last chunk could not be read.
     private let failed = Mutex<TableDefinition?>(nil)
 
-    init(_ schemas: SchemaTracker, signals: TableID) {
+    init(_ schemas: SchemaTracker, _ watermarks: Watermarks) {
         self.schemas = schemas
-        self.signals = signals
+        self.watermarks = watermarks
         connection = OnDemandConnection(schemas.context.config.address)
     }
 
     func insertSignal(id: String, type: String, data: String) async throws {
-        let values = [id, type, data].map(\.sqlLiteral).joined(separator: ", ")
-        try await connection.get().query("INSERT INTO \(signals.quoted) VALUES (\(values))")
+        switch watermarks {
+        case .log(let marks): try await marks.set(id: id, type: type, connection.get())
+        case .table(let signals):
+            let values = [id, type, data].map(\.sqlLiteral).joined(separator: ", ")
+            try await connection.get().query("INSERT INTO \(signals.quoted) VALUES (\(values))")
+        }
     }
 
     func deleteSignal(id: String) async throws {
+        guard case .table(let signals) = watermarks else {
+            return try await insertSignal(id: id, type: WatermarkType.close, data: "")
+        }
         let column = schemas.definition(of: signals)?.columns.first?.name ?? "id"
         try await connection.get().query(
             "DELETE FROM \(signals.quoted) WHERE \(column.quotedName) = \(id.sqlLiteral)")
     }
 
-    func isTransient(_ error: any Error) -> Bool { (error as? MySQLError)?.isRetriable ?? false }
+    func isTransient(_ error: any Error) -> Bool { error.isRetriable }
 
     func readChunk(
         of table: SnapshotProgress.Table, after lastKey: [JavaValue]?, upTo maximumKey: [JavaValue]?
-    ) async throws -> SnapshotChunk {
+    ) async throws -> SnapshotChunk? {
         let id = TableID(table.name)
         guard let definition = schemas.definition(of: id) else {
+            // The binlog reader looks the definition up when it reaches a watermark.
+            do { if try await schemas.presentDefinition(of: id) != nil { return nil } } catch
+                where !isTransient(error) && !(error is CancellationError)
+            {
+                throw DataError("\(error)")
+            }
             throw DataError("the table does not exist")
         }
         let names = try table.order(
@@ -60,10 +76,7 @@ final class ChunkReader: ChunkSource {
             // The cause may be a statement that the binlog has yet to deliver.
             let previous = failed.withLock { exchange(&$0, with: definition) }
             guard previous != definition else { throw DataError("\(error)") }
-            return SnapshotChunk(selection.table.format, rows: [], maximumKey: [], isLast: false) {
-                _ in
-                false
-            }
+            return nil
         }
     }
 
@@ -83,8 +96,10 @@ final class ChunkReader: ChunkSource {
             ChunkStatement(
                 table: table.id.quoted, columns: selection.expressions + key.expressions,
                 key: key.columns.map(\.name.quotedName),
-                filter: conditions.compactMap { $0 }.filter { !$0.isEmpty }.map { "(\($0))" }
-                    .joined(separator: " AND "))
+                filter: conditions.compactMap { $0 }.filter { !$0.isEmpty }.map(
+                    ChunkStatement.parenthesized
+                )
+                .joined(separator: " AND "))
         }
         var end = maximum
         if end == nil {

@@ -2,6 +2,7 @@ import ChangeCapture
 import ConnectWorkerCore
 import KafkaText
 import Logging
+import MySQLOffsets
 import MySQLSchema
 import MySQLWire
 
@@ -32,8 +33,7 @@ struct SchemaSnapshot {
         let (config, server) = (schemas.context.config, schemas.server)
         let tables = Self.recorded(all, config)
         func apply(_ statement: String, in database: String) throws -> [SchemaChange] {
-            try schemas.apply(
-                statement, database: database, dialect: SQLDialect(isMariaDB: server.isMariaDB))
+            try schemas.apply(statement, database: database)
         }
         let settings = ["character_set_server", "collation_server"].map { "\($0)=\(server[$0])" }
         statements.append(try apply("SET \(settings.joined(separator: ", "));", in: ""))
@@ -67,10 +67,9 @@ struct SchemaSnapshot {
 
     /// Appends the statements to the schema history.
     func store(_ schemas: SchemaTracker, at offset: BinlogOffset) async throws {
-        var position = offset
-        (position.isInSnapshot, position.event, position.row) = (true, 0, 0)
         try await schemas.context.history.create()
-        try await schemas.store(statements.joined() + emptyDatabases, at: position)
+        try await schemas.store(statements.joined() + emptyDatabases, at: offset.ofDefinitions)
+        schemas.noteSnapshot(at: offset)
     }
 
     private static func recorded(_ tables: [TableID], _ config: MySQLConfig) -> [TableID] {
@@ -124,28 +123,15 @@ struct SchemaSnapshot {
     static func recover(
         _ schemas: SchemaTracker, at offset: BinlogOffset, _ connection: MySQLConnection
     ) async throws {
-        let (context, server) = (schemas.context, schemas.server)
+        let context = schemas.context
         let snapshot = try await SchemaSnapshot(
             schemas, tables: try await tables(context.config, connection), connection)
-        let stream = try await BinlogStream(context.config, server, from: offset, waits: false)
-        while !stream.hasEnded {
-            guard let event = try stream.next() else {
-                if !stream.hasEnded { try await stream.receive() }
-                continue
-            }
-            guard case .query(let query) = event.body else { continue }
-            let statement = try await schemas.text(of: query)
-            let dialect = SQLDialect(sqlMode: query.sqlMode, isMariaDB: server.isMariaDB)
-            var catalog = schemas.currentCatalog
-            for change in catalog.apply(statement, database: query.database, dialect: dialect) {
-                let tables = [change.table, change.previous].compactMap { $0 }
-                guard change.kind != .truncate,
-                    let table = tables.first(where: context.config.captures)
-                else { continue }
-                throw RunFailure(
-                    "cannot recover the schema history, because the definition of \(table) has "
-                        + "changed since \(offset); take a new snapshot by resetting the offsets")
-            }
+        if let table = try await schemas.firstChanged(
+            in: schemas.currentCatalog, after: offset, where: context.config.captures)
+        {
+            throw RunFailure(
+                "cannot recover the schema history, because the definition of \(table) has "
+                    + "changed since \(offset); take a new snapshot by resetting the offsets")
         }
         try await snapshot.store(schemas, at: offset)
         context.log.info("rebuilt the schema history \(context.history)")

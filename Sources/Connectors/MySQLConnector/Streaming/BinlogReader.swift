@@ -2,6 +2,7 @@ import ChangeCapture
 import ConnectCore
 import ConnectWorkerCore
 import Logging
+import MySQLOffsets
 import MySQLSchema
 import MySQLWire
 
@@ -15,12 +16,16 @@ final class BinlogReader {
     private let context: CaptureContext
     private var tables: MappedTables
     private var cursor: BinlogCursor
-    private var snapshot: IncrementalSnapshot?
+    private let snapshots: SignaledSnapshots?
+    private var prepared = PreparedTransactions()
+    private var earlier = EarlierTransactions()
     /// Nil unless `provide.transaction.metadata` is enabled.
     private var transactions: TransactionEvents?
     private var transactionID = ""
     /// Whether the GTID filters exclude the rows of the current transaction.
     private var isExcluded = false
+    /// The tables of pt-table-checksum about which a warning was logged.
+    private var checksumTables: Set<TableID> = []
     private var found: [SourceRecord] = []
     /// The last offset between transactions that was handed to the worker.
     private var emitted: BinlogOffset?
@@ -39,42 +44,45 @@ final class BinlogReader {
         self.schemas = schemas
         self.context = context
         tables = MappedTables(schemas)
-        // MariaDB sends statements only with `include.query`, and then Debezium counts them.
         cursor = BinlogCursor(
             from: offset, tracksGTIDs: schemas.server.hasGTIDs && !config.ignoresGTIDs,
-            trustsEventCount: !(schemas.server.isMariaDB && config.includesQuery)
-                || offset.identity != nil)
+            isMariaDB: schemas.server.isMariaDB, includesQuery: config.includesQuery)
         transactions = TransactionEvents(config.capture)
-        snapshot = config.capture.signalTable.map {
-            IncrementalSnapshot(
-                context.records, ChunkReader(schemas, signals: TableID($0)), after: progress,
-                context.log)
-        }
+        snapshots = SignaledSnapshots(schemas, stream, after: progress)
     }
 
     /// Returns the records of the next events, which may be none.
     func next() async throws -> [SourceRecord] {
-        try snapshot?.checkRun()
+        try snapshots?.incremental.checkRun()
+        if let snapshots, snapshots.isDue(at: cursor) {
+            found += try await snapshots.work(at: cursor, after: prepared.last)
+            emitted = nil
+        } else {
+            try await takeEvents()
+        }
+        if !cursor.isInTransaction, snapshots?.isBlocking != true { try await runPeriodicWork() }
+        defer { found = [] }
+        return found
+    }
+
+    private func takeEvents() async throws {
         var event = try stream.next()
         if event == nil {
             try await stream.receive()
             event = try stream.next()
         }
+        var size = 0
         while let current = event {
-            cursor.enter(current)
             try await take(current)
-            // MariaDB's annotations are not counted, so that offsets do not depend on them.
-            if case .rowsQuery = current.body, schemas.server.isMariaDB {
-            } else {
-                cursor.leave(current)
-            }
+            // One packet with a compressed transaction may hold any amount of data.
+            if case .rows(let rows) = current.body { size += rows.size }
             // Prefer to end between transactions, where heartbeats and signals are handled.
-            let limit = cursor.open == nil ? Self.batchSize / 2 : Self.batchSize
-            event = found.count < limit ? try stream.next() : nil
+            let limit = cursor.isInTransaction ? Self.batchSize : Self.batchSize / 2
+            guard found.count < limit, size < RowBatch.maxBytes,
+                snapshots?.isDue(at: cursor) != true
+            else { return }
+            event = try stream.next()
         }
-        if cursor.open == nil { try await runPeriodicWork() }
-        defer { found = [] }
-        return found
     }
 
     /// Emits a heartbeat, or the offset alone, so that it advances while no captured table changes.
@@ -90,7 +98,9 @@ final class BinlogReader {
         guard nextProgress <= now || !found.isEmpty else { return }
         nextProgress = now + .milliseconds(200)
         for signal in try await context.signalTopic?.poll() ?? [] {
-            try await takeSignal(id: signal.id, type: signal.type, data: signal.data)
+            found +=
+                try await snapshots?.take(
+                    id: signal.id, type: signal.type, data: signal.data, at: cursor) ?? []
             emitted = nil
         }
         if emitted != cursor.committed { emit(.offsetOnly, at: cursor.committed) }
@@ -98,28 +108,41 @@ final class BinlogReader {
     }
 
     private func emit(_ record: ConnectRecord, at offset: BinlogOffset) {
-        found.append(
-            context.record(record, at: offset.map(progress: snapshot?.progress.entries ?? [])))
+        let progress = snapshots?.incremental.progress.entries ?? []
+        found.append(context.record(record, at: offset.map(progress: progress)))
     }
 
     private func take(_ event: BinlogEvent) async throws {
+        let statement = try await LoggedStatement(event, schemas)
+        var kind = statement?.kind
+        if let xid = prepared.take(event, in: cursor.source.file), try await splice(xid, at: event)
+        {
+            kind = .begin
+        }
+        if cursor.enter(event, kind) { begin() }
         switch event.body {
         case .gtid(let gtid, _): applyFilter(to: gtid)
-        case .mariaDBGTID(let gtid, let isStandalone):
-            applyFilter(to: gtid)
-            if !isStandalone { begin(thread: nil) }
-        case .query(let query), .loadData(let query): try await take(query)
+        case .mariaDBGTID(let gtid, _): applyFilter(to: gtid)
+        case .query, .loadData: if let statement { try await take(statement) }
         case .rowsQuery(let text): if config.includesQuery { cursor.source.query = text.utf8String }
         case .tableMap(let map):
-            if !isExcluded, !tables.isCurrent(map) {
-                try await tables.register(map, at: cursor.source.location)
+            guard !isExcluded, !tables.isCurrent(map) else { break }
+            let changes = try await tables.register(map, at: cursor)
+            for record in schemas.records(of: changes, source: cursor.source, .streamed) {
+                emit(record, at: cursor.offset)
             }
         case .rows(let rows): if !isExcluded { try await take(rows) }
-        case .commit: commit()
         case .incident(let message):
             try skip("the server reports that changes are missing from the binlog: \(message)")
         case .rotate: tables.removeAll()
-        case .formatDescription, .previousGTIDs, .transactionPayload, .heartbeat, .other: break
+        case .commit, .prepare, .formatDescription, .previousGTIDs, .transactionPayload, .heartbeat,
+            .other:
+            break
+        }
+        if let time = cursor.leave(event, kind),
+            let record = transactions?.end(id: transactionID, time: time)
+        {
+            emit(record, at: cursor.committed)
         }
     }
 
@@ -139,28 +162,35 @@ final class BinlogReader {
         isExcluded = gtid.map { !sources.passes($0.origin) } ?? false
     }
 
-    private func begin(thread: Int64?) {
-        guard cursor.open == nil else { return }
-        cursor.begin(thread: thread)
+    private func begin() {
         tables.trim()
-        snapshot?.note(transaction: 0)
+        snapshots?.incremental.note(transaction: 0)
         guard transactions != nil else { return }
         let source = cursor.source
         transactionID = source.gtid ?? "file=\(source.file),pos=\(source.position)"
-        var offset = cursor.offset
-        offset.event = 1
-        if let record = transactions?.begin(id: transactionID, time: source.time), !cursor.isResumed
+        if let record = transactions?.begin(id: transactionID, time: source.time),
+            let offset = cursor.offsetOfBegin
         {
             emit(record, at: offset)
         }
     }
 
-    private func commit() {
-        let wasOpen = cursor.open != nil
-        cursor.commit()
-        if wasOpen, let record = transactions?.end(id: transactionID, time: cursor.source.time) {
-            emit(record, at: cursor.committed)
+    /// Continues with the rows of an XA transaction if it was prepared before the snapshot, which
+    /// lacks them. Returns false if an earlier run has emitted them.
+    private func splice(_ xid: String, at commit: BinlogEvent) async throws -> Bool {
+        guard !isExcluded else { return false }
+        let here = BinlogOffset(file: cursor.source.file, position: commit.range?.lowerBound ?? 4)
+        guard let start = try await earlier.start(of: xid, before: here, schemas) else {
+            try skip(
+                "the XA transaction \(xid) was prepared in a binlog file that the server has "
+                    + "purged, so its rows may be missing; take a new snapshot")
+            return false
         }
+        guard schemas.snapshotOffset.map(start.precedes) ?? true else { return false }
+        let events = try await BinlogStream(
+            config, schemas.server, from: start.offset, waits: false)
+        stream.splice(events, at: commit)
+        return true
     }
 
     // MARK: Rows
@@ -177,12 +207,11 @@ final class BinlogReader {
         // As in Debezium, skipped rows do not affect the `row` of later schema change events.
         let isSkipped = config.capture.skips(
             event.operation == .insert ? .create : event.operation == .update ? .update : .delete)
-        var offset = cursor.offset
+        var row: Int64 = -1
         while !images.isAtEnd {
             let values = try images.next()
             let new = event.operation == .update ? try images.next() : values
-            let row = offset.row
-            offset.row += 1
+            row += 1
             let wasEmitted = cursor.wasEmitted(row: row)
             // Rows that were emitted still count towards the transaction metadata.
             if wasEmitted, transactions == nil { continue }
@@ -193,11 +222,11 @@ final class BinlogReader {
             }
             if wasEmitted { continue }
             if table.isSignalTable { try await takeSignal(event.operation, table, values) }
-            snapshot?.note(records, of: table.format.table)
+            snapshots?.incremental.note(records, of: table.format.table)
             for index in records.indices {
-                // A restart before the last record of a row is stored repeats the whole row.
-                offset.row = index == records.count - 1 ? row + 1 : row
-                emit(records[index], at: offset)
+                emit(
+                    records[index],
+                    at: cursor.offset(ofRow: row, isLast: index == records.count - 1))
             }
         }
     }
@@ -219,13 +248,6 @@ final class BinlogReader {
 
     // MARK: Signals
 
-    private var signalPosition: IncrementalSnapshot.Position {
-        let (source, records) = (cursor.source, context.records)
-        return .init(offset: cursor.offset.map()) {
-            source.value(records, database: $0.schema, table: $0.name, .incremental)
-        }
-    }
-
     private func takeSignal(
         _ operation: RowsEvent.Operation, _ table: CapturedTable, _ values: [ColumnValue]
     ) async throws {
@@ -235,69 +257,86 @@ final class BinlogReader {
                 "ignoring a signal: \(table.id) needs the columns id, type and data")
             return
         }
-        if operation == .insert { try await takeSignal(id: id, type: type, data: texts[2]) }
-        if operation == .delete {
-            let position = signalPosition
-            found += try await snapshot?.takeDeleted(id: id, at: position) ?? []
+        guard let snapshots else { return }
+        if operation == .insert {
+            found += try await snapshots.take(id: id, type: type, data: texts[2], at: cursor)
         }
-    }
-
-    private func takeSignal(id: String, type: String, data: String?) async throws {
-        let (position, schemas) = (signalPosition, schemas)
-        found +=
-            try await snapshot?.take(id: id, type: type, data: data, at: position) {
-                schemas.capturedTables.map { TableName($0) }
-            } ?? []
+        if operation == .delete { found += try await snapshots.takeDeleted(id: id, at: cursor) }
     }
 
     // MARK: Statements
 
-    private func take(_ query: BinlogEvent.Query) async throws {
-        if query.statement.elementsEqual("BEGIN".utf8) { return begin(thread: query.thread) }
-        let statement = try await schemas.text(of: query)
-        let dialect = SQLDialect(sqlMode: query.sqlMode, isMariaDB: schemas.server.isMariaDB)
-        switch StatementKind(statement, database: query.database, dialect: dialect) {
-        case .begin: return begin(thread: query.thread)
-        case .commit: return commit()
-        case .control: break
-        case .rollback(let endsTransaction):
+    private func take(_ statement: LoggedStatement) async throws {
+        switch statement.kind {
+        case .begin, .commit, .control: break
+        case .rollback:
             context.log.warning(
                 """
                 the binlog has a rollback at \(cursor.source.location); the events of the rows \
                 that it undid are not retracted
                 """)
-            if endsTransaction { return commit() }
         case .dataChange(let names):
-            guard !isExcluded, let table = names.first(where: schemas.isKnownAndCaptured) else {
-                break
+            if !isExcluded { try await takeChange(statement, of: names) }
+        case .definition:
+            let changes = try await schemas.apply(statement, at: cursor)
+            tables.invalidate()
+            var records = schemas.records(of: changes, source: cursor.source, .streamed)
+            for change in changes where change.kind == .truncate && !isExcluded {
+                if let id = change.table { records += try await truncate(id) }
             }
-            try skip(
-                "a change of \(table) was logged as a statement; set binlog_format=ROW for all "
-                    + "sessions, and take a new snapshot")
-        case .definition: return try await define(statement, query, dialect)
+            emit(ofStatement: records)
         }
-        if cursor.open == nil { cursor.commit() }
     }
 
-    private func define(
-        _ statement: String, _ query: BinlogEvent.Query, _ dialect: SQLDialect
-    ) async throws {
-        let changes = try await schemas.apply(
-            statement, query, dialect, at: cursor.historyPosition, gtid: cursor.gtid)
-        tables.invalidate()
-        var records = schemas.records(of: changes, source: cursor.source, .streamed)
-        for change in changes where change.kind == .truncate && !isExcluded {
-            guard let id = change.table, let table = try await tables.captured(id) else { continue }
-            snapshot?.recordTruncation(table.format.table)
-            records += context.records.truncate(
-                table.format,
-                source: cursor.source.value(context.records, database: id.database, table: id.name))
+    /// Handles a change that was logged as a statement.
+    ///
+    /// - Parameter names: the names in the statement that may be its tables.
+    private func takeChange(_ statement: LoggedStatement, of names: [TableID]) async throws {
+        for id in names where config.captures(id) && !schemas.isTemporary(id, for: statement.query)
+        {
+            if config.storesOnlyCapturedTables, schemas.definition(of: id) == nil,
+                try await schemas.count("TABLES", id, "TABLE_TYPE = 'BASE TABLE'") > 0
+            {
+                _ = try await schemas.lookUp(id, at: cursor.committed)
+            }
+            guard let definition = schemas.definition(of: id) else { continue }
+            if StatementKind.emptiedTable(statement.text) == id,
+                try await schemas.count("TABLES", id, "ENGINE <> 'MEMORY'") == 0
+            {
+                return emit(ofStatement: try await truncate(id))
+            }
+            // pt-table-checksum logs its results as statements, so that replicas compute their own.
+            if ["tbl", "chunk", "this_crc", "this_cnt"].allSatisfy({
+                definition.index(of: $0) != nil
+            }) {
+                if checksumTables.insert(id).inserted {
+                    context.log.warning("skipping the changes of pt-table-checksum in \(id)")
+                }
+                continue
+            }
+            return try skip(
+                "a change of \(id) was logged as a statement; exclude the table, or set "
+                    + "binlog_format=ROW for all sessions and take a new snapshot")
         }
-        if cursor.wasEmitted(row: 0) { return }
-        let before = cursor.offset
-        if cursor.open == nil { cursor.commit() }
+    }
+
+    private func truncate(_ name: TableID) async throws -> [ConnectRecord] {
+        let id = schemas.folded(name)
+        if config.captures(id), schemas.definition(of: id) == nil, !config.capture.skips(.truncate)
+        {
+            _ = try await schemas.lookUp(id, at: cursor.committed)
+        }
+        guard let table = try await tables.captured(id) else { return [] }
+        snapshots?.incremental.recordTruncation(table.format.table)
+        return context.records.truncate(
+            table.format,
+            source: cursor.source.value(context.records, database: id.database, table: id.name))
+    }
+
+    private func emit(ofStatement records: [ConnectRecord]) {
+        guard !cursor.wasEmitted() else { return }
         for (index, record) in records.enumerated() {
-            emit(record, at: index == records.count - 1 ? cursor.offset : before)
+            emit(record, at: cursor.offsetOfStatement(isLast: index == records.count - 1))
         }
     }
 }

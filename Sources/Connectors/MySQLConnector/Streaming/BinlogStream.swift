@@ -1,5 +1,6 @@
 import ChangeCapture
 import ConnectorNetwork
+import MySQLOffsets
 import MySQLWire
 
 /// The events of the binlog from an offset on, with compressed transactions unpacked.
@@ -13,7 +14,9 @@ final class BinlogStream {
     /// The events that were read to check the position.
     private var opening: [BinlogEvent] = []
     private var payloads: ArraySlice<ArraySlice<UInt8>> = []
-    private var transaction: (payload: BinlogEvent, events: ArraySlice<UInt8>)?
+    private var transaction: (payload: BinlogEvent, events: PayloadReader)?
+    /// The stream of a prepared XA transaction whose events come next, and its XA COMMIT.
+    private var spliced: (stream: BinlogStream, commit: BinlogEvent)?
     /// Whether the end of the binlog was reached. Always false for a stream that waits.
     private(set) var hasEnded = false
 
@@ -54,18 +57,20 @@ final class BinlogStream {
             if let gtids = offset.gtids { settings.append("@slave_connect_state = '\(gtids)'") }
         }
         try await connection.query("SET " + settings.joined(separator: ", "))
+        // A server disconnects the other reader with the same ID, unless that is 0.
+        let id = waits ? config.serverID : 0
         if var gtids = offset.gtids, !server.isMariaDB {
             // The purged transactions of excluded servers are not needed.
             let purged = try await server.gtids("@@global.gtid_purged", connection)
             gtids.formUnion(purged.filter { !config.gtidSources.passes($0) })
-            return ClientPacket.dump(after: gtids, serverID: config.serverID, waits: waits)
+            return ClientPacket.dump(after: gtids, serverID: id, waits: waits)
         }
         guard offset.gtids != nil || offset.position <= UInt32.max else {
             throw MissingPosition(reason: "the position \(offset) is beyond 4 GiB")
         }
         return ClientPacket.dump(
             file: offset.gtids == nil ? offset.file : "",
-            position: offset.gtids == nil ? max(4, offset.position) : 4, serverID: config.serverID,
+            position: offset.gtids == nil ? max(4, offset.position) : 4, serverID: id,
             annotates: server.isMariaDB && config.includesQuery, waits: waits)
     }
 
@@ -92,28 +97,60 @@ final class BinlogStream {
     }
 
     /// Waits for more events, for at most a second. Call it when `next` has returned nil.
-    func receive() async throws { payloads = try await connection.receive()[...] }
+    func receive() async throws {
+        if let spliced { return try await spliced.stream.receive() }
+        payloads = try await connection.receive()[...]
+    }
+
+    /// Ends a `receive` that is waiting, from any thread.
+    var wake: @Sendable () -> Void { { [socket = connection.socket] in socket.wakeReader() } }
+
+    /// Inserts the changes of the XA transaction with which another stream starts, followed by a
+    /// commit. They get the position of `commit`, so that offsets within them are valid.
+    func splice(_ other: BinlogStream, at commit: BinlogEvent) { spliced = (other, commit) }
+
+    /// Returns the next event of a stream that does not wait, or nil at its end.
+    func nextUntilEnd() async throws -> BinlogEvent? {
+        while true {
+            if let event = try next() { return event }
+            if hasEnded { return nil }
+            try await receive()
+        }
+    }
 
     /// Returns the next event that has been received, if any.
     func next() throws(MySQLError) -> BinlogEvent? {
+        if let (stream, commit) = spliced { return try nextSpliced(stream, commit) }
         if !opening.isEmpty { return opening.removeFirst() }
         while true {
-            if var current = transaction.take(), !current.events.isEmpty {
-                let event = try decoder.nextEvent(in: &current.events, of: current.payload)
-                transaction = current
-                return event
+            if let (payload, events) = transaction {
+                if let event = try decoder.nextEvent(in: events, of: payload) { return event }
+                transaction = nil
             }
             guard let payload = payloads.popFirst() else { return nil }
             hasEnded = !waits && payload.first == 0xfe
             if hasEnded { return nil }
             let event = try decoder.event(payload)
             guard case .transactionPayload(let events) = event.body else { return event }
-            transaction = (event, events)
+            transaction = (event, PayloadReader(events))
         }
     }
-}
 
-extension BinlogEvent {
-    /// Returns the `BinlogOffset.identity` of the file that this format description starts.
-    func identity(of file: String) -> String { "\(file):\(serverID):\(timestamp)" }
+    private func nextSpliced(_ stream: BinlogStream, _ commit: BinlogEvent) throws(MySQLError)
+        -> BinlogEvent?
+    {
+        while let event = try stream.next() {
+            switch event.body {
+            case .tableMap, .rows, .rowsQuery, .loadData: return commit.with(event.body)
+            case .query(let query) where !query.statement.starts(with: "XA ".utf8):
+                return commit.with(event.body)
+            case .prepare:
+                spliced = nil
+                return commit.with(.commit)
+            default: break
+            }
+        }
+        if stream.hasEnded { throw .malformed("the binlog ends within an XA transaction") }
+        return nil
+    }
 }

@@ -1,4 +1,5 @@
 import ConnectWorkerCore
+import MySQLOffsets
 import MySQLSchema
 import MySQLWire
 
@@ -58,51 +59,67 @@ struct MappedTables {
 
     /// Registers an announcement.
     ///
+    /// - Returns: the change of the catalog, if the table's definition was read from the server.
     /// - Throws: `RunFailure` if the table is captured and its definition is unknown or differs,
     ///   unless `inconsistent.schema.handling.mode` skips it.
-    mutating func register(_ map: TableMap, at location: String) async throws {
+    mutating func register(_ map: TableMap, at cursor: BinlogCursor) async throws -> [SchemaChange]
+    {
         let names = try map.names()
         let id = TableID(database: names.database, name: names.table)
         announced[map.id] = (Array(map.content), nil)
-        guard schemas.context.config.captures(id) else { return }
+        guard schemas.context.config.captures(id) else { return [] }
         let columns = try map.columns()
-        let problem: String
+        func fits(_ table: TableDefinition) -> Bool {
+            table.mismatch(with: Array(columns.prefix(table.columns.count))) == nil
+        }
+        let known = schemas.definition(of: id)
+        if known == nil, try await isSequence(id, columns) { return [] }
+        var changes: [SchemaChange] = []
+        if known.map({ $0.isInherited && !fits($0) }) ?? true {
+            changes = try await schemas.lookUp(id, at: cursor.committed, fits: fits)
+        }
+        var problem = "is not in the schema history, and the server no longer has it"
         if let table = try await captured(id) {
-            let hidden = try await hiddenColumnCount(id, columns, table.definition)
+            let hidden = try await hiddenColumnCount(of: table, columns, at: cursor.committed)
             guard let mismatch = table.definition.mismatch(with: columns.dropLast(hidden)) else {
                 announced[map.id]?.mapped = Mapped(table: table, types: columns.map(\.type))
-                return
+                return changes
             }
             problem = "differs from the schema history: \(mismatch)"
-        } else {
-            guard try await count("TABLES", id, "TABLE_TYPE = 'SEQUENCE'") == 0 else { return }
-            problem = "is not in the schema history"
         }
         try schemas.context.config.unknownSchemas.handle(
-            "the definition of \(id) at \(location) \(problem). Take a new snapshot by resetting "
-                + "the offsets, or delete the schema history and set snapshot.mode=recovery",
+            "the definition of \(id) at \(cursor.source.location) \(problem). Take a new snapshot "
+                + "by resetting the offsets, or delete the schema history and set "
+                + "snapshot.mode=recovery",
             key: "inconsistent.schema.handling.mode", schemas.context.log)
+        return changes
+    }
+
+    /// Returns whether the columns are those of a MariaDB sequence, which may have been dropped.
+    private func isSequence(_ id: TableID, _ columns: [TableMap.Column]) async throws -> Bool {
+        let last: [StoredType] = [8, 8, 1, 8].map { .integer(size: $0) }
+        guard schemas.server.isMariaDB, columns.count == 8, columns.suffix(4).map(\.type) == last,
+            !columns.contains(where: \.isNullable)
+        else { return false }
+        return try await schemas.count("TABLES", id, "TABLE_TYPE = 'BASE TABLE'") == 0
     }
 
     /// Returns the number of columns that MariaDB has appended for the hashes of long unique keys.
     private func hiddenColumnCount(
-        _ id: TableID, _ columns: [TableMap.Column], _ definition: TableDefinition
+        of table: CapturedTable, _ columns: [TableMap.Column], at offset: BinlogOffset
     ) async throws -> Int {
-        let extra = columns.dropFirst(definition.columns.count)
-        guard !extra.isEmpty, extra.allSatisfy({ $0.type == .integer(size: 8) }) else { return 0 }
-        let hashes = try await count(
-            "STATISTICS", id, "INDEX_TYPE = 'HASH' AND NON_UNIQUE = 0 AND SEQ_IN_INDEX = 1")
-        return min(hashes, extra.count)
-    }
-
-    /// Counts a table's rows in a view of MariaDB's information schema. Returns 0 for MySQL.
-    private func count(_ view: String, _ id: TableID, _ condition: String) async throws -> Int {
-        guard schemas.server.isMariaDB else { return 0 }
-        return try await schemas.control.get().query(
-            "SELECT 1 FROM information_schema.\(view) WHERE TABLE_SCHEMA = "
-                + "\(id.database.sqlLiteral) AND TABLE_NAME = \(id.name.sqlLiteral) "
-                + "AND \(condition)"
-        ).count
+        let extra = columns.dropFirst(table.definition.columns.count)
+        guard schemas.server.isMariaDB, !extra.isEmpty,
+            extra.allSatisfy({
+                $0.type == .integer(size: 8) && $0.name?.hasPrefix("DB_ROW_HASH_") != false
+            })
+        else { return 0 }
+        let condition = "INDEX_TYPE = 'HASH' AND NON_UNIQUE = 0 AND SEQ_IN_INDEX = 1"
+        let present = try await schemas.count("STATISTICS", table.id, condition)
+        guard present < extra.count else { return extra.count }
+        // The server's present keys disprove the hashes only if none was dropped in the meantime.
+        let isOutdated = try await schemas.mayLoseKeys(table.id, after: offset)
+        return isOutdated ? extra.count : present
     }
 }
 
@@ -170,6 +187,9 @@ extension ColumnDefinition {
 
     /// Returns whether the length in characters matches a length in bytes.
     private func holds(_ maxBytes: Int) -> Bool {
-        maxBytes == 0 || maxBytes == (length ?? 1) * Charset.maxBytes(of: charset ?? "binary")
+        // Both forms of UTF-8 are decoded in the same way, and Debezium's history confuses them.
+        let name = charset?.lowercased() ?? "binary"
+        let sizes = name.hasPrefix("utf8") ? [3, 4] : [Charset.maxBytes(of: name)]
+        return maxBytes == 0 || sizes.contains { maxBytes == (length ?? 1) * $0 }
     }
 }

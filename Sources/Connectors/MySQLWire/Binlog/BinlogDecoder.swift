@@ -1,12 +1,13 @@
 internal import CMartletCodecs
 import KafkaRecords
+import KafkaText
 
 /// Decodes the events of a binlog stream of MySQL 5.7 or later, or of MariaDB 10, and verifies
 /// their checksums.
 package struct BinlogDecoder: Sendable {
-    /// The maximum size of a compressed event or transaction after decompression.
-    package static let maxDecompressedSize = 1 << 30
-    private static let headerSize = 19
+    /// The maximum size of an event after decompression, which is also the server's limit.
+    package static let maxEventSize = 1 << 30
+    static let headerSize = 19
     private static let threadSpecificFlag = 0x4
     private static let artificialFlag = 0x20
     private static let ignorableFlag = 0x80
@@ -51,15 +52,15 @@ package struct BinlogDecoder: Sendable {
             body: body)
     }
 
-    /// Removes and returns the first event of a transaction payload. It has the payload's range.
+    /// Returns the next event of a transaction payload, if any. It has the payload's range.
     package func nextEvent(
-        in events: inout ArraySlice<UInt8>, of payload: BinlogEvent
-    ) throws(MySQLError) -> BinlogEvent {
-        var reader = PacketReader(events)
+        in events: PayloadReader, of payload: BinlogEvent
+    ) throws(MySQLError) -> BinlogEvent? {
+        guard let bytes = try events.next() else { return nil }
+        var reader = PacketReader(bytes)
         let header = try Header(&reader)
         let content = try reader.take(header.size - Self.headerSize)
         guard header.type != 40 else { throw .malformed("transaction payloads are nested") }
-        events = reader.rest()
         return BinlogEvent(
             timestamp: header.timestamp, serverID: header.serverID, range: payload.range,
             body: try body(header, content))
@@ -139,7 +140,8 @@ package struct BinlogDecoder: Sendable {
             try reader.skip(4)
             return .rotate(file: reader.rest().utf8String, position: position)
         case 15: return .formatDescription
-        case 16, 38: return .commit
+        case 16: return .commit
+        case 38: return try Self.prepare(&reader)
         case 18: return .loadData(try Self.query(&reader, extraHeader: 13))
         case 19: return .tableMap(try TableMap(&reader))
         case 23...25, 30...32, 39, 166...171: return .rows(try RowsEvent(&reader, header.type))
@@ -150,7 +152,7 @@ package struct BinlogDecoder: Sendable {
         case 33, 34: return try GTIDEvents.plain(&reader, isAnonymous: header.type == 34)
         case 35: return .previousGTIDs(try GTIDEvents.set(&reader))
         case 42: return try GTIDEvents.tagged(&reader)
-        case 40: return .transactionPayload(try Self.decompressPayload(&reader))
+        case 40: return .transactionPayload(try TransactionPayload(&reader))
         case 162:
             let number = try reader.unsigned(8)
             let domain = String(try reader.count(4))
@@ -195,26 +197,13 @@ package struct BinlogDecoder: Sendable {
         return query
     }
 
-    private static func decompressPayload(
-        _ reader: inout PacketReader
-    ) throws(MySQLError) -> ArraySlice<UInt8> {
-        var isCompressed = true
-        while case let field = try reader.packed(), field != 0 {
-            var value = PacketReader(try reader.packedBytes())
-            if field == 2 { isCompressed = try value.packed() == 0 }
-        }
-        let bytes = Array(reader.rest())
-        guard isCompressed else { return bytes[...] }
-        do throws(CompressionError) {
-            let limit = maxDecompressedSize
-            // Viewing an array of bytes as raw bytes is safe.
-            return try unsafe Compression.decompress(bytes.span.bytes, from: .zstd, limit: limit)[
-                ...]
-        } catch {
-            throw .unsupported(
-                "cannot decompress a transaction: \(error); set "
-                    + "binlog_transaction_compression=OFF and take a new snapshot")
-        }
+    private static func prepare(_ reader: inout PacketReader) throws(MySQLError) -> BinlogEvent.Body
+    {
+        if try reader.byte() != 0 { return .commit }
+        let format = try reader.signed(4)
+        let sizes = (try reader.count(4), try reader.count(4))
+        let parts = [try reader.take(sizes.0), try reader.take(sizes.1)]
+        return .prepare(xid: parts.map { "x'\(Hex.encode($0))'," }.joined() + "\(format)")
     }
 
     /// Decompresses a part of a MariaDB event, or the value of a COMPRESSED column.
@@ -228,7 +217,7 @@ package struct BinlogDecoder: Sendable {
         do throws(CompressionError) {
             // Viewing an array of bytes as raw bytes is safe.
             return try unsafe Compression.inflate(
-                data.span.bytes, limit: min(size, maxDecompressedSize))[...]
+                data.span.bytes, limit: min(size, maxEventSize))[...]
         } catch { throw .malformed("cannot decompress an event: \(error)") }
     }
 }

@@ -33,10 +33,12 @@ package struct BinlogEvent: Sendable {
         case rowsQuery(ArraySlice<UInt8>)
         case tableMap(TableMap)
         case rows(RowsEvent)
-        /// The commit of a transaction, or the end of the first phase of an XA transaction.
         case commit
-        /// A compressed transaction; pass its events to `BinlogDecoder.nextEvent(in:of:)`.
-        case transactionPayload(ArraySlice<UInt8>)
+        /// The end of the first phase of an XA transaction. `xid` is written as in the server's
+        /// XA COMMIT statement, in lowercase.
+        case prepare(xid: String)
+        /// A compressed transaction; read its events with `BinlogDecoder.nextEvent(in:of:)`.
+        case transactionPayload(TransactionPayload)
         /// The server reports that changes may be missing from the binlog.
         case incident(String)
         /// A LOAD DATA statement that was logged as a statement.
@@ -53,4 +55,9 @@ package struct BinlogEvent: Sendable {
     /// The event's byte range in its file; nil if it is not read from a position in the file.
     package let range: Range<Int64>?
     package let body: Body
+
+    /// Returns an event at the same position and time with another content.
+    package func with(_ body: Body) -> BinlogEvent {
+        BinlogEvent(timestamp: timestamp, serverID: serverID, range: range, body: body)
+    }
 }

@@ -12,6 +12,9 @@ package struct RowsEvent: Sendable {
     private let isCompressed: Bool
     private let content: ArraySlice<UInt8>
 
+    /// The size of the row images in bytes.
+    package var size: Int { content.count }
+
     init(_ reader: inout PacketReader, _ type: UInt8) throws(MySQLError) {
         switch type {
         case 23, 30, 166, 169: operation = .insert

@@ -48,7 +48,7 @@ actor ChunkReader: ChunkSource {
 
     func readChunk(
         of table: SnapshotProgress.Table, after lastKey: [JavaValue]?, upTo maximumKey: [JavaValue]?
-    ) async throws -> SnapshotChunk {
+    ) async throws -> SnapshotChunk? {
         let connection = try await connection()
         if lastKey == nil { rowLimit = settings.capture.chunkRows }
         try await connection.query("BEGIN ISOLATION LEVEL REPEATABLE READ")

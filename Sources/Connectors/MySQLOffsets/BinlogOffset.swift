@@ -1,38 +1,41 @@
 import ConnectCore
+import KafkaText
 import MySQLWire
 
 /// A position in the binlog, with the fields of Debezium's source offset.
-struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
+package struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
     /// The error for an offset that cannot be parsed.
-    static let expectation =
+    package static let expectation =
         "The offset must have a binlog position, and optionally a valid GTID set: "
         + #"{"file": "binlog.000001", "pos": N, "gtids": "…"}"#
     /// The field that identifies the binlog file, which Debezium ignores.
-    static let identityKey = "martlet.binlog"
+    package static let identityKey = "martlet.binlog"
+    /// The field of a history position with the statement's own GTID, which Debezium ignores.
+    static let gtidKey = "martlet.gtid"
 
-    var file: String
+    package var file: String
     /// The start of the current transaction, or the end of the last one.
-    var position: Int64
+    package var position: Int64
     /// The transactions before that position; nil to resume by file and position.
-    var gtids: GTIDSet? { didSet { gtidText = gtids?.description ?? "" } }
+    package var gtids: GTIDSet? { didSet { gtidText = gtids?.description ?? "" } }
     /// The events of the current transaction that were processed, counted from its BEGIN.
-    var event: Int64 = 0
+    package var event: Int64 = 0
     /// The rows of the next event that were processed.
-    var row: Int64 = 0
-    var serverID: Int64 = 0
+    package var row: Int64 = 0
+    package var serverID: Int64 = 0
     /// The time of the last event, in seconds since 1970.
-    var seconds: Int64 = 0
+    package var seconds: Int64 = 0
     /// Whether the offset is that of an incomplete initial snapshot.
-    var isInSnapshot = false
+    package var isInSnapshot = false
     /// The file's name, server ID and creation time, which distinguish it from a file with the same
     /// name on another server or after a reset.
-    var identity: String?
+    package var identity: String?
     private var gtidText = ""
 
-    init(file: String, position: Int64) { (self.file, self.position) = (file, position) }
+    package init(file: String, position: Int64) { (self.file, self.position) = (file, position) }
 
     /// Parses a source offset. Returns nil if it is invalid.
-    init?(_ offset: ConnectMap) {
+    package init?(_ offset: ConnectMap) {
         func number(_ key: String) -> Int64? {
             offset[key].flatMap { $0.integer ?? $0.string.flatMap { Int64($0) } }
         }
@@ -55,7 +58,7 @@ struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
     /// Returns the source offset.
     ///
     /// - Parameter progress: the entries of an incremental snapshot.
-    func map(progress: [ConnectMap.Entry] = []) -> ConnectMap {
+    package func map(progress: [ConnectMap.Entry] = []) -> ConnectMap {
         var entries: [ConnectMap.Entry] = []
         entries.reserveCapacity(8 + progress.count)
         func add(_ key: String, _ value: ConnectValue) {
@@ -74,7 +77,23 @@ struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
         return ConnectMap(uniqueEntries: entries)
     }
 
-    var description: String {
+    /// Returns the `position` of a history record.
+    ///
+    /// - Parameter gtid: the GTID of the record's statement.
+    package func historyPosition(gtid: GTID?) throws(DataError) -> JSONValue {
+        let own = gtid.map { [ConnectMap.Entry(.string(Self.gtidKey), .string($0.description))] }
+        return try JSONValue(parsing: PlainJSON.bytes(.map(map(progress: own ?? []))))
+    }
+
+    /// The offset between transactions as the position of definitions that were read from the
+    /// server. Unlike a statement's position, it is included in an equal offset.
+    package var ofDefinitions: BinlogOffset {
+        var position = self
+        (position.isInSnapshot, position.event, position.row) = (true, 0, 0)
+        return position
+    }
+
+    package var description: String {
         "\(file):\(position)" + (gtidText.isEmpty ? "" : " (after the GTIDs \(gtidText))")
     }
 
@@ -83,7 +102,8 @@ struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
     /// - Parameters:
     ///   - recorded: the position of a history record, whose GTIDs are those before the statement.
     ///   - gtid: the statement's own GTID, which Debezium does not record.
-    func includes(_ recorded: BinlogOffset, gtid: GTIDSet?, _ isRelevant: (String) -> Bool) -> Bool
+    package func includes(_ recorded: BinlogOffset, gtid: GTIDSet?, _ isRelevant: (String) -> Bool)
+        -> Bool
     {
         guard let gtids else {
             let (own, other) = (Self.parts(of: file), Self.parts(of: recorded.file))

@@ -1,0 +1,54 @@
+import ChangeCapture
+import MySQLOffsets
+import MySQLWire
+import Synchronization
+
+/// The watermarks of read-only incremental snapshots: positions of the binlog, which the chunk
+/// reader hands to the binlog reader instead of writing rows to the signal table.
+final class LogWatermarks: Sendable {
+    /// A watermark that is due once the binlog has been read up to its position.
+    struct Mark: Sendable {
+        let id: String
+        let type: String
+        let position: BinlogOffset
+        /// Receives the last transaction that was streamed before the watermark.
+        let passed: AsyncStream<PreparedTransactions.Start?>.Continuation
+    }
+
+    private let server: ServerStatus
+    private let wake: @Sendable () -> Void
+    private let pending = Mutex<Mark?>(nil)
+
+    /// - Parameter wake: interrupts the binlog reader's wait for events.
+    init(_ server: ServerStatus, wake: @escaping @Sendable () -> Void) {
+        (self.server, self.wake) = (server, wake)
+    }
+
+    /// The position of the watermark that is pending, if any.
+    var position: BinlogOffset? { pending.withLock { $0?.position } }
+
+    /// Removes the pending watermark. The caller must yield to its `passed`.
+    func take() -> Mark? { pending.withLock { $0.take() } }
+
+    /// Sets a watermark at the end of the binlog, and waits until the reader has passed it. After
+    /// an opening one, all changes that were streamed before it are visible to `connection`.
+    func set(id: String, type: String, _ connection: MySQLConnection) async throws {
+        let (passed, continuation) = AsyncStream<PreparedTransactions.Start?>.makeStream()
+        let end = try await server.position(connection).offset
+        pending.withLock { $0 = Mark(id: id, type: type, position: end, passed: continuation) }
+        wake()
+        var results = passed.makeAsyncIterator()
+        guard let result = await results.next() else { throw CancellationError() }
+        guard type == WatermarkType.open, let last = result else { return }
+        // A commit is in the binlog before it is visible, and long before with semisynchronous
+        // replication.
+        while true {
+            let visible =
+                server.isMariaDB
+                ? try await server.snapshotPosition(connection)
+                : try await server.position(connection).offset
+            if last.precedes(visible) { return }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+    }
+}
