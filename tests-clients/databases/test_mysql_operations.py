@@ -233,6 +233,17 @@ def test_blocking_snapshot(capture):
     assert "martlet.blocking.snapshot" not in capture.offset()
 
 
+def test_a_heartbeat_does_not_wait_for_the_lock_of_a_blocking_snapshot(capture):
+    capture.sql(f"""{SIGNALS} CREATE TABLE beats (n INT); GRANT INSERT ON beats TO capture@'127.0.0.1'""")
+    capture.start(
+        signal_data_collection=f"{capture.name}.signals", snapshot_locking_mode="extended", heartbeat_interval_ms=1,
+        heartbeat_action_query=f"INSERT INTO {capture.name}.beats VALUES (1)", **tables(capture, "items"))
+    capture.sql(signal(capture, "items", type="blocking"))
+    assert capture.rows(2) == [("r", 1, "a")] * 2
+    capture.sql("DELETE FROM items")
+    assert capture.rows(3)[2] == ("d", 1, "a")
+
+
 def test_read_only_snapshot_ends_with_the_rows_of_the_table(capture):
     capture.sql("CREATE TABLE counts (id INT PRIMARY KEY, n INT); INSERT INTO counts VALUES "
                 + ", ".join(f"({id_}, 0)" for id_ in range(60)))

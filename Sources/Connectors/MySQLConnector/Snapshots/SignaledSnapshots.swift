@@ -43,6 +43,9 @@ final class SignaledSnapshots {
     /// Whether a blocking snapshot is emitting its rows, between which nothing else may be emitted.
     var isBlocking: Bool { blocking?.rows != nil }
 
+    /// Whether a blocking snapshot holds a lock, for which the reader's own writes would wait.
+    var isLocked: Bool { blocking?.view.isLocked == true }
+
     // MARK: Signals
 
     /// Handles a signal or a watermark, and returns the resulting records.

@@ -52,6 +52,9 @@ struct SnapshotView {
         keepsLock = config.locking == .extended
     }
 
+    /// Whether the view still blocks writes.
+    var isLocked: Bool { lock != nil }
+
     /// Releases the lock, unless it lasts for the whole snapshot.
     mutating func unlock() async throws {
         if !keepsLock { try await lock.take()?.query("UNLOCK TABLES") }

@@ -90,7 +90,7 @@ final class BinlogReader {
         let now = ContinuousClock.now
         if let interval = config.capture.heartbeatInterval, nextHeartbeat <= now {
             nextHeartbeat = now + interval
-            if let query = config.capture.heartbeatQuery {
+            if let query = config.capture.heartbeatQuery, snapshots?.isLocked != true {
                 try await schemas.control.get().query(query)
             }
             emit(context.records.heartbeat(), at: cursor.committed)
