@@ -114,6 +114,15 @@ def test_a_later_definition_is_not_used_for_earlier_rows(capture):
     assert "is not in the schema history" in capture.failure()
 
 
+def test_a_table_that_the_account_cannot_read_is_skipped_on_request(capture):
+    account = f"{capture.name}@'127.0.0.1'"
+    capture.sql(f"""CREATE TABLE private (n INT); CREATE USER {account} IDENTIFIED BY 'p';
+        GRANT RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {account}; GRANT SELECT ON items TO {account}""")
+    capture.start(database_user=capture.name, database_password="p", inconsistent_schema_handling_mode="warn")
+    capture.sql("INSERT INTO private VALUES (1); INSERT INTO items VALUES (2, 'b')")
+    assert capture.rows(2)[1] == ("c", 2, "b")
+
+
 @pytest.mark.parametrize("charset", ["'utf8'", "utf8mb3", "latin1"])
 def test_definitions_of_debezium_with_a_wrong_charset_and_key(capture, tmp_path, charset):
     columns = [{"name": "id", "typeName": "INT", "optional": False},

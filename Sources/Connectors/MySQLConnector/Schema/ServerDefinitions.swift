@@ -25,11 +25,15 @@ extension SchemaTracker {
     }
 
     /// Returns a table's definition at an offset; nil if the server no longer has it, or it cannot
-    /// be parsed.
+    /// be read or parsed.
     func definition(of id: TableID, onServerAt offset: BinlogOffset) async throws -> SchemaChange? {
         let present: SchemaChange?
         do { present = try await presentDefinition(of: id) } catch let error as DDLError {
             context.log.warning("cannot parse the server's definition of \(id): \(error)")
+            return nil
+        } catch let error as MySQLError where error.code == 1044 || error.code == 1142 {
+            context.log.warning(
+                "cannot read the definition of \(id): \(error). Grant SELECT, or exclude the table")
             return nil
         }
         guard let definition = present?.definition,

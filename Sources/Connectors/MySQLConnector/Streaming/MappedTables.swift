@@ -78,7 +78,8 @@ struct MappedTables {
         if known.map({ $0.isInherited && !fits($0) }) ?? true {
             changes = try await schemas.lookUp(id, at: cursor.committed, fits: fits)
         }
-        var problem = "is not in the schema history, and the server no longer has it"
+        var problem =
+            "is not in the schema history, and the server no longer has it or denies SELECT on it"
         if let table = try await captured(id) {
             let hidden = try await hiddenColumnCount(of: table, columns, at: cursor.committed)
             guard let mismatch = table.definition.mismatch(with: columns.dropLast(hidden)) else {
