@@ -106,10 +106,13 @@ def test_tables_are_added_later(capture):
     assert capture.rows(2)[1] == ("c", 2, 3)
 
 
-def test_a_later_definition_is_not_used_for_earlier_rows(capture):
+@pytest.mark.parametrize("later", [
+    "ALTER TABLE late RENAME COLUMN a TO b",
+    "DROP DATABASE {0}; CREATE DATABASE {0}; CREATE TABLE IF NOT EXISTS {0}.late (b INT)"])
+def test_a_later_definition_is_not_used_for_earlier_rows(capture, later):
     capture.sql("CREATE TABLE late (a INT)")
     capture.start(**ONLY_CAPTURED | tables(capture, "items")).stop()
-    capture.sql("INSERT INTO late VALUES (1); ALTER TABLE late RENAME COLUMN a TO b")
+    capture.sql(f"INSERT INTO late VALUES (1); {later.format(capture.name)}")
     capture.resume(**ONLY_CAPTURED | tables(capture, "items", "late"))
     assert "is not in the schema history" in capture.failure()
 

@@ -53,7 +53,7 @@ extension SchemaTracker {
     }
 
     /// Returns whether the binlog may drop a key of a table after an offset. That includes DROP
-    /// INDEX and DROP DATABASE, which change no definition.
+    /// INDEX, which changes no definition.
     func mayLoseKeys(_ id: TableID, after offset: BinlogOffset) async throws -> Bool {
         let stream = try await BinlogStream(context.config, server, from: offset, waits: false)
         while let event = try await stream.nextUntilEnd() {
@@ -77,7 +77,11 @@ extension SchemaTracker {
             else { continue }
             var copy = catalog
             for change in statement.apply(to: &copy) where change.kind != .truncate {
-                let tables = [change.table, change.previous].compactMap { $0.map(catalog.folded) }
+                var tables = [change.table, change.previous].compactMap { $0.map(catalog.folded) }
+                // DROP DATABASE names no table, nor does a later CREATE TABLE IF NOT EXISTS.
+                if change.kind == .database {
+                    tables += catalog.tableIDs.filter { copy[$0] == nil }
+                }
                 if let table = tables.first(where: isWanted) { return table }
             }
         }
