@@ -63,6 +63,7 @@ def test_keys_modes_and_passwords(postgres, worker):
         assert errors("certified", "unused", sslmode="require", sslkey=path(key), sslpassword="sesame", **more) == []
     for files in [{"sslkey": "certified.p12"}, {"sslkey": "certified.key"}, {"sslcert": "certified.pem"}]:
         assert "sslkey" in errors("certified", sslmode="require", **{key: path(file) for key, file in files.items()})[0]
+    assert errors("encrypted", sslmode="require", sslcert="") == errors("encrypted", sslmode="require", sslkey="") == []
     assert "pg_hba.conf" in errors("encrypted", sslmode="disable")[0]
     assert errors("encrypted", sslmode="allow") == errors("plaintext", sslmode="allow") == []
     assert "password" in errors("user0", "wrong")[0]

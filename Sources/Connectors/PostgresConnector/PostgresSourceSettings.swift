@@ -116,7 +116,9 @@ struct PostgresSourceSettings: ConnectorSettings {
         var address = PostgresAddress(
             host: host, port: port, database: database, user: user,
             password: password.map { Secret($0.text) }, encryption: encryption,
-            rootCertificate: rootCertificate, certificate: certificate, key: certificateKey)
+            rootCertificate: rootCertificate,
+            certificate: certificate?.isEmpty == true ? nil : certificate,
+            key: certificateKey?.isEmpty == true ? nil : certificateKey)
         // Only unescape `;;`: the server splits the text into statements itself.
         address.initialStatements = initialStatements?.replacing(";;", with: ";")
         try driverOptions.apply(to: &address)
