@@ -31,7 +31,7 @@ import Testing
         _ fields: [(ConnectSchema, ConnectValue)], subject: [String], _ more: [String: String] = [:]
     ) throws -> [UInt8] {
         var converter = try AvroConverter(
-            more.merging(["schema.registry.url": "http://registry", "converter.type": "value"]) {
+            ["schema.registry.url": "http://registry", "converter.type": "value"].merging(more) {
                 $1
             })
         var builder = SchemaBuilder(SchemaType.struct)
@@ -82,6 +82,16 @@ import Testing
             #expect(
                 try write([(schema, value)], subject: [Self.record(type)], config) == [1] + bytes)
         }
+    }
+
+    @Test func `a key keeps its earlier schema and bytes, and errors name its subject`() throws {
+        let subject = [Self.record(Self.decimal(scale: 0))]
+        func key(_ cents: ConnectDecimal) throws -> [UInt8] {
+            try write([(Self.number, .decimal(cents))], subject: subject, ["converter.type": "key"])
+        }
+        #expect(try key(ConnectDecimal(700, scale: 2)) == [1, 2, 7])
+        let error = #expect(throws: DataError.self) { try key(ConnectDecimal(150, scale: 2)) }
+        #expect(error?.description.contains("subject t-key") == true)
     }
 
     private static let entry =
