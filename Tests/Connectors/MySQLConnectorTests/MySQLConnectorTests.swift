@@ -82,3 +82,24 @@ import Testing
         #expect(try converter.defaultValue(of: column, config) == expected)
     }
 }
+
+@Suite struct WatermarkTests {
+    @Test func aCancelledChunkKeepsTheWatermarkOfItsSuccessor() async throws {
+        let (wakes, reader) = AsyncStream<Void>.makeStream()
+        let marks = LogWatermarks { reader.yield() }
+        let successor = Task {
+            _ = try await marks.pass(id: "new", type: "t", at: .init(file: "b.1", position: 9))
+        }
+        defer { successor.cancel() }
+        for await _ in wakes { break }
+        let cancelled = Task {
+            withUnsafeCurrentTask { $0?.cancel() }
+            _ = try await marks.pass(id: "old", type: "t", at: .init(file: "b.1", position: 4))
+        }
+        await #expect(throws: CancellationError.self) { try await cancelled.value }
+        let mark = try #require(marks.take())
+        try #require(mark.id == "new")
+        mark.passed.yield(nil)
+        try await successor.value
+    }
+}

@@ -26,7 +26,8 @@ final class ChunkReader: ChunkSource {
 
     func insertSignal(id: String, type: String, data: String) async throws {
         switch watermarks {
-        case .log(let marks): try await marks.set(id: id, type: type, connection.get())
+        case .log(let marks):
+            try await marks.set(id: id, type: type, schemas.server, connection.get())
         case .table(let signals):
             let values = [id, type, data].map(\.sqlLiteral).joined(separator: ", ")
             try await connection.get().query("INSERT INTO \(signals.quoted) VALUES (\(values))")

@@ -15,14 +15,11 @@ final class LogWatermarks: Sendable {
         let passed: AsyncStream<PreparedTransactions.Start?>.Continuation
     }
 
-    private let server: ServerStatus
     private let wake: @Sendable () -> Void
     private let pending = Mutex<Mark?>(nil)
 
     /// - Parameter wake: interrupts the binlog reader's wait for events.
-    init(_ server: ServerStatus, wake: @escaping @Sendable () -> Void) {
-        (self.server, self.wake) = (server, wake)
-    }
+    init(wake: @escaping @Sendable () -> Void) { self.wake = wake }
 
     /// The position of the watermark that is pending, if any.
     var position: BinlogOffset? { pending.withLock { $0?.position } }
@@ -30,16 +27,30 @@ final class LogWatermarks: Sendable {
     /// Removes the pending watermark. The caller must yield to its `passed`.
     func take() -> Mark? { pending.withLock { $0.take() } }
 
-    /// Sets a watermark at the end of the binlog, and waits until the reader has passed it. After
-    /// an opening one, all changes that were streamed before it are visible to `connection`.
-    func set(id: String, type: String, _ connection: MySQLConnection) async throws {
+    /// Sets a watermark, waits until the reader has passed it, and returns the last transaction
+    /// before it. A cancelled task sets none, because it would replace that of the next chunk.
+    func pass(id: String, type: String, at position: BinlogOffset) async throws
+        -> PreparedTransactions.Start?
+    {
         let (passed, continuation) = AsyncStream<PreparedTransactions.Start?>.makeStream()
-        let end = try await server.position(connection).offset
-        pending.withLock { $0 = Mark(id: id, type: type, position: end, passed: continuation) }
+        try pending.withLock {
+            try Task.checkCancellation()
+            $0 = Mark(id: id, type: type, position: position, passed: continuation)
+        }
         wake()
         var results = passed.makeAsyncIterator()
         guard let result = await results.next() else { throw CancellationError() }
-        guard type == WatermarkType.open, let last = result else { return }
+        return result
+    }
+
+    /// Sets a watermark at the end of the binlog, and waits until the reader has passed it. After
+    /// an opening one, all changes that were streamed before it are visible to `connection`.
+    func set(id: String, type: String, _ server: ServerStatus, _ connection: MySQLConnection)
+        async throws
+    {
+        let end = try await server.position(connection).offset
+        let last = try await pass(id: id, type: type, at: end)
+        guard type == WatermarkType.open, let last else { return }
         // A commit is in the binlog before it is visible, and long before with semisynchronous
         // replication.
         while true {
