@@ -33,6 +33,7 @@ package struct HistoryRecord: Sendable {
             "ts_ms": .integer(milliseconds), "databaseName": .string(change.database),
             "ddl": .string(change.statement), "tableChanges": .array(changes),
             "martlet.charset": change.kind == .database ? serverCharset.map { .string($0) } : nil,
+            "martlet.inherited": change.definition?.isInherited == true ? .boolean(true) : nil,
         ])
     }
 
@@ -92,9 +93,11 @@ extension SchemaCatalog {
         if results.isEmpty {
             _ = apply(record.statement, database: record.database, dialect: dialect)
         }
+        let isInherited = record.document["martlet.inherited"]?.boolean ?? false
         for (id, previous, definition) in results {
             if let previous { self[previous] = nil }
             self[id] = definition
+            self[id]?.isInherited = isInherited
         }
     }
 

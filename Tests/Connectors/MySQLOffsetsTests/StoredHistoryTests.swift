@@ -89,6 +89,17 @@ import Testing
         #expect(try table("MODIFY ID")?.isInherited == true)
     }
 
+    @Test func aDefinitionStaysInheritedUntilItIsReadFromTheServer() throws {
+        let history = try lines("inherited-history.jsonl")
+        let server = try #require(try HistoryRecord(parsing: Array(history[0].utf8)).server)
+        let tables = try (1...3).map {
+            try catalog(history.prefix($0), server: server)[
+                TableID(database: server, name: "items")]
+        }
+        #expect(tables.map { $0?.isInherited } == [true, true, false])
+        #expect(tables.map { $0?.columns[1].charset } == ["latin1", "latin1", "utf8mb4"])
+    }
+
     @Test func aBlockingSnapshotOfDebeziumKeepsTheOtherTables() throws {
         let history = try lines("debezium-history.jsonl")
         let blocking = history[0].replacing(
