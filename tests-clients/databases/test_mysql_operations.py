@@ -126,8 +126,9 @@ def test_a_table_that_the_account_cannot_read_is_skipped_on_request(capture):
     assert capture.rows(2)[1] == ("c", 2, "b")
 
 
-@pytest.mark.parametrize("charset", ["'utf8'", "utf8mb3", "latin1"])
-def test_definitions_of_debezium_with_a_wrong_charset_and_key(capture, tmp_path, charset):
+@pytest.mark.parametrize(("charset", "is_altered"), [
+    ("'utf8'", False), ("utf8mb3", False), ("latin1", False), ("latin1", True)])
+def test_definitions_of_debezium_with_a_wrong_charset_and_key(capture, tmp_path, charset, is_altered):
     columns = [{"name": "id", "typeName": "INT", "optional": False},
                {"name": "name", "typeName": "VARCHAR", "length": 20, "charsetName": charset}]
     file, position = capture.sql("FLUSH BINARY LOGS; SHOW BINARY LOGS").splitlines()[-1].split()[:2]
@@ -144,6 +145,10 @@ def test_definitions_of_debezium_with_a_wrong_charset_and_key(capture, tmp_path,
     worker.call("POST", "/connectors", {"name": capture.name, "config": config, "initial_state": "STOPPED"}, status=201)
     worker.call(
         "PATCH", f"{capture.path}/offsets", {"offsets": [{"partition": {"server": capture.name}, "offset": offset}]})
+    if is_altered:
+        capture.sql("ALTER TABLE items MODIFY id BIGINT")
+        capture.resume()
+        capture.stop()
     capture.sql("INSERT INTO items VALUES (2, 'Zoë')")
     capture.resume()
     assert capture.rows(1) == [("c", 2, "Zoë")]
@@ -243,6 +248,54 @@ def test_blocking_snapshot(capture):
     assert capture.rows(4) == [("r", 1, "a"), ("u", 1, "a", 2), ("r", 1, "a", 2), ("d", 1, "a", 2)]
     capture.stop()
     assert "martlet.blocking.snapshot" not in capture.offset()
+
+
+@pytest.mark.parametrize(("kind", "restarts"), [("blocking", False), ("blocking", True), ("incremental", False)])
+def test_a_snapshot_does_not_hide_a_prepared_xa_transaction(capture, kind, restarts):
+    capture.sql(f"{SIGNALS} GRANT INSERT ON signals TO capture@'127.0.0.1'")
+    capture.start(signal_data_collection=f"{capture.name}.signals", **tables(capture, "items"))
+    xid = f"'{capture.name}'"
+    capture.sql(f"XA START {xid}; UPDATE items SET name = 'new'; XA END {xid}; XA PREPARE {xid}")
+    capture.sql(signal(capture, "items", type=kind))
+    assert capture.rows(3) == [("r", 1, "a"), ("u", 1, "new"), ("r", 1, "a")]
+    if restarts:
+        capture.stop()
+        capture.resume()
+    capture.sql(f"XA COMMIT {xid}; INSERT INTO items VALUES (2, 'end')")
+    assert capture.rows(5)[3:] == [("u", 1, "new"), ("c", 2, "end")]
+
+
+def test_an_unlogged_change_aborts_a_blocking_snapshot(capture):
+    capture.sql(f"{SIGNALS} CREATE TABLE other (id INT PRIMARY KEY, n INT)")
+    capture.start(signal_data_collection=f"{capture.name}.signals", **tables(capture, "items", "other"))
+    capture.sql("SET sql_log_bin = 0; ALTER TABLE other DROP n; SET sql_log_bin = 1; "
+                + signal(capture, "other", type="blocking"))
+    error = f"aborted the blocking snapshot: {capture.name}.other differs from the schema history"
+    wait_for(lambda: error in capture.worker.output.read_text(), "aborted snapshot", TIMEOUT, interval=0.1)
+    capture.sql("DELETE FROM items")
+    assert capture.rows(2)[1] == ("d", 1, "a")
+    capture.stop()
+    assert "martlet.blocking.snapshot" not in capture.offset()
+
+
+def test_connections_are_killed_during_a_blocking_snapshot(capture):
+    capture.sql(f"""{SIGNALS} CREATE TABLE many (id INT PRIMARY KEY, t VARCHAR(200)); INSERT INTO many WITH RECURSIVE
+        s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 99)
+        SELECT a.n * 100 + b.n, REPEAT('x', 200) FROM s a, s b""")
+    capture.start(signal_data_collection=f"{capture.name}.signals",
+                  snapshot_include_collection_list=f"{capture.name}.items", **tables(capture, "items", "many"))
+    capture.sql(signal(capture, "many", type="blocking"))
+    capture.events(1, "many")
+    for [session] in capture.database.poll("SELECT id FROM information_schema.processlist WHERE user = 'capture'"):
+        capture.database.run(f"KILL {session}")
+    capture.sql("ALTER TABLE many ADD n INT; UPDATE many SET n = 1 WHERE id = 0")
+
+    def is_complete(seen):
+        state = {event["after"]["id"]: event["after"].get("n") for event in seen}
+        return len(state) == 10_000 and state[0] == 1
+
+    capture.values(f"{capture.name}.{capture.name}.many", is_complete)
+    wait_for(lambda: capture.offset() and "martlet.blocking.snapshot" not in capture.offset(), "end", TIMEOUT)
 
 
 def test_a_heartbeat_does_not_wait_for_the_lock_of_a_blocking_snapshot(capture):

@@ -34,7 +34,7 @@ final class SignaledSnapshots {
         let context = schemas.context
         guard context.config.readsSignals else { return nil }
         (self.schemas, self.context) = (schemas, context)
-        marks = LogWatermarks(schemas.server, wake: stream.wake)
+        marks = LogWatermarks(wake: stream.wake)
         let table = context.config.capture.isReadOnly ? nil : context.config.capture.signalTable
         let chunks = ChunkReader(schemas, table.map { .table(TableID($0)) } ?? .log(marks))
         incremental = IncrementalSnapshot(context.records, chunks, after: stored, context.log)
@@ -42,6 +42,9 @@ final class SignaledSnapshots {
 
     /// Whether a blocking snapshot is emitting its rows, between which nothing else may be emitted.
     var isBlocking: Bool { blocking?.rows != nil }
+
+    /// Whether a snapshot of either kind is reading rows.
+    var isReading: Bool { isBlocking || !incremental.progress.tables.isEmpty }
 
     /// Whether a blocking snapshot holds a lock, for which the reader's own writes would wait.
     var isLocked: Bool { blocking?.view.isLocked == true }
@@ -155,8 +158,9 @@ final class SignaledSnapshots {
         context.log.info("taking a blocking snapshot of \(names) at \(current.view.offset)")
         let tables = current.tables.map { (id: TableID($0.name), select: select($0)) }
         let offset = offset(cursor)
-        blocking?.rows = InitialSnapshot(
-            SnapshotRows(tables, schemas, current.view, offsets: (offset, offset)), context.records)
+        var rows = SnapshotRows(tables, schemas, current.view, offsets: (offset, offset))
+        rows.historyOffset = cursor.committed
+        blocking?.rows = InitialSnapshot(rows, context.records)
         return found
     }
 

@@ -72,6 +72,8 @@ final class SnapshotPhase {
 /// Reads the rows of the captured tables in the snapshot's transaction.
 struct SnapshotRows: SnapshotSource {
     let fields: SourceFields
+    /// The offset at which the schema history gave the definitions; nil if the server gave them.
+    var historyOffset: BinlogOffset?
     private let schemas: SchemaTracker
     private let offsets: (during: ConnectMap, last: ConnectMap)
     private let connection: MySQLConnection
@@ -104,7 +106,17 @@ struct SnapshotRows: SnapshotSource {
         do { rows = try await connection.rows(of: &response) } catch let error as MySQLError
             where error.code == 1054 || error.code == 1146
         {
-            throw RetriableError("\(selection.table.id) has changed during the snapshot: \(error)")
+            let table = selection.table
+            // A retry has another definition from the history only if the binlog has the change.
+            if let historyOffset,
+                try await !schemas.hasChanged(table.id, table.definition, after: historyOffset)
+            {
+                throw RunFailure(
+                    "\(table.id) differs from the schema history, and the binlog lacks the "
+                        + "change: \(error). Take a new snapshot by resetting the offsets, or "
+                        + "delete the schema history and set snapshot.mode=recovery")
+            }
+            throw RetriableError("\(table.id) has changed during the snapshot: \(error)")
         }
         if !response.isDone { current = (selection, response) }
         return RowBatch(selection.table.format, try rows.map { try selection.row($0) })

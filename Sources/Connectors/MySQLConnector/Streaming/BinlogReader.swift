@@ -24,6 +24,8 @@ final class BinlogReader {
     private var transactionID = ""
     /// Whether the GTID filters exclude the rows of the current transaction.
     private var isExcluded = false
+    /// Whether the current transaction is an XA transaction whose rows are emitted a second time.
+    private var isRepeated = false
     /// The tables of pt-table-checksum about which a warning was logged.
     private var checksumTables: Set<TableID> = []
     private var found: [SourceRecord] = []
@@ -56,6 +58,7 @@ final class BinlogReader {
         try snapshots?.incremental.checkRun()
         if let snapshots, snapshots.isDue(at: cursor) {
             found += try await snapshots.work(at: cursor, after: prepared.last)
+            if snapshots.isReading { prepared.noteSnapshot() }
             emitted = nil
         } else {
             try await takeEvents()
@@ -139,6 +142,7 @@ final class BinlogReader {
             .other:
             break
         }
+        defer { if !cursor.isInTransaction { isRepeated = false } }
         if let time = cursor.leave(event, kind),
             let record = transactions?.end(id: transactionID, time: time)
         {
@@ -175,22 +179,32 @@ final class BinlogReader {
         }
     }
 
-    /// Continues with the rows of an XA transaction if it was prepared before the snapshot, which
-    /// lacks them. Returns false if an earlier run has emitted them.
+    /// Continues with the rows of an XA transaction if it was prepared before a snapshot, which
+    /// lacks them. Returns false if they were emitted, and no older rows can have followed.
     private func splice(_ xid: String, at commit: BinlogEvent) async throws -> Bool {
+        var start = prepared.takeOvertaken(xid)
         guard !isExcluded else { return false }
         let here = BinlogOffset(file: cursor.source.file, position: commit.range?.lowerBound ?? 4)
-        guard let start = try await earlier.start(of: xid, before: here, schemas) else {
-            try skip(
-                "the XA transaction \(xid) was prepared in a binlog file that the server has "
-                    + "purged, so its rows may be missing; take a new snapshot")
-            return false
+        let wasSeen = start != nil
+        if !wasSeen { start = try await earlier.start(of: xid, before: here, schemas) }
+        var problem = "was prepared in a binlog file that the server has purged"
+        if let start {
+            let wasEmitted = wasSeen || schemas.snapshotOffset.map(start.precedes) == false
+            // Offsets do not show whether an earlier run has taken a snapshot on request.
+            guard !wasEmitted || snapshots != nil else { return false }
+            do {
+                let events = try await BinlogStream(
+                    config, schemas.server, from: start.offset, waits: false)
+                stream.splice(events, at: commit)
+                isRepeated = wasEmitted
+                return true
+            } catch let missing as MissingPosition {
+                problem = "cannot be read, because \(missing.reason)"
+            }
         }
-        guard schemas.snapshotOffset.map(start.precedes) ?? true else { return false }
-        let events = try await BinlogStream(
-            config, schemas.server, from: start.offset, waits: false)
-        stream.splice(events, at: commit)
-        return true
+        try skip(
+            "the XA transaction \(xid) \(problem), so its rows may be missing; take a new snapshot")
+        return false
     }
 
     // MARK: Rows
@@ -257,7 +271,8 @@ final class BinlogReader {
                 "ignoring a signal: \(table.id) needs the columns id, type and data")
             return
         }
-        guard let snapshots else { return }
+        guard let snapshots, !isRepeated else { return }
+        if snapshots.isReading { prepared.noteSnapshot() }
         if operation == .insert {
             found += try await snapshots.take(id: id, type: type, data: texts[2], at: cursor)
         }
