@@ -160,10 +160,10 @@ let swiftTargets: [Target] = [
     shell(
         "Connect/MartletConnect",
         [
-            "ClientCore", "ConnectCore", "ConnectWorkerCore", "Hummingbird", "KafkaConfig",
-            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
-            "MartletHTTPClient", "MartletHTTPServer", "MartletRegistryClient", "MartletSignals",
-            "NIOCore", "NIOSSL", "PooledHTTP", "ServerTLS",
+            "CJavaHost", "ClientCore", "ConnectCore", "ConnectWorkerCore", "Hummingbird",
+            "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "MartletHTTPClient", "MartletHTTPServer", "MartletRegistryClient",
+            "MartletSignals", "NIOCore", "NIOSSL", "PooledHTTP", "ServerTLS",
         ]),
     core("Connectors/AMQPWire", []),
     shell(
@@ -337,6 +337,7 @@ let cTargets: [Target] = [
     .systemLibrary(
         name: "CMartletZstd", path: "Sources/Connectors/CMartletZstd", pkgConfig: "libzstd",
         providers: [.apt(["libzstd-dev"]), .brew(["zstd"])]),
+    .target(name: "CJavaHost", path: "Sources/Connect/CJavaHost", exclude: ["Host"]),
     .target(name: "CConsolePage", path: "Sources/Gateway/CConsolePage", exclude: ["Page"]),
 ]
 
