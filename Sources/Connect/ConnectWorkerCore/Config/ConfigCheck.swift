@@ -95,7 +95,8 @@ public struct ConfigCheck: Sendable {
 
     /// Returns the declarations of all keys common to the connectors of a kind, including families.
     package static func declaredKeys(_ kind: ConnectorKind) -> [PluginKey] {
-        commonKeys(kind, catalog: .builtIn).map(\.key) + ConnectorKeys.families(kind)
+        commonKeys(kind, catalog: .builtIn).map(\.key) + [ConnectorRuntime.key]
+            + ConnectorKeys.families(kind)
     }
 
     private static func entry(

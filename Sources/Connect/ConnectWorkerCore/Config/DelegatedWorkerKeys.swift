@@ -25,9 +25,7 @@ extension WorkerSettings {
                     "The keys of the default \(part) converter."),
             ]
         }
-        + ["plugin.path", "plugin.discovery"].map {
-            .irrelevant($0, "Java plugins are not loaded.")
-        }
+        + javaKeys
 
     /// The client keys that apply, without a prefix, to the clients of the worker's group and
     /// internal topics.

@@ -20,6 +20,8 @@ public struct StoredOffsets: Sendable {
     /// The entries in insertion order. Unparsable entries are preserved.
     private var stored: [OffsetsFile.Entry] = []
     private var places: [Key: Int] = [:]
+    /// The positions of the other keys, such as that of a Java connector's null partition.
+    private var otherPlaces: [[UInt8]?: Int] = [:]
 
     /// Loads the entries of a file or topic. For duplicate keys, the last entry wins.
     public init(_ entries: [OffsetsFile.Entry]) {
@@ -30,9 +32,36 @@ public struct StoredOffsets: Sendable {
     public mutating func read(_ entry: OffsetsFile.Entry) {
         if let key = entry.key.flatMap(Self.key) {
             set(key, entry.key, entry.value)
+        } else if let place = otherPlaces[entry.key] {
+            stored[place] = entry
         } else {
+            otherPlaces[entry.key] = stored.count
             stored.append(entry)
         }
+    }
+
+    /// Returns the encoded offset for an encoded key.
+    package func value(forKey key: [UInt8]) -> [UInt8]? {
+        place(of: key).flatMap { stored[$0].value }
+    }
+
+    /// Returns the entry with the bytes of the equal stored key, if there is one. Compaction then
+    /// keeps only the later entry.
+    package func withStoredKey(_ entry: OffsetsFile.Entry) -> OffsetsFile.Entry {
+        let key = entry.key.flatMap(place).flatMap { stored[$0].key }
+        return .init(key: key ?? entry.key, value: entry.value)
+    }
+
+    /// Returns the encoded offsets of a connector, in insertion order.
+    package func entries(of connector: String) -> [OffsetsFile.Entry] {
+        stored.filter { entry in
+            let name = entry.key.flatMap(PlainJSON.value)?.array?.first?.string
+            return entry.value != nil && name?.hasSameBytes(as: connector) == true
+        }
+    }
+
+    private func place(of key: [UInt8]) -> Int? {
+        Self.key(key).flatMap { places[$0] } ?? otherPlaces[key]
     }
 
     /// Returns the entry that stores an offset, or a tombstone for nil. It reuses the bytes of an

@@ -55,8 +55,7 @@ public final class DistributedWorker: Sendable {
                     + "connect-distributed"
             )
         }
-        // Fails early if the key or value converter is not available.
-        _ = try RecordPipeline([:], worker: settings.properties, .builtIn)
+        try WorkerStart.checkConverters(settings)
         let responder = APIResponder(log)
         let listeners =
             hasAPI
@@ -71,10 +70,13 @@ public final class DistributedWorker: Sendable {
             let offsets = try TopicOffsetStorage(
                 settings.storageTopic("offset"), clients,
                 clientID: "connect-\(settings.groupID)-offsets")
+            let java = JavaHost(
+                settings, .distributed, variables, offsets: offsets, workerID: address.workerID,
+                clusterID: clusterID, levels: levels, log: log)
             let worker = Worker(
                 WorkerEnvironment(
                     settings: settings, plugins: PluginTable(connectors: connectors),
-                    catalog: .builtIn, offsets: offsets, variables: variables, log: log,
+                    catalog: .builtIn, offsets: offsets, variables: variables, java: java, log: log,
                     sourceEnded: { _ in }),
                 cluster: ClusterCore(workerID: address.workerID))
             let cluster = try WorkerCluster(

@@ -43,6 +43,10 @@ public final class NodeWorker: Sendable {
     ) throws(ConfigError) {
         var given = node.under(Self.prefix)
         given["enabled"] = nil
+        for (name, value) in node where name.hasPrefix(WorkerSettings.javaPrefix) {
+            given[String(name.dropFirst(Self.prefix.count))] = nil
+            given[name] = value
+        }
         properties = Self.defaults.merging(given) { $1 }
         self.connectors = connectors
         self.build = build
@@ -53,8 +57,8 @@ public final class NodeWorker: Sendable {
             try Self.checkTLS(
                 try settings.adminListeners() ?? [], of: "admin.listeners", settings.adminSecurity)
             _ = try WorkerStart.authenticator(settings)
-            _ = try RecordPipeline([:], worker: properties, .builtIn)
-            if let unknown = settings.unused.first {
+            try WorkerStart.checkConverters(settings)
+            if let unknown = settings.unused.first.map({ String($0.trimmingPrefix(Self.prefix)) }) {
                 throw .notAllowed(
                     name: unknown,
                     reason: "\(Self.prefix)\(unknown) is not a Connect worker setting")

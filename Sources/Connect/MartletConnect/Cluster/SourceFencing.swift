@@ -1,3 +1,4 @@
+import ConnectCore
 import ConnectWorkerCore
 import KafkaText
 import KafkaWire
@@ -17,14 +18,17 @@ extension WorkerCluster {
         return TaskTakeover(
             offsets: try await ownTopics.storage(for: config),
             fenceEarlierTasks: { try await self.fenceEarlierTasks(of: id.connector) },
-            isConfirmed: {
-                try await self.configs.refresh()
-                return self.worker.update { $0.isWanted(run: run) }
-            })
+            isConfirmed: { try await self.confirms(run: run) })
+    }
+
+    /// Reads the config topic to the end, and returns whether the task instance should still run.
+    func confirms(run: UInt64) async throws -> Bool {
+        try await configs.refresh()
+        return worker.update { $0.isWanted(run: run) }
     }
 
     /// Retries indefinitely until all earlier tasks are fenced.
-    private func fenceEarlierTasks(of name: String) async throws {
+    func fenceEarlierTasks(of name: String) async throws {
         var delays = Backoff.connect(longest: 10_000)
         var random = SystemRandomNumberGenerator()
         while true {
@@ -78,6 +82,12 @@ extension WorkerCluster {
 
     private func fence(_ name: String, tasks: Int) async throws {
         let config = worker.update { $0.config(of: name) } ?? [:]
+        if worker.environment.variables.keyForJava(in: config) != nil {
+            // Only the JVM can resolve the connector's client settings.
+            _ = try await worker.environment.javaHost().call(
+                "fence", ["config": .hostConfig(config), "tasks": .int64(Int64(tasks))])
+            return
+        }
         let clients = ClientConfigs(
             worker: settings.properties,
             connector: try worker.environment.resolve(config), log: log)

@@ -4,7 +4,7 @@ import MartletClient
 import Synchronization
 
 /// Stores source offsets in a topic, so that other workers can resume from them.
-final class TopicOffsetStorage: TransactionalOffsets {
+final class TopicOffsetStorage: TransactionalOffsets, EncodedOffsets {
     private final class Contents: Sendable {
         let stored = Mutex(StoredOffsets([]))
     }
@@ -45,6 +45,17 @@ final class TopicOffsetStorage: TransactionalOffsets {
         // Wait only for the acknowledgement, not until this worker has consumed the offsets:
         // another source's open transaction may block the `read_committed` consumer.
         try await topic.send(records(connector, offsets))
+    }
+
+    func current() async throws -> StoredOffsets {
+        try await topic.refresh()
+        return contents.stored.withLock { $0 }
+    }
+
+    func store(_ entries: [OffsetsFile.Entry]) async throws {
+        let known = contents.stored.withLock { entries.map($0.withStoredKey) }
+        try await topic.send(
+            known.map { ProducerRecord(topic: name, key: $0.key ?? [], value: $0.value) })
     }
 
     func records(

@@ -116,6 +116,7 @@ final class WorkerCluster: Sendable {
     }
 
     private func close() async {
+        await worker.stopJava()
         await link.leave()
         worker.finish()
         await leader?.close()
@@ -149,10 +150,7 @@ final class WorkerCluster: Sendable {
 
     /// Returns the record with the connector plugin's version filled in.
     private func withVersion(_ record: StatusRecord) -> StatusRecord {
-        func version(_ name: String) -> String? {
-            let config = worker.update { $0.config(of: name) }
-            return config.flatMap { try? worker.environment.plugins.connector($0) }?.version
-        }
+        func version(_ name: String) -> String? { worker.profile(of: name)?.version }
         switch record {
         case .connector(let name, var status?):
             status.version = status.version ?? version(name)

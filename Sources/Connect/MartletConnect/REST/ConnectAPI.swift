@@ -115,24 +115,29 @@ final class ConnectAPI: Sendable {
     }
 
     func info(_ name: String) -> ConnectValue {
-        let kind = plugin(name)?.kind
+        let kind = worker.profile(of: name)?.kind
         return worker.update { APIBody.connector(name, $0, kind) }
     }
 
     private func status(
         _ name: String, restarting: (connector: Bool, tasks: [Int]) = (false, [])
     ) -> ConnectValue? {
-        assignedStatus(name).map {
-            APIBody.status(name, $0, plugin(name)?.kind, restarting: restarting)
+        guard let status = assignedStatus(name) else { return nil }
+        let profile = worker.profile(of: name)
+        var body = APIBody.status(name, status, profile?.kind, restarting: restarting).map ?? [:]
+        // Without Java plugins, the response has only Kafka's fields.
+        if let runtime = profile?.runtime, runtime == .java || worker.environment.java != nil {
+            body["runtime"] = .string(runtime.rawValue)
         }
+        return .map(body)
     }
 
     /// Returns the status of a connector and its tasks, on whichever workers they run.
     private func assignedStatus(_ name: String) -> ConnectorStatus? {
-        let version = plugin(name)?.version
         guard cluster == nil else {
             return worker.updateCluster { cluster, _ in cluster.status(of: name) }
         }
+        let version = worker.profile(of: name)?.version
         let workerID = workerID
         func placed(_ status: RunStatus) -> AssignedStatus {
             AssignedStatus(status, workerID: workerID, version: version)
@@ -144,7 +149,7 @@ final class ConnectAPI: Sendable {
         }
     }
 
-    /// Returns the connector's plugin, or nil if it is not available.
+    /// Returns the connector's native plugin, or nil if it is not available.
     func plugin(_ name: String) -> ConnectorPlugin? {
         worker.update { $0.config(of: name) }.flatMap { config in
             try? worker.environment.plugins.connector(config)
@@ -222,7 +227,10 @@ final class ConnectAPI: Sendable {
 
     private func fence(_ name: String) async throws -> Reply {
         _ = try known(name)
-        guard plugin(name)?.kind == .source else {
+        // A worker that has not started its JVM may not know the kind of a Java connector.
+        guard let profile = worker.profile(of: name),
+            profile.kind == .source || profile.kind == nil && profile.runtime == .java
+        else {
             throw APIError(400, "Connector \(name) is not a source connector")
         }
         guard let cluster, worker.environment.settings.exactlyOnceSources == .enabled else {

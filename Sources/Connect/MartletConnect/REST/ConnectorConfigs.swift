@@ -45,9 +45,9 @@ extension ConnectAPI {
 
     /// Creates a connector or replaces its config.
     func put(_ request: Request, replaces: Bool) async throws(APIError) -> Reply {
-        // Contact the external system before taking the mutex, so that a slow one does not delay
-        // the requests for other connectors.
-        if request.checksConnection { _ = try await validate(request, replaces, connects: true) }
+        // Contact the external system and the JVM before taking the mutex, so that a slow one does
+        // not delay the requests for other connectors.
+        _ = try await validate(request, replaces, isRepeated: false)
         let outcome = await mutex.take { () async -> Result<(String, isNew: Bool), APIError> in
             do throws(APIError) { return .success(try await decide(request, replaces)) } catch {
                 return .failure(error)
@@ -70,9 +70,11 @@ extension ConnectAPI {
         let unknownKeys: [String]
     }
 
+    /// - Parameter isRepeated: whether the request has passed validation before, so that neither
+    ///   the external system nor the JVM is contacted.
     /// - Throws: 409 if the connector exists and may not be replaced, 400 for an invalid config.
     private func validate(
-        _ request: Request, _ replaces: Bool, connects: Bool
+        _ request: Request, _ replaces: Bool, isRepeated: Bool
     ) async throws(APIError) -> ValidConfig {
         var request = request
         try request.addName()
@@ -82,7 +84,16 @@ extension ConnectAPI {
         let given = request.config.compactMapValues { $0 }
         let config = old.map { Secrets.restored(given, from: $0) } ?? given
         request.config.merge(config.mapValues { $0 as String? }) { $1 }
-        let check = try await check(request.config, connects: connects)
+        let (environment, runtime) = (worker.environment, worker.profile(of: name)?.runtime)
+        if let error = runtime?.unrequestedMove(config, obstacle: environment.obstacle(in: config))
+        {
+            throw APIError(400, error)
+        }
+        if isRepeated, environment.runtime(for: config) == .java {
+            return ValidConfig(name: name, config: config, isNew: old == nil, unknownKeys: [])
+        }
+        let check = try await validation(
+            of: request.config, connects: request.checksConnection && !isRepeated)
         guard check.errors.isEmpty else {
             let count = check.errors.count
             throw APIError(
@@ -94,14 +105,14 @@ extension ConnectAPI {
             )
         }
         return ValidConfig(
-            name: name, config: config, isNew: old == nil, unknownKeys: check.unknown)
+            name: name, config: config, isNew: old == nil, unknownKeys: check.unknownKeys)
     }
 
     /// Validates a config and stores it as the connector's.
     private func decide(
         _ request: Request, _ replaces: Bool
     ) async throws(APIError) -> (String, isNew: Bool) {
-        let valid = try await validate(request, replaces, connects: false)
+        let valid = try await validate(request, replaces, isRepeated: true)
         let (name, config) = (valid.name, valid.config)
         let prefixes = (try? worker.environment.plugins.connector(config))?.prefixes ?? []
         for key in valid.unknownKeys where !prefixes.contains(where: key.hasPrefix) {
@@ -118,21 +129,20 @@ extension ConnectAPI {
         return (name, valid.isNew)
     }
 
-    /// Validates each key of a config.
+    /// Validates each key of a config for the native runtime.
     ///
     /// - Parameter connects: whether to contact the external system if all keys are valid.
     /// - Throws: 400 if the connector class is missing or unknown.
     func check(_ config: [String: String?], connects: Bool) async throws(APIError) -> ConfigCheck {
         let given = config.compactMapValues { $0 }
-        guard given["connector.class"] != nil else {
-            throw APIError(400, "Connector config contains no connector type")
-        }
         let environment = worker.environment
+        let hasChoice = environment.java != nil || given[ConnectorRuntime.keyName] != nil
         do throws(ConfigError) {
             let resolved = try environment.variables.resolve(given)
             let plugin = try environment.plugins.connector(resolved)
             var check = ConfigCheck(
-                config, resolved: resolved, plugin.kind, own: plugin.keys,
+                config, resolved: resolved, plugin.kind,
+                own: plugin.keys + (hasChoice ? [ConnectorRuntime.key] : []),
                 catalog: environment.catalog, worker: environment.settings.properties,
                 together: { config in
                     environment.settings.overridePolicy.violations(in: config)

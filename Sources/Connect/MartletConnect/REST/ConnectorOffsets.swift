@@ -9,7 +9,8 @@ extension ConnectAPI {
     func offsets(_ route: APIRoute, _ body: ConnectValue?) async throws -> Reply {
         switch route {
         case .offsets(let name):
-            _ = try known(name)
+            let config = try known(name)
+            if runsInJava(name) { return Reply(body: try await callJava("offsets", config)) }
             return Reply(body: APIBody.offsets(try await offsets(of: name)))
         case .setOffsets(let name):
             guard let list = body?.map?["offsets"]?.array, !list.isEmpty else {
@@ -17,6 +18,7 @@ extension ConnectAPI {
                     400, "Partitions / offsets need to be provided for an alter offsets request")
             }
             try checkIsStopped(name)
+            if runsInJava(name) { return try await setJavaOffsets(name, ["body": body ?? .null]) }
             if plugin(name)?.kind == .sink {
                 try await setGroupOffsets(name, list)
             } else {
@@ -25,6 +27,7 @@ extension ConnectAPI {
             return message("The offsets for this connector have been altered successfully")
         case .deleteOffsets(let name):
             try checkIsStopped(name)
+            if runsInJava(name) { return try await setJavaOffsets(name, [:]) }
             if plugin(name)?.kind == .sink {
                 try await deleteGroup(of: name)
             } else {
@@ -36,6 +39,16 @@ extension ConnectAPI {
             return message("The offsets for this connector have been reset successfully")
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
+    }
+
+    private func runsInJava(_ name: String) -> Bool { worker.profile(of: name)?.runtime == .java }
+
+    /// Has the JVM alter or reset offsets, which lets the connector check and apply the change.
+    private func setJavaOffsets(_ name: String, _ fields: ConnectMap) async throws -> Reply {
+        // The JVM must be running for the connector's kind to be known.
+        _ = try await worker.environment.javaHost().process()
+        if worker.profile(of: name)?.kind == .source { try await fenceTasks(of: name) }
+        return Reply(body: try await callJava("setOffsets", try known(name), fields))
     }
 
     private func message(_ text: String) -> Reply {

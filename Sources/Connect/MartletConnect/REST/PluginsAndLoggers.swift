@@ -6,10 +6,15 @@ extension ConnectAPI {
 
     func plugins(_ route: APIRoute, _ body: ConnectValue?) async throws(APIError) -> Reply {
         switch route {
-        case .plugins(let onlyConnectors): return Reply(body: pluginList(onlyConnectors))
+        case .plugins(let onlyConnectors): return Reply(body: await pluginList(onlyConnectors))
         case .pluginConfig(let name):
-            guard let keys = keys(of: name) else { throw APIError(404, "Unknown plugin \(name).") }
-            return Reply(body: .array(keys.map(APIBody.definition)))
+            if let keys = keys(of: name) {
+                return Reply(body: .array(keys.map(APIBody.definition)))
+            }
+            guard let java = worker.environment.java else {
+                throw APIError(404, "Unknown plugin \(name).")
+            }
+            return Reply(body: try await java.call("keys", ["class": .string(name)]))
         case .validate(let name):
             let config = try Self.properties(body, "the config")
             let given = (config["connector.class"] ?? nil) ?? ""
@@ -20,28 +25,44 @@ extension ConnectAPI {
             // A redacted password cannot authenticate. Storing the config restores it, and contacts
             // the external system then.
             let isRedacted = config.values.contains { $0 == Secrets.placeholder }
-            let result = try await check(config, connects: !isRedacted)
-            return Reply(body: APIBody.check(result, of: given))
+            return Reply(body: try await validation(of: config, connects: !isRedacted).body)
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }
 
-    private func pluginList(_ onlyConnectors: Bool) -> ConnectValue {
-        let environment = worker.environment
-        func row(_ name: String, _ type: String, _ version: String) -> ConnectValue {
-            .map(["class": .string(name), "type": .string(type), "version": .string(version)])
+    private typealias PluginRow = (name: String, type: String, version: String)
+
+    /// Returns the native plugins, then those that only the JVM has.
+    private func pluginList(_ onlyConnectors: Bool) async -> ConnectValue {
+        var rows = nativePlugins()
+        if let java = worker.environment.java, java.hasPluginFiles {
+            // A JVM that cannot start has logged why, and must not hide the native plugins.
+            if java.plugins.isEmpty { _ = await result { try await java.process() } }
+            rows += java.plugins.map { ($0.className, $0.type, $0.version) }.filter { found in
+                !rows.contains { $0.name == found.0 && $0.type == found.1 }
+            }
         }
+        return .array(
+            rows.filter { !onlyConnectors || ConnectorKind(rawValue: $0.type) != nil }.map {
+                .map([
+                    "class": .string($0.name), "type": .string($0.type),
+                    "version": .string($0.version),
+                ])
+            })
+    }
+
+    private func nativePlugins() -> [PluginRow] {
+        let environment = worker.environment
         let connectors = environment.plugins.plugins.compactMap { try? $0.make([:]) }
             .sorted { ($0.kind.rawValue, $0.className) < ($1.kind.rawValue, $1.className) }
-            .map { row($0.className, $0.kind.rawValue, $0.version) }
-        guard !onlyConnectors else { return .array(connectors) }
+            .map { (name: $0.className, type: $0.kind.rawValue, version: $0.version) }
         let catalog = environment.catalog
         let others =
             catalog.transformations.plugins.map { ($0.className, "transformation") }
             + catalog.predicates.plugins.map { ($0.className, "predicate") }
             + catalog.converters.plugins.map { ($0.className, "converter") }
             + catalog.headerConverters.plugins.map { ($0.className, "header_converter") }
-        return .array(connectors + others.map { row($0.0, $0.1, ConnectVersion.kafka) })
+        return connectors + others.map { ($0.0, $0.1, ConnectVersion.kafka) }
     }
 
     private func keys(of name: String) -> [ConfigKeyInfo]? {

@@ -56,9 +56,12 @@ struct RESTGuard: HTTPResponder {
         let path = request.uri.path.split(separator: "/").map { part in
             part.percentDecoded ?? String(part)
         }
+        // The metrics are served and protected like the health check.
+        let isMetrics = path == ["metrics"]
         let route: APIRoute
         do throws(APIError) {
-            route = try APIRoute(request.method.rawValue, path, request.connectQuery)
+            route = try APIRoute(
+                request.method.rawValue, isMetrics ? ["health"] : path, request.connectQuery)
             guard scope == .all || route.isAdmin == (scope == .admin) else {
                 throw APIError(404, "HTTP 404 Not Found")
             }
@@ -71,7 +74,7 @@ struct RESTGuard: HTTPResponder {
                 status: .unauthorized, headers: [.contentType: "text/plain"],
                 body: request.method == .head ? .init() : .init(byteBuffer: text))
         }
-        return await api.response(to: request, route)
+        return isMetrics ? await api.metrics(request) : await api.response(to: request, route)
     }
 }
 

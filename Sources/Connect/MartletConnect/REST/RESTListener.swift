@@ -34,6 +34,17 @@ final class APIResponder: Sendable {
         }
     }
 
+    /// Handles `GET /metrics`.
+    func metrics(_ request: Request) async -> Response {
+        guard let api = api.withLock({ $0 }) else {
+            return response(to: request, failing: APIError(503, "The worker is still starting."))
+        }
+        let text = ByteBuffer(string: await api.metrics())
+        return Response(
+            status: .ok, headers: [.contentType: "text/plain; version=0.0.4; charset=utf-8"],
+            body: request.method == .head ? .init() : .init(byteBuffer: text))
+    }
+
     /// Returns the response for an error, and logs a server error.
     func response(to request: Request, failing error: APIError) -> Response {
         if error.status >= 500 {

@@ -122,13 +122,16 @@ struct ClientConfigs: Sendable {
     private func properties(_ kind: String?, _ own: [String: String]) -> [String: String] {
         var properties = own
         properties["bootstrap.servers"] = worker["bootstrap.servers"]
-        if worker["security.protocol"] != nil {
-            for (name, value) in worker where Self.isSecurity(name) { properties[name] = value }
-        }
+        properties.merge(Self.security(of: worker)) { $1 }
         guard let kind else { return properties }
         properties.merge(worker.under("\(kind).")) { $1 }
         properties.merge(connector.under("\(kind).override.")) { $1 }
         return properties
+    }
+
+    /// Returns the worker's security settings that apply to all of its clients.
+    static func security(of worker: [String: String]) -> [String: String] {
+        worker["security.protocol"] == nil ? [:] : worker.filter { isSecurity($0.key) }
     }
 
     private static func isSecurity(_ name: String) -> Bool {

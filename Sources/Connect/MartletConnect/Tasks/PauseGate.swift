@@ -5,6 +5,7 @@ final class PauseGate: Sendable {
     private struct State {
         var isPaused: Bool
         var waiters: [CheckedContinuation<Void, Never>] = []
+        var observer: (@Sendable (Bool) -> Void)?
 
         mutating func takeWaiters() -> [CheckedContinuation<Void, Never>] {
             defer { waiters = [] }
@@ -17,8 +18,18 @@ final class PauseGate: Sendable {
 
     var isPaused: Bool { state.withLock { $0.isPaused } }
 
+    /// Returns whether the gate is paused, and calls `observer` with each later change. It replaces
+    /// any earlier observer, and must not block.
+    func observe(_ observer: @escaping @Sendable (Bool) -> Void) -> Bool {
+        state.withLock { state in
+            state.observer = observer
+            return state.isPaused
+        }
+    }
+
     func set(isPaused: Bool) {
         let waiters = state.withLock { state in
+            if state.isPaused != isPaused { state.observer?(isPaused) }
             state.isPaused = isPaused
             return isPaused ? [] : state.takeWaiters()
         }

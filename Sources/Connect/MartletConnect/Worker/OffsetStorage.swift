@@ -30,7 +30,7 @@ protocol TransactionalOffsets: OffsetStorage {
 }
 
 /// Stores offsets in a file that is compatible with Kafka's standalone worker.
-final class FileOffsetStorage: OffsetStorage {
+final class FileOffsetStorage: EncodedOffsets {
     private let path: String
     private let stored: Mutex<StoredOffsets>
 
@@ -70,9 +70,19 @@ final class FileOffsetStorage: OffsetStorage {
     func store(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) throws {
+        try change { for (partition, offset) in offsets { $0[connector, partition] = offset } }
+    }
+
+    func current() -> StoredOffsets { stored.withLock { $0 } }
+
+    func store(_ entries: [OffsetsFile.Entry]) throws {
+        try change { for entry in entries { $0.read(entry) } }
+    }
+
+    private func change(_ body: (inout StoredOffsets) -> Void) throws {
         try stored.withLock { stored in
             var changed = stored
-            for (partition, offset) in offsets { changed[connector, partition] = offset }
+            body(&changed)
             try replace(with: OffsetsFile.write(changed.entries))
             stored = changed
         }

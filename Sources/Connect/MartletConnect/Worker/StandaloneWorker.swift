@@ -66,22 +66,26 @@ public final class StandaloneWorker: Sendable {
         sourceEnded: @escaping @Sendable (TaskID) -> Void = { _ in }
     ) async throws -> StandaloneWorker {
         let (settings, variables) = try WorkerStart.settings(properties, .standalone, log)
-        let environment = WorkerEnvironment(
-            settings: settings, plugins: PluginTable(connectors: connectors), catalog: .builtIn,
-            offsets: try FileOffsetStorage(settings.offsetsFile), variables: variables, log: log,
-            sourceEnded: sourceEnded)
-        // Fails early if the key or value converter is not available.
-        _ = try RecordPipeline([:], worker: settings.properties, environment.catalog)
+        let offsets = try FileOffsetStorage(settings.offsetsFile)
+        try WorkerStart.checkConverters(settings)
         let responder = APIResponder(log)
         let listeners =
             hasAPI ? try WorkerStart.listen(settings, .standalone, responder, log) : RESTListeners()
         do {
             let clients = ClientConfigs(worker: settings.properties, connector: [:], log: log)
             let admin = try Admin(try clients.admin(clientID: "connect-worker"), logger: log)
+            let workerID = try settings.advertised(listeners.addresses).workerID
+            let clusterID = try await WorkerStart.clusterID(admin, settings, log)
+            let environment = WorkerEnvironment(
+                settings: settings, plugins: PluginTable(connectors: connectors), catalog: .builtIn,
+                offsets: offsets, variables: variables,
+                java: JavaHost(
+                    settings, .standalone, variables, offsets: offsets, workerID: workerID,
+                    clusterID: clusterID, levels: levels, log: log),
+                log: log, sourceEnded: sourceEnded)
             let api = ConnectAPI(
-                Worker(environment), admin: admin, levels: levels,
-                workerID: try settings.advertised(listeners.addresses).workerID,
-                clusterID: try await WorkerStart.clusterID(admin, settings, log), build: build)
+                Worker(environment), admin: admin, levels: levels, workerID: workerID,
+                clusterID: clusterID, build: build)
             responder.serve(api)
             return StandaloneWorker(api.worker, api, responder, listeners)
         } catch {

@@ -22,6 +22,15 @@ final class Worker: Sendable {
         let id: TaskID
         let gate: PauseGate
         let work: Task<Void, Never>
+        let runtime: ConnectorRuntime
+    }
+
+    /// The configs that a task's own is merged from, which Java tasks receive separately.
+    struct TaskConfigs: Sendable {
+        let connector: [String: String]
+        let task: [String: String]
+        /// The number of the connector's tasks.
+        let count: Int
     }
 
     let environment: WorkerEnvironment
@@ -29,6 +38,7 @@ final class Worker: Sendable {
     private let runs = Mutex<[UInt64: Run]>([:])
     /// The connection to the group, or nil in standalone mode.
     private let cluster = Mutex<WorkerCluster?>(nil)
+    private let javaConnectors = JavaConnectors()
     /// The effects that `WorkerCore` has emitted, in order.
     private let effects = AsyncStream<WorkerCore.Effect>.makeStream()
 
@@ -87,6 +97,7 @@ final class Worker: Sendable {
             clusterEffects.continuation.yield(effect)
         }
         for effect in state.core.takeEffects() { effects.continuation.yield(effect) }
+        javaConnectors.follow(state.core)
     }
 
     /// Runs `body` on the worker's state machine, and waits until the connector and its tasks have
@@ -117,8 +128,18 @@ final class Worker: Sendable {
                 group.addTask { _ = await self.settle(name) { $0.apply(.target(name, .stopped)) } }
             }
         }
+        await stopJava()
         finish()
     }
+
+    /// Stops the instances of Java connectors, then the JVM. Call it after all tasks have stopped.
+    func stopJava() async {
+        await javaConnectors.stop()
+        await environment.java?.close()
+    }
+
+    /// The connection to the worker's group, or nil in standalone mode.
+    var group: WorkerCluster? { cluster.withLock { $0 } }
 
     /// Sets the connection to the worker's group, which source tasks use for offset topics and
     /// zombie fencing.
@@ -128,8 +149,8 @@ final class Worker: Sendable {
     ///
     /// - Parameter config: the connector config, with its variables resolved.
     func offsets(for config: [String: String]) async throws -> any OffsetStorage {
-        guard let cluster = cluster.withLock({ $0 }) else { return environment.offsets }
-        return try await cluster.ownTopics.storage(for: config)
+        guard let group else { return environment.offsets }
+        return try await group.ownTopics.storage(for: config)
     }
 
     /// Finishes the effect streams.
@@ -157,6 +178,24 @@ final class Worker: Sendable {
 
     private func startConnector(_ name: String, _ config: [String: String], _ number: UInt64) async
     {
+        // An upgrade or a new worker config may change the runtime that a stored config selects.
+        let previous = ConnectorRuntime(ofTask: update { $0.taskConfigs(of: name)?.first })
+        if let error = previous?.unrequestedMove(config, obstacle: environment.obstacle(in: config))
+        {
+            return report(name, number, .failure(RunFailure(error)))
+        }
+        guard environment.runtime(for: config) == .java else {
+            return await startNativeConnector(name, config, number)
+        }
+        log.info("connector \(name) runs in the JVM")
+        javaConnectors.start(name, number) { await self.runJavaConnector(name, config, number, $0) }
+        // The connector may have been stopped or revoked before its instance was added.
+        update { _ in }
+    }
+
+    private func startNativeConnector(
+        _ name: String, _ config: [String: String], _ number: UInt64
+    ) async {
         var secrets = Secrets(config, resolved: config)
         let outcome = await result { () -> [[String: String]] in
             let resolved = try environment.resolve(config)
@@ -165,15 +204,30 @@ final class Worker: Sendable {
             let count = resolved["tasks.max"].flatMap { Int($0) } ?? 1
             let tasks = try await plugin.tasks(resolved, count).prefix(count)
             return tasks.map { own in
-                config.merging(own) { $1 }.merging(["task.class": plugin.taskClassName]) { $1 }
+                let task = config.merging(own) { $1 }.merging(["task.class": plugin.taskClassName])
+                { $1 }
+                return environment.java == nil
+                    ? task : ConnectorRuntime.native.marking(task, plugin.kind)
             }
         }
-        let reply = outcome.mapError { RunFailure(secrets.hide("\($0)")) }
-        if case .failure(let failure) = reply {
+        report(name, number, outcome.mapError { RunFailure(secrets.hide("\($0)")) })
+        if case .success = outcome { await refreshLater(name, config, number) }
+    }
+
+    /// Reports the task configs or the failure of the connector start `number`, and applies or
+    /// publishes new task configs.
+    ///
+    /// - Parameter isRepeated: whether the start has reported before, as a Java connector may.
+    func report(
+        _ name: String, _ number: UInt64, _ outcome: Result<[[String: String]], RunFailure>,
+        isRepeated: Bool = false
+    ) {
+        if case .failure(let failure) = outcome {
             log.error("connector \(name) failed to start: \(failure.trace)")
         }
         state.withLock { state in
-            if let change = state.core.connectorStarted(name, number: number, reply) {
+            if isRepeated { state.core.reopenStart(name, number: number) }
+            if let change = state.core.connectorStarted(name, number: number, outcome) {
                 if state.cluster == nil {
                     state.core.apply(change)
                 } else {
@@ -182,21 +236,33 @@ final class Worker: Sendable {
             }
             runEffects(&state)
         }
-        if case .success = reply { await refreshLater(name, config, number) }
     }
 
     private func startTask(
         _ id: TaskID, _ config: [String: String], _ run: UInt64, _ gate: PauseGate
     ) {
+        let configs = update { core in
+            // If the task has been removed meanwhile, the effect that stops it follows.
+            let tasks = core.taskConfigs(of: id.connector) ?? []
+            return TaskConfigs(
+                connector: core.config(of: id.connector) ?? config,
+                task: tasks.indices.contains(id.number) ? tasks[id.number] : config,
+                count: tasks.count)
+        }
+        let runtime =
+            ConnectorRuntime(ofTask: configs.task) ?? environment.runtime(for: configs.connector)
         runs.withLock { runs in
             // Start the task while holding the lock on `runs`, so that its entry is added before
             // the task can end and remove it.
             let work = Task {
-                let failure = await self.work(id, config, run, gate)
+                let failure =
+                    runtime == .java
+                    ? await self.workInJava(id, configs, run, gate)
+                    : await self.work(id, config, run, gate)
                 _ = self.runs.withLock { $0.removeValue(forKey: run) }
                 self.update { $0.taskEnded(run: run, failure: failure) }
             }
-            runs[run] = Run(id: id, gate: gate, work: work)
+            runs[run] = Run(id: id, gate: gate, work: work, runtime: runtime)
         }
     }
 
@@ -227,6 +293,19 @@ final class Worker: Sendable {
             await task.schemas.close()
             try outcome.get()
         }
+        return failure(of: id, outcome, secrets)
+    }
+
+    private func workInJava(
+        _ id: TaskID, _ configs: TaskConfigs, _ run: UInt64, _ gate: PauseGate
+    ) async -> RunFailure? {
+        let outcome = await result { try await runJavaTask(id, configs, run, gate) }
+        return failure(of: id, outcome, environment.secrets(of: configs.connector))
+    }
+
+    private func failure(
+        of id: TaskID, _ outcome: Result<Void, any Error>, _ secrets: Secrets
+    ) -> RunFailure? {
         guard case .failure(let error) = outcome, !Task.isCancelled else { return nil }
         let failure = RunFailure(secrets.hide((error as? RunFailure)?.trace ?? error.reason))
         log.error("task \(id) failed and will not run until it is restarted: \(failure.trace)")
@@ -239,7 +318,6 @@ final class Worker: Sendable {
     ) async throws -> TaskRun {
         let settings = environment.settings
         let isSource = kind == .source
-        let cluster = cluster.withLock { $0 }
         return TaskRun(
             id: id, config: config, worker: settings,
             clients: ClientConfigs(worker: settings.properties, connector: config, log: log),
@@ -247,7 +325,7 @@ final class Worker: Sendable {
                 config, worker: settings.properties, environment.catalog),
             errors: ErrorSettings(config),
             offsets: isSource ? try await offsets(for: config) : environment.offsets,
-            takeover: isSource ? try await cluster?.takeover(id, run: run, config) : nil,
+            takeover: isSource ? try await group?.takeover(id, run: run, config) : nil,
             gate: gate, context: TaskContext(id: id, log: log), secrets: secrets,
             retries: RetryStatus { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
             started: { self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) } },
@@ -257,7 +335,8 @@ final class Worker: Sendable {
             isCurrent: { self.runs.withLock { $0[run] != nil } })
     }
 
-    private func recordTopicUse(_ topic: String, _ id: TaskID) {
+    /// Records that a task has written to or read from a topic.
+    func recordTopicUse(_ topic: String, _ id: TaskID) {
         let now = Int64(Date().timeIntervalSince1970 * 1000)
         state.withLock { state in
             state.core.recordTopicUse(topic, of: id.connector)
@@ -276,6 +355,8 @@ final class Worker: Sendable {
         guard let stopped = runs.withLock({ $0[run] }) else { return }
         log.info("stopping task \(stopped.id)")
         stopped.work.cancel()
+        // A Java task is never abandoned: `JavaRun` kills its JVM instead.
+        guard stopped.runtime == .native else { return }
         let limit = environment.settings.stopTimeout + environment.settings.flushTimeout
         Task {
             // Abandon a task that does not stop in time.
@@ -294,6 +375,8 @@ struct WorkerEnvironment: Sendable {
     let catalog: PluginCatalog
     let offsets: any OffsetStorage
     let variables: ConfigVariables
+    /// Nil unless Java plugins are enabled.
+    let java: JavaHost?
     let log: Logger
     /// Called when a task's source is permanently exhausted.
     let sourceEnded: @Sendable (TaskID) -> Void

@@ -24,7 +24,17 @@ enum WorkerStart {
             let keys = settings.unused.joined(separator: ", ")
             log.warning("these worker settings have no effect and are ignored: \(keys)")
         }
+        if settings.javaLibraries == nil, settings.properties["plugin.path"] != nil {
+            log.info("plugin.path has no effect without \(WorkerSettings.javaLibrariesKey)")
+        }
         return (settings, variables)
+    }
+
+    /// Checks the default converters. With Java plugins, a connector that uses one that is not
+    /// built in runs in the JVM.
+    static func checkConverters(_ settings: WorkerSettings) throws(ConfigError) {
+        guard settings.javaLibraries == nil else { return }
+        _ = try RecordPipeline([:], worker: settings.properties, .builtIn)
     }
 
     /// Opens the listeners of the REST API, regular and admin.

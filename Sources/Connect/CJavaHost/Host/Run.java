@@ -1,0 +1,140 @@
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.*;
+import java.util.*;
+import java.util.concurrent.*;
+import org.apache.kafka.connect.runtime.*;
+import org.apache.kafka.connect.storage.*;
+import org.apache.kafka.connect.util.ConnectorTaskId;
+
+/**
+ * One instance of a connector or task. Its commands run in order on a thread of its own, so a
+ * plugin that hangs delays no other. It sends {@code ended} only when the plugin's {@code stop} has
+ * returned; if that message is late, the worker kills the JVM.
+ */
+abstract class Run {
+    /** Whether the JVM is shutting down. Its exit then ends all runs, and the worker restarts them. */
+    static volatile boolean isExiting;
+
+    final Host host;
+    final Worker worker;
+    final long number;
+    final String name;
+    /** The connector's config as submitted. */
+    final Map<String, String> raw;
+    /** The connector's config with its variables resolved. */
+    volatile Map<String, String> config;
+    private final TargetState initialState;
+    private final ExecutorService commands = new ThreadPoolExecutor(
+        0, 1, 10, TimeUnit.SECONDS, new LinkedBlockingQueue<>());
+    private volatile boolean hasEnded;
+
+    Run(Host host, JsonNode request) {
+        this.host = host;
+        worker = host.worker;
+        number = request.get("run").asLong();
+        name = request.get("name").asText();
+        raw = Link.strings(request.get("config"));
+        config = raw;
+        initialState = state(request.get("paused").asBoolean());
+    }
+
+    abstract void start(TargetState state);
+
+    /** Stops the plugin. The run calls {@code end} when it has stopped. */
+    abstract void stop();
+
+    /** Reports a failure, which ends a task but not a connector. */
+    abstract void fail(Throwable error);
+
+    /** Returns the name that Apache Kafka gives to the plugin's thread. */
+    abstract String threadName();
+
+    final void begin() {
+        host.runs.put(number, this);
+        enqueue(() -> {
+            config = worker.configTransformer().transform(name, raw);
+            start(initialState);
+        });
+    }
+
+    final void setPaused(boolean isPaused) {
+        // The listeners report the outcome.
+        enqueue(() -> worker.setTargetState(name, state(isPaused), (error, state) -> {}));
+    }
+
+    final void requestStop() {
+        enqueue(this::stop);
+        // Many tasks sleep in poll. An interrupt stops them without a restart of the JVM.
+        Host.TIMER.schedule(() -> {
+            for (Thread thread : Thread.getAllStackTraces().keySet()) {
+                if (!hasEnded && thread.getName().equals(threadName())) thread.interrupt();
+            }
+        }, host.interruptAfterMs, TimeUnit.MILLISECONDS);
+    }
+
+    /** Requests a restart if this run belongs to the connector, and one of its secrets is new. */
+    final void checkSecrets(String connector) {
+        if (!name.equals(connector)) return;
+        enqueue(() -> {
+            if (!worker.configTransformer().transform(name, raw).equals(config)) send("expired");
+        });
+    }
+
+    /** Runs a command after the earlier ones, unless the run has ended by then. */
+    final void enqueue(Runnable command) {
+        commands.execute(() -> {
+            // A pool's new thread inherits the class loader of its caller, which may be a plugin's.
+            host.plugins.compareAndSwapWithDelegatingLoader();
+            try {
+                if (!hasEnded) command.run();
+            } catch (Throwable error) {
+                fail(error);
+            }
+        });
+    }
+
+    /** @param error null after an orderly stop */
+    final void end(Throwable error) {
+        hasEnded = true;
+        host.runs.remove(number);
+        if (isExiting) return;
+        host.link.send("ended", "run", number, "error", error == null ? null : trace(error));
+        Watchdog.haltIfOutOfMemory(error);
+    }
+
+    final void send(String event) {
+        host.link.send(event, "run", number);
+    }
+
+    final String trace(Throwable error) {
+        StringWriter text = new StringWriter();
+        if (Watchdog.isOutOfMemory(error)) {
+            text.write("The JVM, which all Java connectors share, ran out of memory. Raise -Xmx in "
+                + "martlet.connect.java.options, then restart the task.\n");
+        }
+        error.printStackTrace(new PrintWriter(text));
+        return Link.shorten(hide(text.toString(), raw, config));
+    }
+
+    /** Returns the part of the cluster's state that Apache Kafka reads for this connector. */
+    final ClusterConfigState clusterState(int taskCount, Map<ConnectorTaskId, Map<String, String>> tasks) {
+        return new ClusterConfigState(
+            0, null, Map.of(name, taskCount), Map.of(name, raw), Map.of(name, initialState), tasks,
+            Map.of(), Map.of(), Map.of(), Set.of(), Set.of(), worker.configTransformer());
+    }
+
+    /** Replaces the values from config providers in {@code text} with their variables. */
+    static String hide(String text, Map<String, String> raw, Map<String, String> resolved) {
+        for (String key : raw.keySet()) {
+            String value = resolved.get(key);
+            if (value != null && value.length() > 2 && !value.equals(raw.get(key))) {
+                text = text.replace(value, raw.get(key));
+            }
+        }
+        return text;
+    }
+
+    private static TargetState state(boolean isPaused) {
+        return isPaused ? TargetState.PAUSED : TargetState.STARTED;
+    }
+}

@@ -1,0 +1,114 @@
+package import ConnectCore
+import KafkaConfig
+
+/// Where a connector and its tasks run: in the worker itself, or in its JVM (ADR 64).
+package enum ConnectorRuntime: String, Sendable {
+    case native, java
+
+    /// The connector key that forces a runtime.
+    package static let key = PluginKey(
+        keyName, .string, default: "auto", allowed: .oneOf(["auto", "native", "java"]),
+        importance: .low, group: "Common", displayName: "Runtime",
+        "Where the connector runs: native in the worker, or java in its JVM. With auto, it runs "
+            + "natively if all of its classes and settings are supported.")
+    /// The name of `key`.
+    package static let keyName = "martlet.runtime"
+    private static let taskKey = "martlet.task.runtime"
+    private static let kindKey = "martlet.task.type"
+
+    /// Returns the runtime that a connector's config forces, or nil for `auto`.
+    package init?(forcedBy config: [String: String]) {
+        self.init(rawValue: config[Self.keyName]?.javaTrimmed ?? "")
+    }
+
+    /// Returns the runtime that generated a task config. It is nil for the configs of Apache
+    /// Kafka's workers, and of workers without Java.
+    package init?(ofTask config: [String: String]?) {
+        self.init(rawValue: config?[Self.taskKey] ?? "")
+    }
+
+    /// Returns a task config that records this runtime, and the kind of its connector. Other
+    /// workers then know both without starting a JVM.
+    package func marking(_ config: [String: String], _ kind: ConnectorKind?) -> [String: String] {
+        var config = config
+        config[Self.taskKey] = rawValue
+        config[Self.kindKey] = kind?.rawValue
+        return config
+    }
+
+    /// Returns the kind of connector that `marking` recorded.
+    package static func kind(ofTask config: [String: String]?) -> ConnectorKind? {
+        config?[kindKey].flatMap(ConnectorKind.init(rawValue:))
+    }
+
+    /// Returns the error for a connector that would leave this runtime although its config does not
+    /// request that, or nil if it stays or the config forces the other one.
+    ///
+    /// - Parameter obstacle: why the config cannot run natively, or nil if it can.
+    package func unrequestedMove(_ config: [String: String], obstacle: String?) -> String? {
+        guard Self(forcedBy: config) == nil else { return nil }
+        let key = Self.keyName
+        switch (self, obstacle) {
+        case (.native, let obstacle?):
+            return "The connector runs natively, but this config needs the JVM. Set \(key)=java to "
+                + "move it there, or correct this: \(obstacle)"
+        case (.java, nil):
+            return "The connector runs in the JVM, but this config would run natively. Set "
+                + "\(key)=java to keep it there, or \(key)=native to move it"
+        default: return nil
+        }
+    }
+}
+
+/// The worker's settings for Java plugins.
+extension WorkerSettings {
+    /// The prefix of the keys below. They have the same names in a node's config file.
+    package static let javaPrefix = "martlet.connect.java."
+    /// The key that enables Java plugins.
+    package static let javaLibrariesKey = javaPrefix + "libs"
+    /// The key of the JVM's command-line options.
+    package static let javaOptionsKey = javaPrefix + "options"
+
+    /// The keys that configure the JVM and its plugins.
+    static let javaKeys: [PluginKey] = [
+        .init(
+            javaLibrariesKey, .string, default: nil,
+            "The directory with Apache Kafka's jars. Java plugins are loaded only if it is set."),
+        .init(
+            javaOptionsKey, .string, default: "",
+            "The options of the JVM that runs Java plugins, separated by spaces, such as -Xmx2g."),
+        .init(
+            "plugin.path", .string, default: nil,
+            "The directories that contain Java plugins, separated by commas."),
+        .init(
+            "plugin.discovery", .string, default: "hybrid_warn",
+            "How the JVM finds plugins. service_load is the fastest, but skips plugins without a "
+                + "manifest."),
+    ]
+
+    /// The directory with Apache Kafka's jars, or nil if Java plugins are not enabled.
+    package var javaLibraries: String? {
+        values.text(Self.javaLibrariesKey).flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// The JVM's command-line options.
+    package var javaOptions: [String] {
+        (values.text(Self.javaOptionsKey) ?? "").split(whereSeparator: \.isWhitespace)
+            .map(String.init)
+    }
+}
+
+/// The life of a Java connector's instance, which unlike a native one keeps running after it has
+/// generated its task configs.
+extension WorkerCore {
+    /// Returns whether the instance that the connector start `number` created should continue.
+    package func isCurrent(_ name: String, start number: UInt64) -> Bool {
+        guard let connector = connectors[name], owns(name) else { return false }
+        return !connector.isRemoved && connector.target != .stopped && connector.lastStart == number
+    }
+
+    /// Lets a current instance call `connectorStarted` again, with new task configs or a failure.
+    package mutating func reopenStart(_ name: String, number: UInt64) {
+        if isCurrent(name, start: number) { connectors[name]?.start = number }
+    }
+}
