@@ -69,7 +69,7 @@ PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT
 # The suites of client tests that need another server or a browser.
 SUITES := postgres mariadb activemq rabbitmq mosquitto kerberos prometheus browser
 # Servers for `make soak` that Debian lacks.
-FROM_CONDA := $(addprefix .build/,seaweedfs minio opensearch mysql)
+FROM_CONDA := $(addprefix .build/,seaweedfs minio opensearch mysql mongodb)
 LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
 
 .DEFAULT_GOAL := build
@@ -223,6 +223,7 @@ ifndef ONLY
 	$(VENV)/bin/python bench/speed_comparison.py
 	$(VENV)/bin/python bench/share_comparison.py
 	$(VENV)/bin/python bench/change_capture.py
+	$(VENV)/bin/python bench/java_connector.py
 	$(VENV)/bin/python bench/healing.py
 	$(MAKE) .build/minio
 	$(VENV)/bin/python bench/tiered_storage.py
@@ -318,6 +319,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/{databases/test_{postgres_differential,jdbc_original},connectors/test_{elasticsearch,aws_credentials}}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py \
 	    tests-clients/tiering/test_{backup_faults,lost_partitions,restore_drill,topic_restore}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/connect/test_java_workers.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/databases/test_{mysql{,_differential,_kills,_operations},avro_upgrade}.py
@@ -384,6 +386,7 @@ servers:
 .build/seaweedfs: PACKAGES := seaweedfs
 .build/minio: PACKAGES := minio-server
 .build/opensearch: PACKAGES := opensearch
+.build/mongodb: PACKAGES := mongodb pymongo
 .build/mysql: PACKAGES := mysql-server=8.4 mysql-client=8.4
 $(FROM_CONDA):
 	@command -v micromamba >/dev/null || { echo "$(PACKAGES) comes from conda-forge: install micromamba"; exit 1; }
