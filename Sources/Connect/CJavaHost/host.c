@@ -36,7 +36,7 @@ static const int targets[DESCRIPTOR_COUNT] = {
 _Noreturn static void run(char *const *arguments, int *sources, pid_t parent) {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) _exit(126);
     // Ctrl-C must reach only the worker, which then stops the tasks in order.
-    setsid();
+    setpgid(0, 0);
     int unused = MT_JAVA_SOURCE_DESCRIPTOR + FILE_COUNT;
     for (int i = 0; i < DESCRIPTOR_COUNT; i++) sources[i] = fcntl(sources[i], F_DUPFD, unused);
     for (int i = 0; i < DESCRIPTOR_COUNT; i++) {

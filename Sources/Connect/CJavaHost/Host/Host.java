@@ -97,6 +97,8 @@ final class Host {
         // A service manager sends SIGTERM to all processes at once. Tasks then commit their offsets.
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             Run.isExiting = true;
+            TIMER.schedule(
+                () -> Runtime.getRuntime().halt(143), interruptAfterMs, TimeUnit.MILLISECONDS);
             worker.stop();
         }));
     }

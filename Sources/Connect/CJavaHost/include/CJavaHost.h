@@ -9,7 +9,7 @@ enum { MT_JAVA_SOURCE_DESCRIPTOR = 3 };
 // Returns the files of Host/, one after the other, with the main class first.
 const char *_Nonnull mt_java_host_source(void);
 
-// Starts the program `arguments[0]` in a session of its own. The kernel kills it when the calling
+// Starts the program `arguments[0]` in a process group of its own. The kernel kills it when the calling
 // thread ends. Returns 0 or an errno value.
 //
 // The child has `channel` as its standard input, `errors` as its standard error, an in-memory file
