@@ -91,6 +91,7 @@ export async function connector(page) {
                     { class: 'facts' },
                     overall(found.connector.state, failed, found.tasks.length),
                     h('span', null, found.type),
+                    found.runtime && h('span', null, found.runtime === 'java' ? 'JVM' : 'native'),
                     h('span', null, found.connector.worker_id),
                 ),
             ),
