@@ -35,6 +35,8 @@ class ConnectWorker:
         # Added to the worker's environment, and to the headers of all requests.
         self.environment = {}
         self.headers = {}
+        # Seconds that a request may take.
+        self.timeout = 60
 
     def write(self, name, properties):
         path = self.folder / name
@@ -84,7 +86,7 @@ class ConnectWorker:
             f"{scheme}://127.0.0.1:{self.port}{path}", data=data, method=method,
             headers={"Content-Type": kind} | self.headers)
         try:
-            with urllib.request.urlopen(request, timeout=60, context=self.tls) as response:
+            with urllib.request.urlopen(request, timeout=self.timeout, context=self.tls) as response:
                 answer, headers, text = response.status, response.headers, response.read()
         except urllib.error.HTTPError as error:
             answer, headers, text = error.code, error.headers, error.read()

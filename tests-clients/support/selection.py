@@ -17,13 +17,15 @@ MARKERS = {
 } | {suite: "needs a program that scripts/install-servers unpacks" for suite in suites.FIXTURES}
 # The files with the longest tests. They start first, so that no worker is left running alone.
 LONGEST = [
-    "jms_amqp", "jms", "console", "consumer_groups", "rest", "doctor", "connect_standalone",
+    "jms_amqp", "jms", "java_plugins", "console", "consumer_groups", "rest", "doctor", "connect_standalone",
     "postgres", "golden", "frames", "signals", "mirror", "manual", "tutorial", "hostile_broker",
     "connect_distributed", "connect_exactly_once", "exactly_once", "groups", "cluster",
     "operator_tools", "swift_client", "compaction_kill", "dashboards", "failover", "add_ons",
 ]  # fmt: skip
 # Files whose module fixtures are too expensive to set up in more than one worker.
-UNDIVIDED = {"test_hostile_broker.py", "test_jms.py", "test_jms_amqp.py", "test_deployments.py"}
+UNDIVIDED = {
+    "test_hostile_broker.py", "test_jms.py", "test_jms_amqp.py", "test_deployments.py", "test_java_plugins.py",
+}  # fmt: skip
 PARTS_PER_FILE = 3
 
 
