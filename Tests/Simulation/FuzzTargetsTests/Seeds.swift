@@ -42,6 +42,7 @@ enum Seeds {
         }
         for name in [
             "parquet", "avro-container", "postgres-messages", "postgres-text", "mqtt", "stomp",
+            "java-host",
         ] {
             all[name] = try Corpus.inputs(of: name)
         }
