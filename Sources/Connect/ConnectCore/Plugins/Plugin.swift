@@ -59,7 +59,7 @@ extension PluginTable {
         let names = plugins.map { self[$0.simpleName] == nil ? $0.className : $0.simpleName }
         return
             "Unknown class; the available classes are \(names.sorted().joined(separator: ", ")). "
-            + "Java plugins cannot be loaded: to run this one in Apache Kafka's worker, see "
+            + "To load a Java plugin from plugin.path, set martlet.connect.java.libs; see "
             + "docs/guides/java-connectors.md"
     }
 
