@@ -77,6 +77,8 @@ final class Host {
         interruptAfterMs = start.get("interruptAfterMs").asLong();
         Map<String, String> properties = Link.strings(start.get("properties"));
         boolean isDistributed = start.get("distributed").asBoolean();
+        // Apache Kafka would pass it as a topic config when it creates a connector's offsets topic.
+        if (isDistributed) properties.remove("offset.storage.file.filename");
         publish(properties, isDistributed);
         plugins = new Plugins(properties);
         plugins.compareAndSwapWithDelegatingLoader();
