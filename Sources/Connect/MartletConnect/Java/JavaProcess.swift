@@ -191,7 +191,7 @@ final class JavaProcess: Sendable {
         do throws(RunFailure) { try read(errors.own, pid, respond) } catch {
             kill(because: "\(error)")
         }
-        // A JVM without its link must not continue. The signal has no effect on one that has exited.
+        // A JVM without its link must not continue. The signal does not affect one that exited.
         let reason = state.withLock { state in
             Glibc.kill(-pid, SIGKILL)
             state.pid = nil
