@@ -64,6 +64,9 @@ abstract class Run {
 
     final void requestStop() {
         enqueue(this::stop);
+        // The task would skip and commit a record whose converter or transform was interrupted.
+        String tolerance = Objects.toString(config.get("errors.tolerance"), "").trim();
+        if (this instanceof TaskRun && tolerance.equalsIgnoreCase("all")) return;
         // Many tasks sleep in poll. An interrupt stops them without a restart of the JVM.
         Host.TIMER.schedule(() -> {
             for (Thread thread : Thread.getAllStackTraces().keySet()) {
