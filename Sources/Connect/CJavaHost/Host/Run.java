@@ -14,6 +14,8 @@ import org.apache.kafka.connect.util.ConnectorTaskId;
 abstract class Run {
     /** Whether the JVM is shutting down. Its exit then ends all runs, and the worker restarts them. */
     static volatile boolean isExiting;
+    /** The delay after a config provider has failed to renew a secret. */
+    private static final long RENEWAL_SECONDS = 10;
 
     final Host host;
     final Worker worker;
@@ -79,7 +81,14 @@ abstract class Run {
     final void checkSecrets(String connector) {
         if (!name.equals(connector)) return;
         enqueue(() -> {
-            if (!worker.configTransformer().transform(name, raw).equals(config)) send("expired");
+            try {
+                if (!worker.configTransformer().transform(name, raw).equals(config)) send("expired");
+            } catch (RuntimeException error) {
+                // An outage of the provider must not stop a run whose secrets still work.
+                System.err.println("WARN cannot renew the secrets of connector " + name
+                    + "; retrying in " + RENEWAL_SECONDS + " s: " + hide(error.toString(), raw, config));
+                Host.TIMER.schedule(() -> checkSecrets(connector), RENEWAL_SECONDS, TimeUnit.SECONDS);
+            }
         });
     }
 
