@@ -48,6 +48,8 @@ extension ConnectAPI {
         // The JVM must be running for the connector's kind to be known.
         _ = try await worker.environment.javaHost().process()
         if worker.profile(of: name)?.kind == .source { try await fenceTasks(of: name) }
+        // The connector may have been resumed while the JVM started.
+        try checkIsStopped(name)
         return Reply(body: try await callJava("setOffsets", try known(name), fields))
     }
 
