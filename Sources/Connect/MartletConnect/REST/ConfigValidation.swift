@@ -33,6 +33,10 @@ extension ConnectAPI {
             }
         }
         var check = try await check(config, connects: connects && javaError == nil)
+        if let value = given[ConnectorRuntime.keyName], value.contains("${") {
+            let error = "The runtime cannot be the variable \(value); use auto, native or java"
+            check.add([(key: ConnectorRuntime.keyName, error: error)])
+        }
         if let javaError {
             let error = "The JVM cannot run this config either: \(javaError.message)"
             check.add([(key: ConnectorRuntime.keyName, error: error)])
