@@ -72,6 +72,11 @@ def wait_for_values(server, config, wanted):
     wait_for(lambda: set(wanted) <= set(values(server, config["topic"])), f"values {wanted}", TIMEOUT, 0.3)
 
 
+def metrics(worker):
+    with urllib.request.urlopen(f"http://127.0.0.1:{worker.port}/metrics", timeout=TIMEOUT) as response:
+        return set(response.read().decode().splitlines())
+
+
 def starts(config):
     with open(f"{config['folder']}/{config['name']}.log") as log:
         return len(log.readlines())
@@ -136,11 +141,12 @@ def test_a_source_is_paused_restarted_and_rewound(worker, server, numbers, tmp_p
     found = status(worker, config)
     assert (found["runtime"], found["connector"]["version"]) == ("java", "1.2.3")
     wait_for(lambda: worker.get(f"{path}/topics")[config["name"]]["topics"] == [config["topic"]], "topic", TIMEOUT)
-    with urllib.request.urlopen(f"http://127.0.0.1:{worker.port}/metrics", timeout=TIMEOUT) as response:
-        metrics = response.read().decode().splitlines()
     label = f'connector="{config["name"]}"'
-    assert f'kafka_connect_connector_task_status{{{label},runtime="java",status="running",task="0"}} 1.0' in metrics
-    assert f'kafka_connect_source_task_source_record_poll_total{{{label},task="0"}} 3.0' in metrics
+    wanted = {
+        f'kafka_connect_connector_task_status{{{label},runtime="java",status="running",task="0"}} 1.0',
+        f'kafka_connect_source_task_source_record_poll_total{{{label},task="0"}} 3.0'}
+    # A scrape omits the metrics of a JVM that is slow to respond.
+    wait_for(lambda: wanted <= metrics(worker), f"metrics {wanted}", TIMEOUT, 0.3)
 
     worker.call("PUT", f"{path}/pause", status=202)
     wait_for_states(worker, config, "PAUSED", "PAUSED")
