@@ -13,8 +13,11 @@ import pytest
 import readers
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 from connect_worker import JSON, ConnectWorker, DistributedWorker
+from console_browser import Gateway, User
+from console_fixtures import shared_browser  # noqa: F401
 from java_plugins import has_ended, jvm, replace
 from martlet_server import children, free_port, wait_for
+from playwright.sync_api import expect
 from postgres_server import PASSWORD, PostgresServer
 from suites import ROOT
 
@@ -231,7 +234,8 @@ def test_an_exactly_once_source_survives_a_kill_and_a_frozen_worker(server, new_
     topic = new_topic()
     replace(tmp_path / "limit", 100_000)
     workers[0].call("PUT", "/connectors/numbers/config", {
-        "connector.class": "Numbers", "topic": topic, "folder": str(tmp_path), "exactly.once.support": "required"}, 201)
+        "connector.class": "Numbers", "topic": topic, "folder": str(tmp_path), "exactly.once.support": "required",
+        "offsets.storage.topic": f"{topic}-offsets"}, 201)
     follower = Follower(server, topic, int)
     follower.wait_for(1, workers)
     os.kill(jvm(owner(workers, "numbers")), signal.SIGKILL)
@@ -277,6 +281,30 @@ def test_a_node_runs_plugins_and_interrupts_one_that_sleeps(new_server, installe
     assert children(worker) == [pid], f"the JVM was killed after {time.monotonic() - begun} s"
     node.kill()
     wait_for(lambda: has_ended(pid), "exit of the killed node's JVM")
+
+
+def test_the_console_has_a_form_for_a_java_connector(browser, server, installed, new_topic, tmp_path):
+    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, **installed)
+    worker.timeout = TIMEOUT
+    gateway = Gateway(tmp_path, server.bootstrap, "--connect", f"http://127.0.0.1:{worker.port}")
+    replace(tmp_path / "limit", 1)
+    try:
+        worker.start().get("/connector-plugins")
+        user = User(browser, gateway, reduced_motion="reduce")
+        page = user.open("connectors", "Connectors")
+        user.button("Add a connector")
+        user.choose("Connector class", "Numbers (source)")
+        user.fill("name", "numbers")
+        user.fill("topic", new_topic())
+        expect(page.get_by_text("Missing or invalid: folder")).to_be_visible()
+        user.fill("folder", tmp_path)
+        expect(page.get_by_text("The configuration is valid.")).to_be_visible()
+        user.confirm("Add")
+        expect(page.locator(".facts")).to_contain_text("JVM")
+        user.leave()
+    finally:
+        gateway.stop()
+        worker.kill()
 
 
 def test_a_broken_plugin_is_named(server, installed, tmp_path):

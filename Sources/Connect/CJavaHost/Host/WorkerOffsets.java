@@ -38,7 +38,7 @@ final class WorkerOffsets implements OffsetBackingStore {
     public Future<Void> set(Map<ByteBuffer, ByteBuffer> offsets, Callback<Void> callback) {
         List<String[]> entries = new ArrayList<>();
         offsets.forEach((key, value) -> entries.add(new String[] {text(key), text(value)}));
-        return requests.submit(() -> {
+        Future<Void> write = requests.submit(() -> {
             try {
                 link.call("storeOffsets", "entries", entries);
             } catch (Exception error) {
@@ -48,6 +48,18 @@ final class WorkerOffsets implements OffsetBackingStore {
             if (callback != null) callback.onCompletion(null, null);
             return null;
         });
+        // After a deletion, the callback writes to the connector's own offsets topic. That must
+        // happen before the caller commits its transaction, which it does without waiting.
+        if (offsets.values().stream().anyMatch(Objects::isNull)) {
+            try {
+                write.get();
+            } catch (InterruptedException interrupt) {
+                Thread.currentThread().interrupt();
+            } catch (ExecutionException reported) {
+                // The callback and the returned future have the error.
+            }
+        }
+        return write;
     }
 
     @Override
