@@ -46,8 +46,9 @@ enum BackupCommand {
         var (printed, pending) = ("", PendingBytes())
         // It outlasts an attempt, because the next one names no partition at first.
         var slowest: String?
+        var brokers: [BrokerID] = []
         while true {
-            let (status, waitingFor) = try request(id, cluster)
+            let (status, waitingFor) = try request(id, cluster, brokers: &brokers)
             slowest = waitingFor ?? slowest
             if status.isBackedUp { break }
             if pending.update(to: status.pendingBytes, isFailing: status.problem != nil) {
@@ -81,14 +82,23 @@ enum BackupCommand {
 
     /// Sends the request to the brokers in order of id, until it reaches the coordinator. Returns
     /// its status, and the description of a partition whose upload is pending.
+    ///
+    /// - Parameter brokers: the last known brokers. Once there are some, a stalled broker or a slow
+    ///   handover is a problem in the status instead of an error, so only `--timeout-ms` applies.
     private static func request(
-        _ id: String, _ cluster: AdminSession
+        _ id: String, _ cluster: AdminSession, brokers: inout [BrokerID]
     ) throws -> (status: RecoveryPointStatus, waitingFor: String?) {
         let deadline = Deadline(milliseconds: handoverMs)
+        let isFirst = brokers.isEmpty
+        var unreachable = RecoveryPointStatus()
         repeat {
-            let nodes = try cluster.call { try await $0.describeCluster().nodes }
-            var unreachable = RecoveryPointStatus()
-            for broker in nodes.map(\.id).sorted() {
+            do {
+                brokers = try cluster.call { try await $0.describeCluster().nodes }.map(\.id)
+            } catch {
+                if isFirst { throw error }
+                unreachable.problem = "\(error)"
+            }
+            for broker in brokers.sorted() {
                 let keys = [RecoveryPointStatus.backupKey, id]
                 switch try cluster.call({ await $0.statusEntries(keys, at: broker) }) {
                 case .success(let entries):
@@ -103,6 +113,10 @@ enum BackupCommand {
             if unreachable.problem != nil { return (unreachable, nil) }
             Clocks.pause(milliseconds: pollMs)
         } while !deadline.hasPassed
+        guard isFirst else {
+            unreachable.problem = "no broker takes recovery points"
+            return (unreachable, nil)
+        }
         throw Failure(
             "No broker of this cluster takes recovery points.",
             remedy: "Run this release with martlet.remote.storage on all nodes.")
