@@ -319,7 +319,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/{databases/test_{postgres_differential,jdbc_original},connectors/test_{elasticsearch,aws_credentials}}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py \
 	    tests-clients/tiering/test_{backup_faults,lost_partitions,restore_drill,topic_restore}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/connect/test_java_workers.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/connect/test_java_{plugins,workers}.py
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/databases/test_{mysql{,_differential,_kills,_operations},avro_upgrade}.py

@@ -1,7 +1,9 @@
 """Java plugins in a worker's JVM. The tests share one worker, because each start of a JVM takes seconds."""
 
 import os
+import signal
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import java_plugins
 import pytest
@@ -266,3 +268,52 @@ def test_an_incomplete_setup_is_reported_and_native_connectors_run(
         wait_for_values(server, {"topic": topic}, ["line"])
     finally:
         worker.kill()
+
+
+@pytest.mark.slow
+def test_a_task_survives_an_outage_of_its_config_provider(worker, server, numbers, tmp_path):
+    replace(tmp_path / "secret", "first-")
+    config = numbers(prefix=f"${{vault:{tmp_path}/secret:value}}")
+    put(worker, config)
+    wait_for_values(server, config, ["first-2"])
+    (tmp_path / "secret").unlink()
+    wait_for(lambda: "cannot renew the secrets" in worker.output.read_text(), "warning", TIMEOUT, 0.1)
+    replace(tmp_path / "limit", 4)
+    wait_for_values(server, config, ["first-3"])
+    replace(tmp_path / "secret", "second-")
+    wait_for(lambda: starts(config) == 2, "restart with the new secret", TIMEOUT, 0.1)
+    wait_for_states(worker, config, "RUNNING", "RUNNING")
+
+
+@pytest.mark.slow
+def test_a_reset_fails_if_the_connector_resumes_while_the_jvm_starts(worker, server, numbers):
+    config = numbers()
+    path = f"/connectors/{config['name']}"
+    put(worker, config)
+    wait_for_values(server, config, ["2"])
+    worker.call("PUT", f"{path}/stop", status=204)
+    old = jvm(worker)
+    os.kill(old, signal.SIGKILL)
+    wait_for(lambda: "killed by signal 9" in worker.output.read_text(), "exit of the JVM", TIMEOUT, 0.1)
+    with ThreadPoolExecutor() as pool:
+        reset = pool.submit(worker.request, "DELETE", f"{path}/offsets")
+        wait_for(lambda: jvm(worker) not in (None, old), "new JVM", TIMEOUT)
+        worker.call("PUT", f"{path}/resume", status=202)
+        assert reset.result()[0] == 400
+    wait_for_states(worker, config, "RUNNING", "RUNNING")
+    assert values(server, config["topic"]) == list("012")
+
+
+@pytest.mark.slow
+def test_a_connector_is_recreated_while_its_jvm_is_frozen(worker, server, numbers, tmp_path):
+    config = numbers()
+    put(worker, config)
+    wait_for_values(server, config, ["2"])
+    frozen = jvm(worker)
+    os.kill(frozen, signal.SIGSTOP)
+    worker.call("DELETE", f"/connectors/{config['name']}", status=204)
+    assert has_ended(frozen)
+    replace(tmp_path / "limit", 5)
+    put(worker, config)
+    wait_for_values(server, config, "01234")
+    assert starts(config) == 2
