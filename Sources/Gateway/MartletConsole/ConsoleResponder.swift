@@ -20,6 +20,7 @@ package final class ConsoleResponder: HTTPResponder {
     private let sampler: TrafficSampler
     private let requestGuard: RequestGuard
     private let pages: PageFiles
+    private let prefix: String
     private let api: RouterResponder<BasicRequestContext>
     private let log: Logger
 
@@ -30,18 +31,22 @@ package final class ConsoleResponder: HTTPResponder {
     ///   - hosts: the allowed host names besides `localhost` and IP addresses; nil allows any. Set
     ///     this for a loopback listener: another site could resolve its own name to it (DNS
     ///     rebinding), and its page would pass as the console's.
+    ///   - prefix: the path before `/console` in links. The server removes it from requests.
+    ///   - isReadOnly: whether the page offers no changes. The server has to reject them.
     ///   - isAuthenticated: returns false once Kafka rejects the credentials of `settings`.
     /// - Throws: `invalidSetting`. An unreachable cluster is reported on the page instead.
     package init(
         _ settings: NetworkSettings, connect: String? = nil, schemas: SchemaSource? = nil,
-        hosts: Set<String>? = nil, isAuthenticated: @escaping @Sendable () async -> Bool = { true },
+        hosts: Set<String>? = nil, prefix: String = "", isReadOnly: Bool = false,
+        isAuthenticated: @escaping @Sendable () async -> Bool = { true },
         logger: Logger
     ) throws(ClientError) {
         var worker: ConnectClient?
         if let connect { worker = try ConnectClient(connect) }
         clients = try ClusterClients(settings, log: logger)
         requestGuard = RequestGuard(hosts: hosts)
-        pages = PageFiles(token: requestGuard.token)
+        pages = PageFiles(token: requestGuard.token, prefix: prefix, isReadOnly: isReadOnly)
+        self.prefix = prefix
         log = logger
         let api = ConsoleAPI(
             clients, connect: worker, schemas: schemas, isAuthenticated: isAuthenticated,
@@ -128,7 +133,7 @@ package final class ConsoleResponder: HTTPResponder {
         try requestGuard.checkHost(request.head.authority)
         let path = request.uri.path
         guard path != "/" else {
-            return Response(status: .found, headers: [.location: "/console"])
+            return Response(status: .found, headers: [.location: "\(prefix)/console"])
         }
         guard path.hasPrefix("/console/api/") else {
             guard request.method == .get || request.method == .head else {

@@ -17,10 +17,12 @@ struct PageFiles: Sendable {
     /// The index page, including the token that mutating requests must send.
     private let index: String
 
-    init(token: String) {
+    /// - Parameter prefix: the path before `/console` in the page's links.
+    init(token: String, prefix: String = "", isReadOnly: Bool = false) {
         let parts = Self.text(of: "index.html")?.split(separator: "TOKEN", maxSplits: 1) ?? []
         precondition(parts.count == 2, "index.html has no placeholder for the CSRF token")
-        index = parts[0] + token + parts[1]
+        index = "\(parts[0])\(token)\(parts[1])"
+            .replacing("READ_ONLY", with: "\(isReadOnly)").replacing("PREFIX", with: prefix)
     }
 
     /// Returns a static file, or the index page for any other path under `/console`.

@@ -30,12 +30,15 @@ public final class Gateway: Sendable {
     /// - Throws: `GatewayFailure`, `ClientError.invalidSetting`.
     package init(_ settings: GatewaySettings, socket: BoundSocket, log: Logger) throws {
         let access = try Self.access(settings, log: log)
+        let prefix = try Self.prefix(settings)
+        var settings = settings
+        settings.pathPrefix = prefix.text
         let registry = GatewayPart.registry(access)
         let api = RESTService(settings, access, registry, log: log)
         let console = GatewayPart.console(api)
         let parts = [registry, console]
         (self.api, self.parts) = (api, parts)
-        let responder = GatewayResponder(settings, parts, api, log)
+        let responder = GatewayResponder(settings, prefix, parts, api, log)
         let tls = settings.tls.map { tls in { @Sendable in tls.context(log) } }
         listener = try HTTPListener(
             socket: socket, threads: System.coreCount, tls: tls, responder, logger: log
@@ -50,7 +53,15 @@ public final class Gateway: Sendable {
 
     /// Throws the error that a gateway with these settings would fail to start with.
     package static func validate(_ settings: GatewaySettings, log: Logger) throws {
-        _ = try access(settings, log: log)
+        _ = (try access(settings, log: log), try prefix(settings))
+    }
+
+    private static func prefix(_ settings: GatewaySettings) throws(GatewayFailure) -> PathPrefix {
+        do { return try PathPrefix(settings.pathPrefix) } catch {
+            throw GatewayFailure(
+                reason: "Invalid path prefix \(settings.pathPrefix) (martlet.gateway.path.prefix "
+                    + "or --path-prefix): \(error.message).")
+        }
     }
 
     private static func access(_ settings: GatewaySettings, log: Logger) throws -> ClientAccess {

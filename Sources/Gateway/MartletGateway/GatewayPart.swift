@@ -94,6 +94,7 @@ final class GatewayPart: Sendable {
                 try access.network(for: login), connect: settings.connect,
                 schemas: schemaSource(for: login, api),
                 hosts: settings.address.address.isLoopback ? [] : nil,
+                prefix: settings.pathPrefix, isReadOnly: settings.isReadOnly,
                 isAuthenticated: { await isStillValid(login, api.users) }, logger: access.log)
         }
     }

@@ -8,11 +8,16 @@ import RESTCore
 /// The entry point for all requests. It rejects disallowed origins and dispatches the rest.
 final class GatewayResponder: HTTPResponder {
     private let rules: OriginRules
+    private let prefix: PathPrefix
     private let parts: [GatewayPart]
     private let api: RESTService
     private let log: Logger
 
-    init(_ settings: GatewaySettings, _ parts: [GatewayPart], _ api: RESTService, _ log: Logger) {
+    init(
+        _ settings: GatewaySettings, _ prefix: PathPrefix, _ parts: [GatewayPart],
+        _ api: RESTService, _ log: Logger
+    ) {
+        self.prefix = prefix
         rules = OriginRules(
             allowed: settings.allowedOrigins, isLocal: settings.address.address.isLoopback)
         self.parts = parts
@@ -22,12 +27,19 @@ final class GatewayResponder: HTTPResponder {
 
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
         var request = request
+        if let target = request.head.path.flatMap(prefix.removed) {
+            var head = request.head
+            head.path = target
+            request = Request(head: head, body: request.body)
+        }
         let unread = UnreadBody(of: &request)
         let origin = request.headers[.origin]
         var response: Response
         do throws(RESTError) {
             try rules.check(request.method.rawValue, host: request.head.authority, origin: origin)
-            if request.method == .options {
+            if let rejection = readOnlyRejection(of: request) {
+                response = rejection
+            } else if request.method == .options {
                 response = try preflight(request)
             } else if let part = part(for: request) {
                 response = try await forward(part, request, context)
@@ -43,6 +55,20 @@ final class GatewayResponder: HTTPResponder {
         }
         if let unread { response.body = unread.discard(after: response.body) }
         return response
+    }
+
+    /// Returns the response to a request that a read-only gateway does not serve.
+    private func readOnlyRejection(of request: Request) -> Response? {
+        guard api.settings.isReadOnly else { return nil }
+        do throws(RESTError) {
+            try ReadOnlyRules.check(request.method.rawValue, request.uri.path)
+            return nil
+        } catch {
+            guard ConsoleResponder.owns(request.uri.path) else {
+                return RESTResponse(error).response
+            }
+            return ConsoleResponder.errorResponse(status: error.status, error.message)
+        }
     }
 
     /// Returns the registry or the console if it serves a request; nil for the REST API.

@@ -12,6 +12,11 @@ public struct GatewaySettings: Sendable {
     public var properties: [String: String]
     /// The origins allowed to send cross-origin requests; `*` allows all.
     public var allowedOrigins: [String] = []
+    /// Whether the REST API, the schema registry and the console reject all changes.
+    public var isReadOnly = false
+    /// The path under which a reverse proxy exposes the gateway, such as `/kafka`. Links contain
+    /// it, and requests are served with and without it.
+    public var pathPrefix = ""
     /// `http://host:port` of a Connect worker, whose connectors the console shows.
     public var connect: String?
     /// The program name and version shown in the OpenAPI document.

@@ -14,9 +14,12 @@ private func lines(_ input: RawSpan) -> (first: String, rest: [UInt8]) {
     return (String(decoding: first, as: UTF8.self), Array(bytes.dropFirst(first.count + 1)))
 }
 
-/// Parses a filter, and applies it to the rest of the input.
+/// Parses a filter and a list of fields, and applies them to the rest of the input.
 private func fuzzFilter(_ input: RawSpan) {
     let (text, value) = lines(input)
+    if let preview = (try? RecordPreview(fields: text))?.of(value) {
+        require(!preview.isEmpty, "a preview is empty")
+    }
     do throws(FilterError) {
         let filter = try RecordFilter(text)
         require(filter.matches(value) || !filter.isEmpty, "an empty filter rejected a value")

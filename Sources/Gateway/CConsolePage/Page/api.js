@@ -1,4 +1,11 @@
-const token = document.querySelector('meta[name=console-token]').content;
+/** @type {(name: string) => string} */
+const meta = (name) =>
+    document.querySelector(`meta[name=console-${name}]`)?.getAttribute('content') ?? '';
+const token = meta('token');
+/** The path under which a proxy exposes the gateway; empty if there is none. */
+export const prefix = meta('prefix');
+/** Whether the gateway rejects all changes. */
+export const isReadOnly = meta('read-only') === 'true';
 
 /** Why the console's API refused: `message`, and `remedy` where there is one. */
 export class Refusal extends Error {
@@ -15,7 +22,7 @@ export function address(parts, query = {}) {
         ([, value]) => value !== null && value !== undefined && value !== '',
     );
     const text = given.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&');
-    return `/console/api/${parts.map(encodeURIComponent).join('/')}${text && `?${text}`}`;
+    return `${prefix}/console/api/${parts.map(encodeURIComponent).join('/')}${text && `?${text}`}`;
 }
 
 async function call(url, options) {

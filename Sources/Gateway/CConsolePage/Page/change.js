@@ -1,4 +1,5 @@
 import { h, fill, button, copyButton, failure, notify } from './dom.js';
+import { isReadOnly } from './api.js';
 
 let lastID = 0;
 
@@ -37,11 +38,13 @@ export function change(options) {
         fields,
         line,
         problem,
+        isReadOnly &&
+            h('p', { class: 'hint' }, 'This console is read-only, so it cannot apply the change.'),
         h(
             'div',
             { class: 'actions' },
             button('Cancel', () => dialog.close()),
-            confirm,
+            !isReadOnly && confirm,
         ),
     );
     const dialog = h(
@@ -64,7 +67,7 @@ export function change(options) {
 
     async function send(event) {
         event.preventDefault();
-        if (confirm.disabled) return;
+        if (confirm.disabled || isReadOnly) return;
         confirm.disabled = true;
         fill(problem);
         try {

@@ -1,5 +1,6 @@
 // The commands of `martlet` that do the same as the page.
 
+import { prefix } from './api.js';
 import { hasHidden, spelled } from './visible.js';
 
 let cluster = { bootstrap: 'localhost:9092', isSecured: false };
@@ -53,7 +54,7 @@ export const connectCommand = (method, path, body) =>
 
 /** A request to the gateway's REST API or schema registry; each part of the path may be any text. */
 export function gatewayCommand(method, parts, body) {
-    const url = `${location.origin}/${parts.map(encodeURIComponent).join('/')}`;
+    const url = `${location.origin}${prefix}/${parts.map(encodeURIComponent).join('/')}`;
     return curl(method, url, body, cluster.hasUsers ? ['-u', 'USER'] : []);
 }
 

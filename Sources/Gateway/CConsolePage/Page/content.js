@@ -8,6 +8,7 @@ import { raw } from './format.js';
  * @property {string} [text]
  * @property {string} [base64]
  * @property {string} [data] the decoded JSON
+ * @property {string} [preview] the JSON for a list: Connect's payload, or the chosen fields
  * @property {boolean} [isDataCut]
  * @property {string} [format] what `data` was decoded from, such as AVRO or long
  * @property {number} [schema]

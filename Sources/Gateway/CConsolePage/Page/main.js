@@ -1,6 +1,6 @@
 import { h, fill } from './dom.js';
 import { at, start } from './router.js';
-import { get } from './api.js';
+import { get, isReadOnly } from './api.js';
 import { setCluster } from './commands.js';
 import { counted } from './format.js';
 import { icon } from './layout.js';
@@ -102,6 +102,7 @@ fill(
         h('a', { href: at(name), 'data-section': name }, icon(name), text),
     ),
 );
+if (isReadOnly) theme.before(h('span', { class: 'badge' }, 'Read-only'));
 showTheme();
 setInterval(() => {
     if (!document.hidden) watchCluster();

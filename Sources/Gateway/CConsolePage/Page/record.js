@@ -148,7 +148,8 @@ class RecordRow {
 /** The beginning of a key or value, on one line. */
 function preview(content, form, most) {
     if (!content) return h('span', { class: 'none' }, 'null');
-    const text = content.data ?? textOf(content);
+    const selected = form === 'auto' ? content.preview : undefined;
+    const text = selected ?? content.data ?? textOf(content);
     if (form === 'hex' || text === undefined) {
         return [...raw(content).subarray(0, most / 3)]
             .map((byte) => byte.toString(16).padStart(2, '0'))
@@ -156,7 +157,7 @@ function preview(content, form, most) {
     }
     if (text === '') return h('span', { class: 'none' }, 'empty');
     const start = text.slice(0, most).replace(/[ \t\n]+/g, ' ');
-    const isData = content.data !== undefined || /^ ?[[{] ?["[{\d]/.test(start);
+    const isData = (selected ?? content.data) !== undefined || /^ ?[[{] ?["[{\d]/.test(start);
     return form === 'auto' && isData ? coloured(start) : start;
 }
 

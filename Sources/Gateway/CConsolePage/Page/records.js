@@ -67,7 +67,7 @@ class RecordSearch {
             this.#turn += 1;
             this.#unfollow();
         });
-        const { from, offset, moment, partition, filter, form, keyFormat, valueFormat } =
+        const { from, offset, moment, partition, filter, form, keyFormat, valueFormat, shown } =
             this.#fields;
         this.element = h(
             'section',
@@ -93,6 +93,7 @@ class RecordSearch {
                 field('Decode keys', keyFormat),
                 field('Decode values', valueFormat),
                 field('Show as', form),
+                field('Preview fields', shown),
                 button('Export', () => exportRecords(topic, this.#wanted), { class: 'quiet' }),
                 this.#status,
                 this.#stop,
@@ -149,6 +150,12 @@ class RecordSearch {
                 placeholder: 'dodo   key=42   .total>100   .items[0].sku=A7',
             }),
             form: select(forms, query.get('as') ?? 'auto', { onchange: redraw }),
+            shown: h('input', {
+                spellcheck: 'false',
+                value: query.get('fields') ?? '',
+                placeholder: 'id, customer.name',
+                onchange: () => this.begin(),
+            }),
             keyFormat: decoder('keyFormat'),
             valueFormat: decoder('valueFormat'),
         };
@@ -177,6 +184,7 @@ class RecordSearch {
             from: from.value,
             at: place?.() ?? null,
             filter: filter.value.trim(),
+            fields: this.#fields.shown.value.trim(),
             partition: partition.value === '' ? null : Number(partition.value),
         };
     }
@@ -283,9 +291,10 @@ class RecordSearch {
         this.#turn += 1;
         this.#stop.hidden = true;
         this.#more.hidden = true;
-        const { partition, filter } = this.#wanted;
+        const { partition, filter, fields } = this.#wanted;
+        const query = { partition, filter, fields, ...this.#decoding };
         const source = new EventSource(
-            address(['topics', this.#topic, 'follow'], { partition, filter, ...this.#decoding }),
+            address(['topics', this.#topic, 'follow'], query),
         );
         this.#source = source;
         this.#setFollowing(true);

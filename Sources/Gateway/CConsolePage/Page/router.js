@@ -1,11 +1,12 @@
 import { h, fill, loading, failure } from './dom.js';
+import { prefix } from './api.js';
 import { spelled } from './visible.js';
 
 const main = document.getElementById('main');
 let routes = [];
 
 /** The address of a page; each part may be any text. */
-export const at = (...parts) => `/console/${parts.map(encodeURIComponent).join('/')}`;
+export const at = (...parts) => `${prefix}/console/${parts.map(encodeURIComponent).join('/')}`;
 
 let leave = new AbortController();
 let shown = '';
@@ -41,8 +42,10 @@ async function draw({ isNew }) {
     const { signal } = leave;
     const query = new URLSearchParams(location.search);
     shown = location.href.replace(/#.*/, '');
-    const [view, names] = match(location.pathname);
-    const section = location.pathname.split('/')[2] || 'overview';
+    const { pathname } = location;
+    const path = pathname.startsWith(`${prefix}/`) ? pathname.slice(prefix.length) : pathname;
+    const [view, names] = match(path);
+    const section = path.split('/')[2] || 'overview';
     for (const link of document.querySelectorAll('#nav a')) {
         if (link.dataset.section === section) link.setAttribute('aria-current', 'page');
         else link.removeAttribute('aria-current');
@@ -108,8 +111,8 @@ document.addEventListener('click', (event) => {
         !event.ctrlKey &&
         !event.shiftKey &&
         !event.altKey;
-    if (!link || !isPlain || link.target || !link.getAttribute('href').startsWith('/console'))
-        return;
+    if (!link || !isPlain || link.target) return;
+    if (!link.getAttribute('href').startsWith(`${prefix}/console`)) return;
     event.preventDefault();
     go(link.getAttribute('href'));
 });

@@ -1,7 +1,7 @@
 // The list of the registry's subjects.
 
 import { h, button } from './dom.js';
-import { get } from './api.js';
+import { get, prefix } from './api.js';
 import { empty } from './layout.js';
 import { list } from './list.js';
 import { languages, register, setLevel } from './register.js';
@@ -62,7 +62,7 @@ export async function schemas(page) {
                 'No schemas yet.',
                 [
                     'Register one under the subject TOPIC-value, or set ',
-                    h('code', null, `schema.registry.url=${location.origin}`),
+                    h('code', null, `schema.registry.url=${location.origin}${prefix}`),
                     ' in a producer, whose serializer then registers it.',
                 ],
                 add(),

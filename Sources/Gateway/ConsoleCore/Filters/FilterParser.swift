@@ -11,6 +11,8 @@ struct FilterParser {
     private var rest: Scalars
     /// The input from the start of the current term, for messages.
     private var start: Scalars
+    /// The characters that end a field name without quotes.
+    private var ends = signs.union([".", "["])
 
     init(_ text: String) {
         rest = Array(text.unicodeScalars)[...]
@@ -32,6 +34,28 @@ struct FilterParser {
             skipWhitespace()
         }
         return terms
+    }
+
+    /// Parses the whole input as the fields of a `RecordPreview`.
+    mutating func fields() throws(FilterError) -> [(name: String, path: [FilterTerm.Step])] {
+        var fields: [(name: String, path: [FilterTerm.Step])] = []
+        ends.insert(",")
+        while true {
+            rest = rest.drop { $0 == "," || $0.properties.isWhitespace }
+            guard let first = rest.first else { return fields }
+            start = rest
+            var steps: [FilterTerm.Step] = []
+            if first != ".", first != "[", !Self.signs.contains(first) { steps = [try member()] }
+            steps += try path()
+            let isEnded = rest.first.map { $0 == "," || $0.properties.isWhitespace } ?? true
+            guard isEnded, !steps.isEmpty, fields.count < RecordFilter.maxTerms else {
+                throw FilterError(
+                    "cannot preview the field '\(Self.string(start.prefix(100)))'",
+                    remedy: "List up to \(RecordFilter.maxTerms) paths, such as id, items[0].sku.")
+            }
+            let text = start[..<rest.startIndex].dropFirst(first == "." ? 1 : 0)
+            fields.append((Self.string(text), steps))
+        }
     }
 
     /// Returns nil for `AND`, which only separates terms.
@@ -120,18 +144,21 @@ struct FilterParser {
             if take("[") || take(".[") {
                 if let index = try index() { steps.append(.index(index)) }
             } else if take(".") {
-                let isQuoted = rest.first == "\""
-                let name = try name(until: Self.signs.union([".", "["]))
-                guard isQuoted || !name.isEmpty else {
-                    throw invalid(
-                        "has a dot without a field name",
-                        "Write a path such as .order.id. " + Self.quoting)
-                }
-                steps.append(.member(name))
+                steps.append(try member())
             } else {
                 return steps
             }
         }
+    }
+
+    private mutating func member() throws(FilterError) -> FilterTerm.Step {
+        let isQuoted = rest.first == "\""
+        let name = try name(until: ends)
+        guard isQuoted || !name.isEmpty else {
+            throw invalid(
+                "has a dot without a field name", "Write a path such as .order.id. " + Self.quoting)
+        }
+        return .member(name)
     }
 
     /// Parses the rest of `[3]`. Returns nil for `[]` and `[*]`, which stand for every element.

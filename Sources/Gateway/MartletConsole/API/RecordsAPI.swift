@@ -26,15 +26,16 @@ extension ConsoleAPI {
 
     private func formats(_ call: ConsoleCall) async throws -> RecordFormats {
         try await formats(
-            call.name("topic"), key: call.query["keyFormat"], value: call.query["valueFormat"])
+            call.name("topic"), key: call.query["keyFormat"], value: call.query["valueFormat"],
+            fields: call.query["fields"])
     }
 
     private func formats(
-        _ topic: String, key: String?, value: String?
+        _ topic: String, key: String?, value: String?, fields: String?
     ) async throws -> RecordFormats {
         RecordFormats(
             topic, key: try .init(key, "keyFormat"), value: try .init(value, "valueFormat"),
-            try await schemaCodecs())
+            try await schemaCodecs(), preview: try RecordPreview(fields: fields ?? ""))
     }
 
     // MARK: Searching
@@ -61,7 +62,8 @@ extension ConsoleAPI {
         if rest.isEmpty { ranges = try await self.ranges(topic, start) }
         let formats = try await formats(
             topic, key: try call.body.optionalText("keyFormat"),
-            value: try call.body.optionalText("valueFormat"))
+            value: try call.body.optionalText("valueFormat"),
+            fields: try call.body.optionalText("fields"))
         var scan = RecordScan(topic, ranges, filter, formats, isBackward: start.isBackward)
         let consumer = try clients.consumer(bufferBytes: Self.readerBytes)
         let found: [DisplayedRecord]

@@ -1,3 +1,4 @@
+import ConsoleCore
 import KafkaText
 import MartletClient
 
@@ -11,6 +12,8 @@ struct DisplayedRecord: Sendable {
     /// The size limit for the JSON decoded from a key or value with a schema, as a multiple of the
     /// limit for raw bytes.
     private static let decodedFactor = 8
+    /// The size limit in bytes for the preview of a key or value, which fills one line.
+    private static let previewBytes = 1024
 
     let json: JSONValue
     /// An estimate of the memory that `json` takes, in bytes.
@@ -30,8 +33,8 @@ struct DisplayedRecord: Sendable {
             headers.append(
                 .object(["key": .string(header.key), "value": Self.show(header.value, limit, nil)]))
         }
-        let key = Self.show(record.key, limit, formats.key(record))
-        let value = Self.show(record.value, limit, formats.value(record))
+        let key = Self.show(record.key, limit, formats.key(record), .payload)
+        let value = Self.show(record.value, limit, formats.value(record), formats.preview)
         let texts = [key, value].flatMap { $0.object?.members ?? [] }.compactMap(\.value.string)
         size = texts.reduce(1024 + 2 * headerBytes) { $0 + $1.utf8.count }
         json = .object([
@@ -44,7 +47,7 @@ struct DisplayedRecord: Sendable {
     }
 
     private static func show(
-        _ bytes: [UInt8]?, _ limit: Int, _ data: DecodedData?
+        _ bytes: [UInt8]?, _ limit: Int, _ data: DecodedData?, _ preview: RecordPreview? = nil
     ) -> JSONValue {
         guard let bytes else { return .null }
         var content: JSONObject = ["size": .integer(bytes.count)]
@@ -56,6 +59,9 @@ struct DisplayedRecord: Sendable {
             content["format"] = .string(data.format)
             content["schema"] = data.schemaID.map { .integer($0) }
             content["message"] = data.message.map { .string($0) }
+        }
+        if let json = preview?.of(data?.json ?? bytes) {
+            content["preview"] = .string(String(decoding: cut(json, previewBytes), as: UTF8.self))
         }
         if let text = text(cut(bytes, limit)) {
             content["text"] = .string(text)

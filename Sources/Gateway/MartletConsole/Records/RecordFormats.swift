@@ -38,13 +38,19 @@ struct RecordFormats: Sendable {
         }
     }
 
+    /// Selects the part of a value that a list shows.
+    let preview: RecordPreview
     private let topic: String
     private let choices: (key: Choice, value: Choice)
     private let schemas: SchemaCodecs?
     /// The decoder of one of Kafka's internal topics.
     private let parser: RecordText.Parser?
 
-    init(_ topic: String, key: Choice, value: Choice, _ schemas: SchemaCodecs?) {
+    init(
+        _ topic: String, key: Choice, value: Choice, _ schemas: SchemaCodecs?,
+        preview: RecordPreview = .payload
+    ) {
+        self.preview = preview
         self.topic = topic
         choices = (key, value)
         self.schemas = schemas

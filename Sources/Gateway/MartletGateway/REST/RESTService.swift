@@ -101,7 +101,9 @@ final class RESTService: Sendable {
     private func handle(
         _ request: RESTRequest, _ http: Request, _ memory: MemoryBudget.Reservation
     ) async throws -> RESTResponse {
-        let base = "\(settings.address.scheme)://\(http.head.authority ?? "localhost")"
+        let base =
+            "\(settings.address.scheme)://\(http.head.authority ?? "localhost")"
+            + settings.pathPrefix
         let operation = request.route.operation
         if operation == .page || operation == .proxy(.root) {
             // The OpenAPI document and `/` need no credentials, but wrong ones are rejected as on

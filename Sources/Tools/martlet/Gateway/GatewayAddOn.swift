@@ -29,6 +29,8 @@ struct GatewayAddOn: AddOn {
     /// Whether to fall back to a free port if `port` is in use.
     private var acceptsAnyPort: Bool
     private var allowedOrigins: [String]
+    private var isReadOnly: Bool
+    private var pathPrefix: String
     /// The `ssl.*` keys of an https listener.
     private var tlsProperties: [String: String] = [:]
     /// How the gateway's clients connect to the node.
@@ -56,6 +58,8 @@ struct GatewayAddOn: AddOn {
         (host, port, isEncrypted) = (address.host, address.port, address.isEncrypted)
         acceptsAnyPort = text == nil
         allowedOrigins = config.listIfSet(.martletGatewayAllowedOrigins) ?? []
+        isReadOnly = config.staticConfigs["martlet.gateway.read.only"]?.lowercased() == "true"
+        pathPrefix = config.staticConfigs["martlet.gateway.path.prefix"] ?? ""
     }
 
     private var address: HTTPListenerAddress {
@@ -106,6 +110,8 @@ struct GatewayAddOn: AddOn {
     private func settings() throws -> GatewaySettings {
         var settings = GatewaySettings(address, properties: clientProperties)
         settings.allowedOrigins = allowedOrigins
+        settings.isReadOnly = isReadOnly
+        settings.pathPrefix = pathPrefix
         settings.version = Version.text
         settings.connect = connect
         if isEncrypted { settings.tls = try ListenerTLS { tlsProperties[$0] } }

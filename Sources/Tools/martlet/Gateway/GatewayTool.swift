@@ -32,6 +32,12 @@ enum GatewayTool: Tool {
             "--allowed-origins", label: "origin[,origin]",
             help: "The origins from which browsers may call the gateway (CORS), such as "
                 + "https://console.example.com, or * for all."),
+        .flag(
+            "--read-only",
+            help: "Reject all changes through the REST API, the schema registry and the console."),
+        .value(
+            "--path-prefix", label: "path",
+            help: "The path under which a reverse proxy exposes the gateway, such as /kafka."),
         .value(
             "--connect", label: "http://host:port",
             help: "The URL of a Connect worker whose connectors the console shows."),
@@ -52,6 +58,8 @@ enum GatewayTool: Tool {
         var settings = GatewaySettings(address, properties: properties)
         settings.allowedOrigins = (options.value("--allowed-origins") ?? "").listParts()
             .map(\.javaTrimmed).filter { !$0.isEmpty }
+        settings.isReadOnly = options.has("--read-only")
+        settings.pathPrefix = options.value("--path-prefix") ?? ""
         settings.version = Version.text
         settings.connect = options.value("--connect")
         if address.isEncrypted {
