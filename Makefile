@@ -299,7 +299,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/deployments/test_add_ons.py
 	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/{broker/test_frames,gateway/test_rest}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,tls/test_tls_records,replication/test_cluster_restart}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/{tls/test_dependent_package,manual/test_first_steps}.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/{tls/test_dependent_package,manual/test_first_steps,tools/test_apply}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/storage/test_{scrub,full_disk}.py \
 	    tests-clients/replication/test_{damaged_replicas,lost_voters,metadata_faults,network_faults,outage,stalls}.py
 	$(MAKE) simulate-seeds TIMES=5

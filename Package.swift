@@ -116,6 +116,7 @@ let swiftTargets: [Target] = [
             "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus",
             "TierQueries", "TierStatus",
         ]),
+    core("Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "Yams"]),
     shell(
         "Client/MartletClient",
         [
@@ -255,7 +256,8 @@ let swiftTargets: [Target] = [
         "Simulation/FuzzTargets",
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
-            "ClusterController", "ConnectCore", "ConnectWorkerCore", "ConsoleCore", "KafkaConfig",
+            "ClusterController", "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
+            "KafkaConfig",
             "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
             "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MQTTWire", "MartletParquet",
             "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
@@ -270,6 +272,13 @@ let swiftTargets: [Target] = [
             "MartletClient", "MetadataQuorum", "PosixFiles", "Rebalancing", "RemoteLog",
             "ShareStatus", "TierQueries", "ToolSupport",
         ]),
+    shell(
+        "Tools/ApplyTool",
+        [
+            "ClusterFile", "KafkaConfig", "KafkaSecurity", "KafkaText", "MartletClient",
+            "ToolSupport",
+        ]
+    ),
     shell(
         "Tools/ContainerImages",
         [
@@ -304,7 +313,8 @@ let swiftTargets: [Target] = [
     executable(
         "Tools/martlet",
         [
-            "AdminTools", "BrokerCore", "CProcessCalls", "ClientCore", "ContainerImages",
+            "AdminTools", "ApplyTool", "BrokerCore", "CProcessCalls", "ClientCore",
+            "ContainerImages",
             "ElasticsearchConnector", "FileTools", "HTTPConnector", "JMSConnector", "KafkaConfig",
             "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect", "MartletDoctor",
             "MartletGateway", "MartletHTTPServer", "MartletServer", "MartletSignals",
@@ -466,6 +476,7 @@ let testTargets: [Target] = [
             "KafkaWire", "Logging", "MartletClient", "MartletTesting", "MetricsTestKit", "NIOCore",
             "NIOPosix", "NIOSSL", "ServiceLifecycle", "TestSupport", "Tracing",
         ]),
+    tests("Client/ClusterFile", ["ClusterFile"]),
     tests("Client/Rebalancing", ["KafkaWire", "Rebalancing"]),
     tests("Client/RecordDecoding", ["RecordDecoding", "TestSupport"]),
     tests(
@@ -639,6 +650,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.3"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),
+        .package(url: "https://github.com/jpsim/Yams.git", from: "6.2.2"),
         .package(
             url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.28.1",
             traits: []),
@@ -673,6 +685,7 @@ func dependencies(_ modules: [String]) -> [Target.Dependency] {
         ],
         "swift-nio-ssl": ["NIOSSL"],
         "swift-service-lifecycle": ["ServiceLifecycle"],
+        "Yams": ["Yams"],
     ]
     return modules.map { module in
         externalModules.first { $0.value.contains(module) }
