@@ -24,7 +24,7 @@ public struct FuzzTarget: Sendable {
             messageTargets, recordTargets, codecTargets, fileTargets, logTargets, catalogTargets,
             cacheTargets, followerTargets, manifestTargets, objectStoreTargets, mysqlTargets,
             postgresTargets, parquetTargets, avroTargets, messagingTargets, javaTargets,
-            clusterBackupTargets,
+            clusterBackupTargets, clusterFileTargets,
             tierTextTargets, quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,

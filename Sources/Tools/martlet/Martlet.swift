@@ -1,4 +1,5 @@
 import AdminTools
+import ApplyTool
 import FileTools
 import MartletDoctor
 import PosixFiles
@@ -17,7 +18,7 @@ import ToolSupport
 @main struct Martlet {
     /// The command table.
     static let tools = ToolList(
-        [services, .admin, .diagnosis, .records, .files],
+        [services, .admin, .provisioning, .diagnosis, .records, .files],
         hidden: [
             GatewayAddOn.command: { GatewayAddOn.runInChild($0) },
             ConnectAddOn.command: { ConnectAddOn.runInChild($0) },

@@ -17,7 +17,7 @@ import Testing
     /// The modules from outside this package that a core may import. None performs I/O.
     private static let pure: Set<String> = [
         "Builtin", "CMartletCodecs", "CMartletZstd", "Crypto", "CryptoExtras", "DequeModule",
-        "HeapModule", "Histogram",
+        "HeapModule", "Histogram", "Yams",
     ]
 
     /// The targets that may call NIOSSL's BoringSSL (ADR 34).

@@ -42,7 +42,7 @@ enum Seeds {
         }
         for name in [
             "parquet", "avro-container", "postgres-messages", "postgres-text", "mqtt", "stomp",
-            "java-host",
+            "java-host", "cluster-file",
         ] {
             all[name] = try Corpus.inputs(of: name)
         }

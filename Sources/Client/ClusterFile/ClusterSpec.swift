@@ -1,0 +1,152 @@
+import KafkaSecurity
+import KafkaText
+
+/// The topics, broker configs, users, ACLs and quotas that a file describes or a cluster has. The
+/// line of an item that was read from a cluster is 0.
+package struct ClusterSpec: Sendable {
+    /// A top-level key of the file.
+    package enum Section: String, CaseIterable, Sendable {
+        case topics, brokers, users, acls, quotas
+    }
+
+    /// The value of a config, a quota or a password.
+    package struct Setting: Sendable {
+        /// Nil if the cluster does not reveal the value.
+        package var value: String?
+        /// Whether the value must not be printed.
+        package var isSecret: Bool
+        package var line: Int
+
+        package init(_ value: String?, isSecret: Bool = false, line: Int = 0) {
+            (self.value, self.isSecret, self.line) = (value, isSecret, line)
+        }
+    }
+
+    /// Something that has configs.
+    package enum Owner: Hashable, Sendable {
+        case topic(String)
+        /// One broker, or all brokers for nil.
+        case broker(Int32?)
+        /// The name of each entity type (`user`, `client-id`, `ip`); nil for its default.
+        case quota([String: UTF8Key?])
+    }
+
+    /// A topic, a broker or a quota entity.
+    package struct Resource: Sendable {
+        package var owner: Owner
+        package var configs: [String: Setting]
+        package var line: Int
+        /// Nil if the file leaves it to the cluster, as for `replicationFactor`.
+        package var partitions: Int32?
+        package var replicationFactor: Int16?
+
+        package init(_ owner: Owner, configs: [String: Setting] = [:], line: Int = 0) {
+            (self.owner, self.configs, self.line) = (owner, configs, line)
+        }
+    }
+
+    /// A SCRAM mechanism.
+    package enum Mechanism: String, CaseIterable, Sendable {
+        case sha256 = "SCRAM-SHA-256"
+        case sha512 = "SCRAM-SHA-512"
+    }
+
+    /// A user and a mechanism, which identify a SCRAM credential.
+    package struct Account: Hashable, Sendable {
+        @ComparedByBytes package var user: String
+        package var mechanism: Mechanism
+
+        package init(_ user: String, _ mechanism: Mechanism) {
+            self.user = user
+            self.mechanism = mechanism
+        }
+    }
+
+    /// A SCRAM credential.
+    package struct Credential: Sendable {
+        package var account: Account
+        /// Nil to keep the count of an existing credential.
+        package var iterations: Int32?
+        package var password: Setting?
+        package var line = 0
+
+        package init(_ account: Account, iterations: Int32?) {
+            (self.account, self.iterations) = (account, iterations)
+        }
+    }
+
+    /// The sections that are present, with their lines.
+    package var sections: [Section: Int] = [:]
+    package var resources: [Resource] = []
+    package var credentials: [Credential] = []
+    package var acls: [(acl: ACL, line: Int)] = []
+
+    package init() {}
+
+    /// The name of a quota's default entity.
+    package static let defaultEntity = "<default>"
+    /// The file's key for each entity type of a quota.
+    static let entityTypes: [(key: String, type: String)] = [
+        ("user", "user"), ("clientId", "client-id"), ("ip", "ip"),
+    ]
+
+    /// Returns whether Martlet writes a config itself, so that no file may contain it.
+    static func isManaged(_ key: String) -> Bool {
+        key.hasPrefix("martlet.link.")
+            || [
+                "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
+                "martlet.remote.recovery.step", "martlet.remote.restore",
+                "martlet.repair.accepted.loss", "martlet.scrub.request", "martlet.scrub.status",
+            ].contains(key)
+    }
+
+    /// Returns whether a config is neither exported nor pruned. Throttles belong to a reassignment.
+    static func isState(_ key: String) -> Bool {
+        isManaged(key) || key.contains(".replication.throttled.")
+            || key == "replica.alter.log.dirs.io.max.bytes.per.second"
+    }
+}
+
+extension ClusterSpec.Owner: CustomStringConvertible {
+    /// The section that lists such owners.
+    package var section: ClusterSpec.Section {
+        switch self {
+        case .topic: .topics
+        case .broker: .brokers
+        case .quota: .quotas
+        }
+    }
+
+    package var description: String {
+        switch self {
+        case .topic(let name): "topic \(name.yaml)"
+        case .broker(let id): "broker \(id.map { String($0) } ?? "default")"
+        case .quota: "quota " + fields.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+        }
+    }
+
+    /// The keys and YAML values that identify the owner in a file.
+    var fields: [(key: String, value: String)] {
+        switch self {
+        case .topic(let name): [("name", name.yaml)]
+        case .broker(let id): [("id", id.map { String($0) } ?? "default")]
+        case .quota(let entity):
+            ClusterSpec.entityTypes.compactMap { key, type in
+                entity[type].map { (key, $0?.string.yaml ?? ClusterSpec.defaultEntity) }
+            }
+        }
+    }
+}
+
+extension ClusterSpec.Account: CustomStringConvertible {
+    package var description: String { "user \(user.yaml) \(mechanism.rawValue)" }
+}
+
+extension ACL {
+    /// The ACL on one line.
+    var summary: String {
+        "acl \(permission.name.lowercased()) \(principal.yaml) \(operation.name.lowercased()) on "
+            + "\(resource.name.lowercased()) \(pattern == .prefixed ? "prefix " : "")\(name.yaml)"
+            + (host == Self.wildcard ? "" : " from \(host.yaml)")
+    }
+}

@@ -1,0 +1,208 @@
+import ClusterFile
+import KafkaSecurity
+import KafkaText
+import MartletClient
+import ToolSupport
+
+/// Reads the state of a cluster.
+struct ClusterConnection {
+    /// How long metadata may take to reach a broker, in milliseconds.
+    static let propagationTimeout = 30_000
+
+    let session: AdminSession
+    private let settings: AdminSettings
+
+    init(_ options: ParsedOptions) throws {
+        var settings = AdminSettings(network: .init(bootstrap: []))
+        settings.network.clientID = "martlet-apply"
+        settings.endsUnreachable = true
+        if let path = options.value("--command-config") {
+            try settings.apply(try ClientOptions.properties(path))
+        }
+        settings.network.bootstrap = try BrokerAddress.list(
+            try options.required("--bootstrap-server"))
+        self.settings = settings
+        session = AdminSession(try Admin(settings))
+    }
+
+    /// The name of the connection's user; nil if it comes from a certificate, a ticket or a token.
+    var user: String? {
+        switch settings.network.sasl {
+        case .plain(let name, _)?, .scram(_, let name, _)?: name
+        case nil: settings.network.tls == nil ? "ANONYMOUS" : nil
+        default: nil
+        }
+    }
+
+    /// Returns whether a password authenticates; nil if the listener cannot verify it.
+    func accepts(_ password: String, for account: ClusterSpec.Account) throws -> Bool? {
+        guard settings.network.sasl != nil else { return nil }
+        var settings = settings
+        settings.network.sasl = .scram(
+            account.mechanism == .sha256 ? .sha256 : .sha512, username: account.user,
+            password: Secret(password))
+        let probe = AdminSession(try Admin(settings))
+        defer { probe.close() }
+        do {
+            _ = try probe.call { try await $0.describeCluster() }
+            return true
+        } catch let error as ClientError {
+            if error.kafkaError == .saslAuthenticationFailed { return false }
+            guard error.kafkaError == .unsupportedSaslMechanism else { throw error }
+            return nil
+        }
+    }
+
+    /// Returns the IDs of the live brokers, once `isEnough` accepts them or `seconds` have passed.
+    func brokers(waiting seconds: Int, _ isEnough: ([Int32]) -> Bool) throws -> [Int32] {
+        let deadline = Deadline(milliseconds: seconds * 1000)
+        while true {
+            do {
+                let nodes = try session.call { try await $0.describeCluster() }.nodes
+                let ids = nodes.map(\.id.rawValue)
+                if isEnough(ids) || deadline.hasPassed { return ids }
+            } catch let error as ClientError where error.isTransient && !deadline.hasPassed {
+                // The cluster is still starting.
+            }
+            Clocks.pause(milliseconds: 500)
+        }
+    }
+
+    /// Returns the cluster's state as a file.
+    func export(waiting seconds: Int, _ console: Console) throws -> String {
+        let ids = try brokers(waiting: seconds) { !$0.isEmpty }
+        let nodes = try session.call { try await $0.describeCluster(includingFenced: true) }.nodes
+        for node in nodes where node.isFenced {
+            console.error("Warning: Broker \(node.id) is offline, so its configs are not exported.")
+        }
+        var scope = ClusterSpec()
+        scope.resources = ids.map { .init(.broker($0)) }
+        scope.resources.append(.init(.broker(nil)))
+        for section in ClusterSpec.Section.allCases { scope.sections[section] = 0 }
+        var state = try state(for: scope, all: Set(ClusterSpec.Section.allCases))
+        state.resources.removeAll {
+            if case .topic(let name) = $0.owner { name.hasPrefix("__") } else { false }
+        }
+        for case .quota(let entity) in state.resources.map(\.owner)
+        where entity.values.contains(UTF8Key(ClusterSpec.defaultEntity)) {
+            throw Failure(
+                "A quota is set for the literal name <default>, which in a file means the default.",
+                remedy: "Delete that quota with martlet configs.")
+        }
+        return state.yaml
+    }
+
+    /// Reads the part of the state that concerns `wanted`, so that other permissions are not needed.
+    ///
+    /// - Parameter all: the sections that are read completely.
+    /// - Throws: `ClusterFileError` with the line of the section that cannot be read.
+    func state(for wanted: ClusterSpec, all: Set<ClusterSpec.Section>) throws -> ClusterSpec {
+        var state = ClusterSpec()
+        for section in ClusterSpec.Section.allCases {
+            let owners = wanted.resources.map(\.owner).filter { $0.section == section }
+            let isListed =
+                !owners.isEmpty || section == .users && !wanted.credentials.isEmpty
+                || section == .acls && !wanted.acls.isEmpty
+            guard let line = wanted.sections[section], isListed || all.contains(section) else {
+                continue
+            }
+            do {
+                try retrying { try read(section, owners, all.contains(section), into: &state) }
+                state.sections[section] = 0
+            } catch let error as ClientError {
+                let lacksAuthorizer = error.kafkaError == .securityDisabled
+                if lacksAuthorizer, !isListed { continue }
+                let message =
+                    "Cannot read the cluster's \(section): \(error.cause)"
+                    + (lacksAuthorizer ? ". Set authorizer.class.name on all nodes." : "")
+                guard line > 0 else { throw Failure(message) }
+                throw ClusterFileError(line, message)
+            }
+        }
+        return state
+    }
+
+    /// Repeats a request while it fails because a broker has outdated metadata or is restarting.
+    func retrying(_ body: () throws -> Void) throws {
+        let deadline = Deadline(milliseconds: Self.propagationTimeout)
+        while true {
+            do {
+                return try body()
+            } catch let error as ClientError where error.isTransient && !deadline.hasPassed {
+                Clocks.pause(milliseconds: 200)
+            }
+        }
+    }
+
+    private func read(
+        _ section: ClusterSpec.Section, _ owners: [ClusterSpec.Owner], _ readsAll: Bool,
+        into state: inout ClusterSpec
+    ) throws {
+        switch section {
+        case .topics: state.resources += try withConfigs(try topics(readsAll ? nil : Set(owners)))
+        case .brokers: state.resources += try withConfigs(owners.map { .init($0) })
+        case .users: state.credentials = try credentials()
+        case .acls:
+            let rules = try session.call { try await $0.describeACLs(AccessRule(pattern: nil)) }
+            state.acls = try rules.map { (try ACL($0), 0) }
+        case .quotas:
+            let quotas = try session.call { try await $0.listClientQuotas([:]) }
+            state.resources += quotas.map { entity, values in
+                .init(
+                    .quota(entity.mapValues { $0.map { UTF8Key($0) } }),
+                    configs: values.mapValues { .init(ClusterSpec.text(ofQuota: $0)) })
+            }
+        }
+    }
+
+    private func topics(_ owners: Set<ClusterSpec.Owner>?) throws -> [ClusterSpec.Resource] {
+        let found = try session.call { try await $0.describeTopics() }
+        return try found.sorted { $0.key < $1.key }.compactMap { name, result in
+            guard owners?.contains(.topic(name)) ?? true else { return nil }
+            let partitions = try result.get().partitions
+            var topic = ClusterSpec.Resource(.topic(name))
+            topic.partitions = Int32(partitions.count)
+            // A partition has additional replicas while it is being reassigned.
+            topic.replicationFactor = partitions.map { Int16(clamping: $0.replicas.count) }.min()
+            return topic
+        }
+    }
+
+    /// Adds the configs that are set on each topic or broker itself.
+    private func withConfigs(_ resources: [ClusterSpec.Resource]) throws -> [ClusterSpec.Resource] {
+        try resources.batches(of: BulkLimits.topics).flatMap { batch in
+            let names = batch.compactMap(\.owner.configResource)
+            let found = try session.call {
+                try await $0.describeConfigs(names, includingSynonyms: true)
+            }
+            return try zip(batch, names).map { resource, name in
+                guard let entries = try found[name]?.get() else {
+                    throw ClientError.malformedResponse("no configs for \(resource.owner)")
+                }
+                let source: ConfigEntry.Source =
+                    name.kind == .topic
+                    ? .topic : name.name.isEmpty ? .dynamicDefaultBroker : .dynamicBroker
+                var resource = resource
+                for entry in entries where entry.source == source {
+                    // A key also has this source if only its synonym is set.
+                    let own = entry.synonyms.first { $0.source == source }
+                    resource.configs[own?.name ?? entry.name] = .init(
+                        own?.value ?? entry.value, isSecret: entry.isSensitive)
+                }
+                return resource
+            }
+        }
+    }
+
+    private func credentials() throws -> [ClusterSpec.Credential] {
+        let users = try session.call { try await $0.describeScramCredentials(exactUsers: nil) }
+        return try users.sortedByKey().flatMap { user, result in
+            let counts = try result.get()
+            return ClusterSpec.Mechanism.allCases.compactMap { mechanism in
+                counts[mechanism.scram].map {
+                    ClusterSpec.Credential(.init(user, mechanism), iterations: $0)
+                }
+            }
+        }
+    }
+}
