@@ -167,9 +167,7 @@ private struct Expansion {
         self.count += count
         self.bytes += bytes
         deepest = max(deepest, depth)
-        guard depth <= YAMLValue.maxDepth else {
-            throw .init(line, "The nesting exceeds the limit of \(YAMLValue.maxDepth) levels.")
-        }
+        guard depth <= YAMLValue.maxDepth else { throw .tooDeep(line) }
         guard self.count <= YAMLValue.maxValues, self.bytes <= YAMLValue.maxBytes else {
             throw .init(
                 line,
@@ -184,9 +182,15 @@ extension ClusterFileError {
         Self(line, "The key '\(key)' occurs more than once. Remove the duplicate.")
     }
 
+    fileprivate static func tooDeep(_ line: Int) -> Self {
+        Self(line, "The nesting exceeds the limit of \(YAMLValue.maxDepth) levels.")
+    }
+
     /// Converts an error of Yams, whose own description quotes the file and so maybe a secret.
     fileprivate init(syntax error: any Error, in text: String) {
         switch error as? YamlError {
+        case .parser(_, let problem, let mark, _)? where problem.hasPrefix("Maximum nesting"):
+            self = .tooDeep(mark.line)
         case .scanner(let context, let problem, let mark, _)?,
             .parser(let context, let problem, let mark, _)?:
             let lines = text.utf8.split(separator: 10, omittingEmptySubsequences: false)
