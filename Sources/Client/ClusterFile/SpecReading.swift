@@ -3,7 +3,7 @@ import KafkaSecurity
 import KafkaText
 
 extension ClusterSpec {
-    /// Returns the value of a reference such as `${env:NAME}`, or throws the reason why it has none.
+    /// Returns the value of a reference such as `${env:NAME}`, or throws if it has none.
     package typealias Resolver = (_ reference: String) throws(ConfigError) -> String
 
     /// Parses a file and resolves its references.

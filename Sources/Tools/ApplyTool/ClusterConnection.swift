@@ -92,7 +92,7 @@ struct ClusterConnection {
         return state.yaml
     }
 
-    /// Reads the part of the state that concerns `wanted`, so that other permissions are not needed.
+    /// Reads the part of the state that concerns `wanted`, which needs fewer permissions.
     ///
     /// - Parameter all: the sections that are read completely.
     /// - Throws: `ClusterFileError` with the line of the section that cannot be read.
