@@ -13,6 +13,7 @@ import Testing
                 "martlet.fast.failover.ms", "martlet.flush.interval.bytes",
                 "martlet.flush.interval.ms", "martlet.gateway.allowed.origins",
                 "martlet.gateway.listener", "martlet.gateway.memory.max",
+                "martlet.gateway.path.prefix", "martlet.gateway.read.only",
                 "martlet.internal.topics", "martlet.log.format", "martlet.memory.max",
                 "martlet.otlp.endpoint", "martlet.schema.compatibility.level",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",

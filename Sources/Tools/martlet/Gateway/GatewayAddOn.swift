@@ -58,8 +58,8 @@ struct GatewayAddOn: AddOn {
         (host, port, isEncrypted) = (address.host, address.port, address.isEncrypted)
         acceptsAnyPort = text == nil
         allowedOrigins = config.listIfSet(.martletGatewayAllowedOrigins) ?? []
-        isReadOnly = config.staticConfigs["martlet.gateway.read.only"]?.lowercased() == "true"
-        pathPrefix = config.staticConfigs["martlet.gateway.path.prefix"] ?? ""
+        isReadOnly = config.flag(.martletGatewayReadOnly)
+        pathPrefix = config.text(.martletGatewayPathPrefix) ?? ""
     }
 
     private var address: HTTPListenerAddress {

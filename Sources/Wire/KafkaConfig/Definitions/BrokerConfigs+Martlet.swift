@@ -59,6 +59,12 @@ extension BrokerConfigs {
             "Memory limit in bytes of the node's gateway process. Above it, the process is killed "
                 + "and restarted."),
         implemented(
+            "martlet.gateway.path.prefix", .string, nil, .any, .low, .readOnly,
+            "Path under which a reverse proxy exposes the gateway, such as /kafka."),
+        implemented(
+            "martlet.gateway.read.only", .boolean, "false", .any, .medium, .readOnly,
+            "Whether the console, the REST API and the schema registry reject all changes."),
+        implemented(
             "martlet.internal.topics", .list, nil, .any, .low, .clusterWide,
             "State that the active controller keeps about internal topics, as `TOPIC:STATE`. "
                 + "`manual-replicas` and `manual-min-isr` mark an operator's choice, which the "

@@ -17,6 +17,7 @@ extension ConfigKey<Bool> {
     public static var logCleanerEnable: Self { Self("log.cleaner.enable") }
     public static var logPreallocate: Self { Self("log.preallocate") }
     public static var martletConnectEnabled: Self { Self("martlet.connect.enabled") }
+    public static var martletGatewayReadOnly: Self { Self("martlet.gateway.read.only") }
     public static var martletRemoteNewTopics: Self { Self("martlet.remote.new.topics") }
     public static var martletRemoteResumeEnable: Self { Self("martlet.remote.resume.enable") }
     public static var martletShareFairnessEnable: Self { Self("martlet.share.fairness.enable") }
@@ -402,6 +403,7 @@ extension ConfigKey<String> {
     public static var martletAuditLog: Self { Self("martlet.audit.log") }
     public static var martletDurability: Self { Self("martlet.durability") }
     public static var martletGatewayListener: Self { Self("martlet.gateway.listener") }
+    public static var martletGatewayPathPrefix: Self { Self("martlet.gateway.path.prefix") }
     public static var martletLogFormat: Self { Self("martlet.log.format") }
     public static var martletOtlpEndpoint: Self { Self("martlet.otlp.endpoint") }
     public static var martletRemoteCacheDir: Self { Self("martlet.remote.cache.dir") }
