@@ -199,6 +199,23 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case ignoredStall = "ignored-stall"
     /// A directory that was full keeps rejecting writes after space is freed.
     case foreverFull = "forever-full"
+    // Links
+    /// A promotion continues with the next leader epoch, which the source may also have used.
+    case linkReusedEpoch = "link-reused-epoch"
+    /// A failover leaves the source's transactions open.
+    case linkOpenTransaction = "link-open-transaction"
+    /// A promoted log keeps the state of copied producers whose IDs this cluster has also allocated.
+    case linkKeptProducers = "link-kept-producers"
+    /// A group's offset is copied although it is beyond the end of the copy.
+    case linkUnclampedOffset = "link-unclamped-offset"
+    /// A promotion does not wait for the last copy of the groups' offsets.
+    case linkStaleOffsets = "link-stale-offsets"
+    /// A promotion does not wait until the copy has reached the source's end.
+    case linkHastyPromotion = "link-hasty-promotion"
+    /// A copy follows the source's truncation or expiry without an operator's command.
+    case linkTrustedSource = "link-trusted-source"
+    /// A compacted copy continues after it may have missed tombstones.
+    case linkMissedTombstone = "link-missed-tombstone"
     // Connections
     /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"
