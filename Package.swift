@@ -11,6 +11,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
+    core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
     core("Formats/MartletParquet", ["KafkaRecords", "KafkaText"]),
@@ -63,7 +64,14 @@ let swiftTargets: [Target] = [
         ]),
     core(
         "Cluster/ClusterController",
-        ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire"]),
+        ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus"]),
+    core(
+        "Cluster/ClusterLinks",
+        [
+            "ClusterController", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol",
+            "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "LinkStatus", "LogStorage",
+        ]),
     core(
         "Cluster/KafkaCoordinators",
         [
@@ -82,9 +90,11 @@ let swiftTargets: [Target] = [
     core(
         "Broker/BrokerCore",
         [
-            "BrokerMetrics", "ClusterController", "DequeModule", "HeapModule", "KafkaConfig",
+            "BrokerMetrics", "ClusterController", "ClusterLinks", "DequeModule", "HeapModule",
+            "KafkaConfig",
             "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus",
+            "LogStorage",
             "MetadataQuorum", "RemoteLog", "SharePartitions", "ShareStatus", "TierStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
@@ -94,7 +104,8 @@ let swiftTargets: [Target] = [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
             "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "Hummingbird",
             "KafkaConfig", "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol",
-            "KafkaReplication", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage",
+            "KafkaReplication", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LinkStatus",
+            "LogStorage",
             "Logging", "MartletHTTPClient", "MartletHTTPServer", "MetadataQuorum",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
             "RemoteLog", "ServerTLS", "StoreBackends",
@@ -259,7 +270,8 @@ let swiftTargets: [Target] = [
             "ClusterController", "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
             "KafkaConfig",
             "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MQTTWire", "MartletParquet",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus", "LogStorage", "MQTTWire",
+            "MartletParquet",
             "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
             "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TierStatus",
         ]),
@@ -426,6 +438,12 @@ let testTargets: [Target] = [
         [
             "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
             "KafkaText", "KafkaWire", "TestSupport",
+        ]),
+    tests(
+        "Cluster/ClusterLinks",
+        [
+            "ClusterController", "ClusterLinks", "KafkaCoordinators", "KafkaProtocol",
+            "KafkaRecords", "KafkaReplication", "KafkaWire", "LinkStatus", "LogStorage",
         ]),
     tests(
         "Cluster/KafkaCoordinators",
