@@ -90,6 +90,34 @@ public struct BrokerConfig: Sendable, ConfigValues {
             set: staticConfigs.texts.merging(overrides) { $1 }, warnings: [])
     }
 
+    /// Returns a link's connection settings with their secrets resolved. It reads files.
+    ///
+    /// Whoever may create a link chooses the host that receives these values. So only providers
+    /// with `allowed.paths` or `allowlist.pattern` are used, and stores must be under those paths.
+    ///
+    /// - Throws: `ConfigError` naming the key that cannot be resolved.
+    package func resolve(link values: [String: String]) throws(ConfigError) -> [String: String] {
+        var resolved = values
+        for (key, value) in values.sorted(by: { $0.key < $1.key }) {
+            let isFile = LinkConfigs.files.contains(key)
+            guard isFile || LinkConfigs.secrets.contains(key) else { continue }
+            var found: String?
+            if let (files, environment) = providerSources {
+                let providers = try ConfigProviders(
+                    staticConfigs.texts, files: files, environment: environment)
+                found = isFile ? providers.restrictedPath(value) : try providers.restricted(value)
+            }
+            guard let found else {
+                throw .invalidValue(
+                    name: key, value: value,
+                    reason: "It must exist, and be under the allowed.paths (or match the "
+                        + "allowlist.pattern) of a provider in each broker's config.providers")
+            }
+            resolved[key] = found
+        }
+        return resolved
+    }
+
     private init(
         set: [String: String], warnings unresolved: [String]
     ) throws(ConfigError) {

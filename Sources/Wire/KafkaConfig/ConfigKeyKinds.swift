@@ -13,7 +13,7 @@ public struct ConfigKeyKinds: Sendable {
                 let isKnown =
                     Self.authorizerKeys.contains(name) || prefixes.contains(where: name.hasPrefix)
                 if !isKnown { unknown.append(name) }
-            } else if BrokerConfigs.dynamicOnly.contains(name) {
+            } else if BrokerConfigs.dynamicOnly.contains(name) || LinkConfigs.split(name) != nil {
                 dynamicOnly.append(name)
             }
         }

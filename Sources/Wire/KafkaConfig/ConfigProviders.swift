@@ -121,6 +121,30 @@ struct ConfigProviders {
         return result + rest
     }
 
+    /// Returns the value of one variable; `nil` if it has none or its provider may read anything.
+    func restricted(_ reference: String) throws(ConfigError) -> String? {
+        guard let variable = Variable(reference[...]), let provider = providers[variable.provider]
+        else { return nil }
+        switch provider {
+        case .file(let allowed), .directory(let allowed):
+            return allowed.isRestricted ? try lookUp(variable, in: provider) : nil
+        case .environment(let allowed):
+            return allowed.isRestricted ? try lookUp(variable, in: provider) : nil
+        }
+    }
+
+    /// Returns the real path of a file under some provider's `allowed.paths`, or else `nil`.
+    func restrictedPath(_ path: String) -> String? {
+        for provider in providers.values {
+            switch provider {
+            case .file(let allowed), .directory(let allowed):
+                if allowed.isRestricted, let real = allowed.allowedPath(path, files) { return real }
+            case .environment: break
+            }
+        }
+        return nil
+    }
+
     private func lookUp(
         _ variable: Variable, in provider: Provider
     ) throws(ConfigError) -> String? {
@@ -158,6 +182,13 @@ struct ConfigProviders {
     }
 }
 
+extension LinkConfigs {
+    /// Returns whether a value consists of exactly one variable.
+    package static func isReference(_ value: String) -> Bool {
+        Variable(value[...])?.end == value.endIndex
+    }
+}
+
 /// A `${provider:path:key}` or `${provider:key}` variable at the start of a string.
 private struct Variable {
     let provider: String
@@ -184,6 +215,8 @@ private struct Variable {
 private struct AllowedPaths {
     static let parameter = "allowed.paths"
     private var roots: [String]?
+
+    var isRestricted: Bool { roots != nil }
 
     /// - Throws: `ConfigError` for a path that is relative or does not exist.
     init(_ text: String?, _ name: String, _ files: any ConfigFiles) throws(ConfigError) {
@@ -212,6 +245,8 @@ private struct AllowedPaths {
 private struct AllowedVariables {
     static let parameter = "allowlist.pattern"
     private var pattern: JavaBacktrackingPattern?
+
+    var isRestricted: Bool { pattern != nil }
 
     /// - Throws: `ConfigError` for an invalid regular expression.
     init(_ text: String?, _ name: String) throws(ConfigError) {

@@ -13,6 +13,7 @@ extension BrokerConfigs {
     public static func changeEffect(_ name: String) -> ConfigChangeEffect {
         guard let definition = definition(name) else { return .atOnce }
         if definition.keyClass == .irrelevant, !definition.isReadOnly { return .atOnce }
+        if LinkConfigs.split(name) != nil { return .atOnce }
         let key = listenerBaseName(name) ?? name
         if appliedImmediately.contains(key) || isListenerStoreKey(name) { return .atOnce }
         return .afterRestart
@@ -40,7 +41,7 @@ extension BrokerConfigs {
         "martlet.remote.deleted.topic.retention.ms", "martlet.remote.resume.enable",
         "martlet.disk.min.free.bytes", "martlet.remote.new.topics", "martlet.repair.accepted.loss",
         "martlet.scrub.bytes.per.second", "martlet.scrub.interval.ms", "martlet.scrub.request",
-        "martlet.remote.recovery.point.interval.ms",
+        "martlet.links.deleted.topics", "martlet.remote.recovery.point.interval.ms",
         "martlet.remote.owner", "martlet.remote.upload.interval.ms", "max.connection.creation.rate",
         "max.connections", "max.connections.per.ip", "max.connections.per.ip.overrides",
         "message.max.bytes", "min.insync.replicas", "num.io.threads", "producer.id.expiration.ms",

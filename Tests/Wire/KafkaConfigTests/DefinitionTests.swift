@@ -18,7 +18,7 @@ import Testing
                 "martlet.otlp.endpoint", "martlet.schema.compatibility.level",
                 "martlet.otlp.interval.ms", "martlet.unauthenticated.connections.max",
                 "martlet.dynamic.configs.ignored", "martlet.share.memory.max",
-                "martlet.journal.max.bytes",
+                "martlet.journal.max.bytes", "martlet.links.deleted.topics",
             ])
     }
 

@@ -72,6 +72,11 @@ extension BrokerConfigs {
                 + "are being added."
         ).hidden,
         implemented(
+            "martlet.links.deleted.topics", .list, nil, .any, .low, .clusterWide,
+            "IDs of the last linked topics that were deleted, which links do not use again. Only "
+                + "the controller sets it."
+        ).hidden,
+        implemented(
             "martlet.dynamic.configs.ignored", .list, "", .list(of: [], allowsEmpty: true), .low,
             .readOnly,
             "Dynamic listener, TLS and SASL configs that this node does not apply. Use it to start "

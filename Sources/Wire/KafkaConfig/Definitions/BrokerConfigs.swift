@@ -11,6 +11,7 @@ public enum BrokerConfigs {
     /// it is that of KEY; nil when the key is not known.
     public static func definition(_ name: String) -> ConfigDefinition? {
         if let definition = byName[name] { return definition }
+        if let key = LinkConfigs.split(name)?.key { return LinkConfigs.definition(key) }
         guard let base = listenerBaseName(name) else { return nil }
         return byName[base]
     }
@@ -25,7 +26,7 @@ public enum BrokerConfigs {
     public static let dynamicOnly = [
         "leader.replication.throttled.rate", "follower.replication.throttled.rate",
         "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
-        "martlet.repair.accepted.loss", "martlet.scrub.request",
+        "martlet.links.deleted.topics", "martlet.repair.accepted.loss", "martlet.scrub.request",
         "replica.alter.log.dirs.io.max.bytes.per.second",
     ]
 

@@ -149,5 +149,19 @@ public enum TopicConfigs {
             "Name of the topic in `martlet.remote.source` that this read-only topic serves. It "
                 + "can be set only when the topic is created."
         ).hidden,
+        implemented(
+            "martlet.read.only", .boolean, "false", .any, .medium, .resource,
+            "Rejects produced records with a retriable error. Open transactions can still end."
+        ).hidden,
+        implemented(
+            "martlet.link.state", .string, nil, .any, .low, .resource,
+            "The link that copies or has copied the topic, and its progress. Only the controller "
+                + "sets it."
+        ).hidden,
+        implemented(
+            "martlet.link.report", .string, nil, .any, .low, .resource,
+            "The records that the last promotion or truncation of a linked topic affected. Only "
+                + "the controller sets it."
+        ).hidden,
     ]
 }

@@ -18,6 +18,7 @@ extension ConfigKey<Bool> {
     public static var logPreallocate: Self { Self("log.preallocate") }
     public static var martletConnectEnabled: Self { Self("martlet.connect.enabled") }
     public static var martletGatewayReadOnly: Self { Self("martlet.gateway.read.only") }
+    public static var martletReadOnly: Self { Self("martlet.read.only") }
     public static var martletRemoteNewTopics: Self { Self("martlet.remote.new.topics") }
     public static var martletRemoteResumeEnable: Self { Self("martlet.remote.resume.enable") }
     public static var martletShareFairnessEnable: Self { Self("martlet.share.fairness.enable") }
@@ -404,6 +405,8 @@ extension ConfigKey<String> {
     public static var martletDurability: Self { Self("martlet.durability") }
     public static var martletGatewayListener: Self { Self("martlet.gateway.listener") }
     public static var martletGatewayPathPrefix: Self { Self("martlet.gateway.path.prefix") }
+    public static var martletLinkReport: Self { Self("martlet.link.report") }
+    public static var martletLinkState: Self { Self("martlet.link.state") }
     public static var martletLogFormat: Self { Self("martlet.log.format") }
     public static var martletOtlpEndpoint: Self { Self("martlet.otlp.endpoint") }
     public static var martletRemoteCacheDir: Self { Self("martlet.remote.cache.dir") }
@@ -530,5 +533,6 @@ extension ConfigKey<[String]?> {
     public static var logDirs: Self { Self("log.dirs") }
     public static var martletGatewayAllowedOrigins: Self { Self("martlet.gateway.allowed.origins") }
     public static var martletInternalTopics: Self { Self("martlet.internal.topics") }
+    public static var martletLinksDeletedTopics: Self { Self("martlet.links.deleted.topics") }
     public static var martletRepairAcceptedLoss: Self { Self("martlet.repair.accepted.loss") }
 }

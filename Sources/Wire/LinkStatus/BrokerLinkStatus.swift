@@ -1,0 +1,96 @@
+import KafkaText
+
+/// One broker's part of a link's status.
+///
+/// A client queries it with DescribeConfigs for that broker and the keys from `keys` or
+/// `dryRunKeys`, and passes the response's entries to `parse`. Apache Kafka returns no entries.
+package struct BrokerLinkStatus: Equatable, Sendable {
+    /// The first configuration key of a request for the status.
+    package static let configKey = "martlet.link.status"
+    /// The first configuration key of a request for a dry run.
+    package static let dryRunKey = "martlet.link.dry-run"
+
+    /// A pass of a broker over the groups that it coordinates.
+    package struct GroupPass: Equatable, Sendable {
+        /// Identifies the topics, and their revisions, for which the pass was complete.
+        package var fingerprint: Int64
+        /// The partitions of `__consumer_offsets` that it covered.
+        package var shards: [Int32]
+
+        package init(fingerprint: Int64, shards: [Int32]) {
+            (self.fingerprint, self.shards) = (fingerprint, shards)
+        }
+
+        fileprivate var value: JSONValue {
+            .members(["fingerprint": .integer(fingerprint), "shards": .integers(shards)])
+        }
+
+        fileprivate init?(_ value: JSONValue?) {
+            guard let fields = JSONFields(value: value) else { return nil }
+            self.init(
+                fingerprint: fields.number("fingerprint") ?? 0, shards: fields.numbers("shards"))
+        }
+    }
+
+    package var link: String
+    /// Whether this broker copies the link's topics, configs and ACLs, and advances its phases.
+    package var isSupervisor = false
+    /// When this broker last copied its groups' offsets, in ms since 1970.
+    package var groupsCopiedMs: Int64?
+    /// The last complete passes for the topics in `syncing` and for those in `finishing`.
+    package var finalCopy: GroupPass?
+    package var finalClamp: GroupPass?
+    package var findings: [LinkFinding] = []
+    /// The partitions that this broker leads, in order of name.
+    package var partitions: [PartitionLinkStatus] = []
+
+    package init(link: String) { self.link = link }
+
+    /// Returns the configuration keys that request the status.
+    ///
+    /// - Parameters:
+    ///   - link: `nil` for all links.
+    ///   - topics: the topics of `link` whose partitions are listed; empty for all.
+    package static func keys(link: String? = nil, topics: [String] = []) -> [String] {
+        [configKey] + (link.map { [$0] + topics } ?? [])
+    }
+
+    /// Returns the configuration keys that request the findings for a link that is not stored.
+    package static func dryRunKeys(link: String, values: [String: String]) -> [String] {
+        [dryRunKey, link] + values.map { "\($0.key)=\($0.value)" }.sorted()
+    }
+
+    /// The entries of a DescribeConfigs response: the link's, and then one for each finding and
+    /// partition. Each value is a JSON object.
+    package var entries: [(name: String, value: String)] {
+        let head = JSONValue.members([
+            "link": .string(link), "isSupervisor": .boolean(isSupervisor),
+            "groupsCopiedMs": groupsCopiedMs.map { .integer($0) }, "finalCopy": finalCopy?.value,
+            "finalClamp": finalClamp?.value,
+        ])
+        let values = [head] + findings.map(\.value) + partitions.map(\.value)
+        return values.enumerated().map { ("\(Self.configKey).\(link).\($0)", $1.description) }
+    }
+
+    /// Parses the values of a response's entries, in order, and skips those that are malformed.
+    package static func parse(_ values: [String]) -> [BrokerLinkStatus] {
+        var all: [BrokerLinkStatus] = []
+        for fields in values.compactMap({ JSONFields($0) }) {
+            if let link = fields.text("link") {
+                var status = BrokerLinkStatus(link: link)
+                status.isSupervisor = fields.flag("isSupervisor")
+                status.groupsCopiedMs = fields.number("groupsCopiedMs")
+                status.finalCopy = GroupPass(fields["finalCopy"])
+                status.finalClamp = GroupPass(fields["finalClamp"])
+                all.append(status)
+            } else if let last = all.indices.last {
+                if let partition = PartitionLinkStatus(fields) {
+                    all[last].partitions.append(partition)
+                } else if let finding = LinkFinding(fields) {
+                    all[last].findings.append(finding)
+                }
+            }
+        }
+        return all
+    }
+}

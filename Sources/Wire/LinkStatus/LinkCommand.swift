@@ -1,0 +1,59 @@
+import KafkaText
+
+/// An operator's command for one link.
+///
+/// A client sends it with IncrementalAlterConfigs for the cluster-wide broker resource, as the
+/// value of the link's key `command`, which is not stored. Repeating a command has no effect.
+package struct LinkCommand: Equatable, Sendable {
+    /// The key, without the prefix and the link's name.
+    package static let key = "command"
+
+    /// The operation.
+    package enum Action: String, Sendable {
+        /// Creates the link with the other keys of the request.
+        case create
+        /// Deletes a link whose topics are all promoted or deleted.
+        case delete
+        /// Makes topics writable once the source has stopped changing and everything is copied.
+        case promote
+        /// Makes topics writable without the source.
+        case failover
+        /// Withdraws a promotion that is still waiting for the source.
+        case cancel
+        /// Continues stopped partitions, and sets aside the records that prevent it.
+        case truncate
+        /// Sets aside all records of topics, and copies them again.
+        case recopy
+    }
+
+    package var action: Action
+    /// The names of the topics; empty for the whole link. `truncate` and `recopy` need names.
+    package var topics: [String]
+    /// For `truncate`, the partitions of each topic; empty for all.
+    package var partitions: [Int32]
+
+    package init(_ action: Action, topics: [String] = [], partitions: [Int32] = []) {
+        (self.action, self.topics, self.partitions) = (action, topics, partitions)
+    }
+
+    /// The command as a JSON object. It must not exceed `JSONFields.maxBytes`.
+    package var json: String {
+        JSONValue.members([
+            "action": .string(action.rawValue), "topics": .array(topics.map(JSONValue.string)),
+            "partitions": .integers(partitions),
+        ]).description
+    }
+
+    /// Parses `json`. A malformed list yields `nil`, because an empty one would select everything.
+    package init?(json: String) {
+        guard let fields = JSONFields(json), let action: Action = fields.choice("action") else {
+            return nil
+        }
+        self.init(
+            action, topics: (fields["topics"]?.array ?? []).compactMap(\.string),
+            partitions: fields.numbers("partitions"))
+        for (name, count) in [("topics", topics.count), ("partitions", partitions.count)] {
+            if let given = fields[name], given.array?.count != count { return nil }
+        }
+    }
+}

@@ -1,0 +1,68 @@
+import KafkaText
+
+/// Something about a link that an operator should know.
+package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible {
+    /// The category.
+    package enum Kind: String, CaseIterable, Sendable {
+        /// A topic that a dry run would copy.
+        case selected
+        /// A request failed, and is retried.
+        case unavailable
+        /// The link's principal lacks a permission at the source.
+        case denied
+        /// The source or this cluster lacks a feature, or a config cannot be copied.
+        case unsupported
+        /// A local topic, group or setting prevents a copy.
+        case conflict
+        /// A SCRAM user, whose credentials cannot be read.
+        case user
+        /// The reason why a promotion or an alignment is not complete.
+        case waiting
+        /// The source accepts records for a topic that was promoted here.
+        case sourceWritten = "source-written"
+        /// Another cluster responds at the source's addresses.
+        case clusterChanged = "cluster-changed"
+        /// The source no longer has the topic or partition.
+        case deleted
+        /// The source's topic has another ID.
+        case recreated
+        /// The source lacks records that the copy has.
+        case diverged
+        /// The source deleted records before they were copied.
+        case expired
+        /// The source may have removed tombstones or markers before they were copied.
+        case compacted
+
+        /// Whether a partition with this finding stays stopped until an operator acts.
+        package var stops: Bool {
+            [.clusterChanged, .deleted, .recreated, .diverged, .expired, .compacted].contains(self)
+        }
+    }
+
+    private static let maxScalars = 1000
+
+    package let kind: Kind
+    /// The topic, partition, group or user concerned; empty for the whole link.
+    package let subject: String
+    /// The cause and the remedy, as sentences.
+    package let message: String
+
+    /// Creates a finding. Long strings are shortened, because they may come from the source.
+    package init(_ kind: Kind, _ subject: String = "", _ message: String) {
+        self.kind = kind
+        self.subject = String(Substring(subject.unicodeScalars.prefix(Self.maxScalars)))
+        self.message = String(Substring(message.unicodeScalars.prefix(Self.maxScalars)))
+    }
+
+    package var description: String { subject.isEmpty ? message : "\(subject): \(message)" }
+
+    var value: JSONValue {
+        ["kind": .string(kind.rawValue), "subject": .string(subject), "message": .string(message)]
+    }
+
+    /// An unknown kind counts as `unavailable`.
+    init?(_ fields: JSONFields?) {
+        guard let fields, let message = fields.text("message") else { return nil }
+        self.init(fields.choice("kind") ?? .unavailable, fields.text("subject") ?? "", message)
+    }
+}

@@ -1,0 +1,88 @@
+import KafkaText
+
+/// A transaction that was open at the end of a partition's copy.
+package struct OpenLinkTransaction: Equatable, Sendable {
+    package var partition: Int32
+    package var producerID: Int64
+    package var firstOffset: Int64
+
+    package init(partition: Int32, producerID: Int64, firstOffset: Int64) {
+        (self.partition, self.producerID, self.firstOffset) = (partition, producerID, firstOffset)
+    }
+
+    var row: [Int64] { [Int64(partition), producerID, firstOffset] }
+
+    init(row: [Int64]) {
+        self.init(partition: Int32(clamping: row[0]), producerID: row[1], firstOffset: row[2])
+    }
+}
+
+/// The outcome of a topic's last promotion or alignment: the value of `martlet.link.report`.
+package struct LinkReport: Equatable, Sendable {
+    /// A range of one partition's offsets.
+    package struct Offsets: Equatable, Sendable {
+        package var partition: Int32
+        package var start: Int64
+        /// Exclusive; -1 if it is unknown.
+        package var end: Int64
+        /// The broker that led the partition.
+        package var broker: Int32
+
+        package init(partition: Int32, start: Int64, end: Int64, broker: Int32) {
+            (self.partition, self.start, self.end, self.broker) = (partition, start, end, broker)
+        }
+
+        fileprivate var row: [Int64] { [Int64(partition), start, end, Int64(broker)] }
+
+        fileprivate init(row: [Int64]) {
+            self.init(
+                partition: Int32(clamping: row[0]), start: row[1], end: row[2],
+                broker: Int32(clamping: row[3]))
+        }
+    }
+
+    /// The maximum length of each list, with which the report fits into a config value.
+    package static let maxEntries = 250
+
+    /// For each partition, from the promotion point to the source's end at the last contact. The
+    /// source's records from `start` on were not copied. The largest ranges come first.
+    package private(set) var uncopied: [Offsets] = []
+    /// The transactions that the promotion aborted.
+    package private(set) var aborted: [OpenLinkTransaction] = []
+    /// The offsets that an alignment moved to set-aside directories.
+    package private(set) var setAside: [Offsets] = []
+    /// The number of entries beyond `maxEntries`. The leaders' logs have all of them.
+    package private(set) var omitted = 0
+
+    /// Creates the report of a promotion.
+    package init(uncopied: [Offsets], aborted: [OpenLinkTransaction]) {
+        let sorted = uncopied.sorted {
+            ($1.end &- $1.start, $0.partition) < ($0.end &- $0.start, $1.partition)
+        }
+        self.uncopied = Array(sorted.prefix(Self.maxEntries))
+        self.aborted = Array(aborted.prefix(Self.maxEntries))
+        omitted = uncopied.count + aborted.count - self.uncopied.count - self.aborted.count
+    }
+
+    /// Creates the report of an alignment.
+    package init(setAside: [Offsets]) {
+        self.setAside = Array(setAside.prefix(Self.maxEntries))
+        omitted = setAside.count - self.setAside.count
+    }
+
+    /// The report as a JSON object. Each entry is an array of its properties in order.
+    package var value: JSONValue {
+        .members([
+            "uncopied": .rows(uncopied.map(\.row)), "aborted": .rows(aborted.map(\.row)),
+            "setAside": .rows(setAside.map(\.row)), "omitted": .integer(omitted),
+        ])
+    }
+
+    /// Parses the object of `value`.
+    package init(_ fields: JSONFields) {
+        uncopied = fields.rows("uncopied", width: 4).map(Offsets.init(row:))
+        aborted = fields.rows("aborted", width: 3).map(OpenLinkTransaction.init(row:))
+        setAside = fields.rows("setAside", width: 4).map(Offsets.init(row:))
+        omitted = fields.number("omitted") ?? 0
+    }
+}
