@@ -127,7 +127,7 @@ extension PartitionReplica {
     /// The high watermark alone proves nothing: a follower's lags, and a checkpointed one even
     /// more.
     package func planSetAside(from offset: Offset) throws(LogError) -> SetAsideTruncation? {
-        let isUncommitted = hasCompleteLeader && offset >= highWatermark
+        let isUncommitted = leaderEpoch == nil && hasCompleteLeader && offset >= highWatermark
         if isUncommitted || PlantedBug.deletedCommitted.isPlanted { return nil }
         return try log.planSetAside(from: offset)
     }

@@ -164,7 +164,7 @@ public final class PartitionReplica {
         guard assignment.replicas.count > 1 else { return followers = [] }
         // Record the epoch now, so that a follower with records of an epoch that this log never had
         // can find where it diverged.
-        log.begin(epoch: assignment.leaderEpoch)
+        if !log.config.access.isCopy { log.begin(epoch: assignment.leaderEpoch) }
         followers = assignment.replicas.filter { $0 != node }.map { broker in
             var follower = followers.first { $0.broker == broker } ?? FollowerState(broker)
             if inSync.contains(broker) { follower.isJoining = false }
@@ -185,11 +185,8 @@ public final class PartitionReplica {
     public func becomeFollower(of leader: BrokerID, epoch: LeaderEpoch) -> Wakes {
         sometimes(.leaderStepsDown, when: leaderEpoch != nil)
         role = .follower(of: leader, epoch)
-        stepDowns += 1
-        highWatermarkAtStepDown = highWatermark
+        stepDown()
         followers = []
-        epochStartOffset = .zero
-        acknowledgedEnd = .zero
         // Discard the state of requested and running syncs, because a follower may truncate the log
         // below the end of a sync that is in progress.
         flush = FlushProgress()
@@ -198,6 +195,14 @@ public final class PartitionReplica {
             try? truncate(to: highWatermark)
         }
         return waiters.takeAll()
+    }
+
+    /// Ends the wait for this replica's uncommitted appends, which a truncation may remove.
+    func stepDown() {
+        stepDowns += 1
+        highWatermarkAtStepDown = highWatermark
+        epochStartOffset = .zero
+        acknowledgedEnd = .zero
     }
 
     // MARK: High watermark

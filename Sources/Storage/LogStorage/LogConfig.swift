@@ -60,6 +60,8 @@ public struct LogConfig: Sendable, Equatable {
     public var tiering: TieringConfig?
     /// Whether the log serves another cluster's topic, and rejects appends as a leader.
     package var isReadOnly = false
+    /// The restriction by a link or by `martlet.read.only`.
+    package var access = LogAccess.writable
 
     public init() {}
 }

@@ -67,6 +67,9 @@ extension Controller {
     func validate(
         _ configs: [String: String], of resource: ConfigResource
     ) throws(DecisionFailure) {
+        if resource.type == .topic || resource.type == .broker {
+            try checkLinkKeys(configs, of: resource)
+        }
         switch resource.type {
         case .topic:
             try validateTopic(configs, existing: image.configs[resource])

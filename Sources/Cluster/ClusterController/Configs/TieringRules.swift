@@ -13,7 +13,7 @@ extension Controller {
     /// Returns whether the legacy AlterConfigs keeps a key that the request omits. Operators cannot
     /// change these keys.
     static func isPreserved(_ key: String) -> Bool {
-        key == sourceKey.name || stateKeys.contains(key)
+        key == sourceKey.name || stateKeys.contains(key) || isLinkKey(key)
     }
 
     /// The reason why no topic can enable tiered storage, with the remedy; `nil` if there is none.

@@ -265,7 +265,7 @@ extension Controller {
                     + "size of \(Self.maxConfigValueLength) bytes.")
         }
         if resource.type == .group, record.value != nil, record.name.hasPrefix("martlet.share."),
-            let node = nodeWithoutShareExtensions
+            let node = node(lacking: SupportedFeatures.shareExtensions)
         {
             throw .init(
                 .invalidConfig,
@@ -293,9 +293,8 @@ extension Controller {
         }
     }
 
-    /// A node that would ignore or drop the `martlet.share.` keys, such as one of Apache Kafka.
-    private var nodeWithoutShareExtensions: String? {
-        let name = SupportedFeatures.shareExtensions
+    /// Returns a node that would ignore or drop a feature's keys, such as one of Apache Kafka.
+    func node(lacking name: String) -> String? {
         if let broker = image.sortedBrokers.first(where: { $0.features[name] == nil }) {
             return "broker \(broker.id)"
         }

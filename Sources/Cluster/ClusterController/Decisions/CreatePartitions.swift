@@ -28,6 +28,11 @@ extension Controller {
                 guard context.allows(.alter, .topic, topic.name, true) else {
                     throw DecisionFailure(.topicAuthorizationFailed)
                 }
+                if image.isLinked(topic.name) {
+                    throw DecisionFailure(
+                        .policyViolation,
+                        "A link copies topic \(topic.name). Add the partitions at its source.")
+                }
                 let added = try addPartitions(
                     topic, limit: Self.maxRecordsPerRequest - decision.records.count, placer,
                     using: &generator)
@@ -41,6 +46,15 @@ extension Controller {
         if request.validateOnly { decision.records = [] }
         decision.response.throttleTimeMs = context.mutations?.pauseMs ?? 0
         return decision
+    }
+
+    /// Returns the records that give a linked topic `count` partitions.
+    func addPartitions(
+        to topic: TopicImage, upTo count: Int32, using generator: inout some RandomNumberGenerator
+    ) throws(DecisionFailure) -> [MetadataRecord] {
+        try addPartitions(
+            .init(name: topic.name, count: count, assignments: nil),
+            limit: Self.maxRecordsPerRequest, ReplicaPlacer(image.usableBrokers), using: &generator)
     }
 
     private static func result(

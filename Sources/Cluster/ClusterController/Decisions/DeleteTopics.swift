@@ -56,6 +56,7 @@ extension Controller {
             }
         }
         decision.response.throttleTimeMs = context.mutations?.pauseMs ?? 0
+        decision.records += recordsRetiringLinkedTopics(in: decision.records)
         return decision
     }
 

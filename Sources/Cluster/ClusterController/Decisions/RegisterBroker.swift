@@ -113,6 +113,7 @@ extension Controller {
         }
         if image.metadataVersion.supportsDirectories { try validateDirectories(of: request) }
         try validateFeatures(of: request)
+        if let obstacle = linkObstacle(toNodeWith: request.features.map(\.name)) { throw obstacle }
     }
 
     private func validateDirectories(

@@ -15,6 +15,11 @@ extension Controller {
                 "The current MetadataVersion is too old to support controller registrations."
             return decision
         }
+        if let obstacle = linkObstacle(toNodeWith: request.features.map(\.name)) {
+            decision.response.errorCode = obstacle.error.rawValue
+            decision.response.errorMessage = obstacle.message
+            return decision
+        }
         decision.response.errorMessage = nil
         var record = RegisterControllerRecord()
         record.controllerID = request.controllerID

@@ -60,6 +60,13 @@ public protocol GroupMetadataSource: Sendable {
     func racks(of topic: KafkaUUID, partition: Int32) -> [String]
     /// The dynamic configs of a group, by key (`consumer.session.timeout.ms`).
     func groupConfigs(of group: String) -> ConfigSet
+    /// Returns whether a link copies or has copied the topic from another cluster.
+    func wasLinked(_ topic: String) -> Bool
+}
+
+extension GroupMetadataSource {
+    /// Returns `false`, for a cluster without links.
+    public func wasLinked(_ topic: String) -> Bool { false }
 }
 
 /// The creation, change or deletion of a topic.

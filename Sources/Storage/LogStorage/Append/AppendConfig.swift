@@ -6,7 +6,7 @@ struct AppendConfig {
     let segmentMs: Int64
     let segmentIndexBytes: Int
     let compact: Bool
-    let isReadOnly: Bool
+    let isRestricted: Bool
     let maxMessageBytes: Int
     let timestampType: TimestampType
     let timestampBeforeMaxMs: Int64
@@ -20,7 +20,7 @@ struct AppendConfig {
         segmentMs = config.segmentMs
         segmentIndexBytes = config.segmentIndexBytes
         compact = config.compact
-        isReadOnly = config.isReadOnly
+        isRestricted = config.isReadOnly || config.access != .writable
         maxMessageBytes = config.maxMessageBytes
         timestampType = config.timestampType
         timestampBeforeMaxMs = config.timestampBeforeMaxMs

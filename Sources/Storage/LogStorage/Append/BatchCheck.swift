@@ -82,7 +82,11 @@ enum BatchCheck {
         _ bytes: RawSpan, at position: Int
     ) throws(AppendError) -> RecordBatchHeader? {
         let remaining = bytes.byteCount - position
-        guard remaining >= RecordBatchHeader.byteCount else { return nil }
+        // A message in a legacy format can be shorter than the header of a batch.
+        guard
+            remaining >= RecordBatchHeader.byteCount
+                || remaining > 0 && (try? RecordBatchHeader(bytes, at: position)) != nil
+        else { return nil }
         do throws(BatchError) {
             let header = try RecordBatchHeader(bytes, at: position)
             guard header.sizeInBytes <= remaining else { return nil }

@@ -40,7 +40,7 @@ extension PartitionLog {
         now: Int64, check: TransactionCheck = .none, transactionVersion: Int16 = 0,
         mayDeferWrite: Bool = false
     ) throws(AppendError) -> AppendInfo {
-        try checkWritable()
+        try checkWritable(by: origin)
         let rules = AppendRules(
             config: appendConfig, origin: origin, check: check,
             transactionVersion: transactionVersion, mayDeferWrite: mayDeferWrite)
@@ -53,7 +53,7 @@ extension PartitionLog {
     ///
     /// - Throws: if the log accepts no appends.
     package func recordCheck(now: Int64) throws(AppendError) -> RecordCheck {
-        try checkWritable()
+        try checkWritable(by: .client)
         return RecordCheck(config: appendConfig, now: now)
     }
 
@@ -62,7 +62,7 @@ extension PartitionLog {
         _ batch: inout MutableRawSpan, checked: CheckedBatch, leaderEpoch: LeaderEpoch, now: Int64,
         check: TransactionCheck, mayDeferWrite: Bool
     ) throws(AppendError) -> AppendInfo {
-        try checkWritable()
+        try checkWritable(by: .client)
         let rules = AppendRules(
             config: appendConfig, origin: .client, check: check, transactionVersion: 0,
             mayDeferWrite: mayDeferWrite, maxTimestamp: checked.maxTimestamp)
@@ -80,9 +80,13 @@ extension PartitionLog {
         return try appendInPlace(&bytes, leaderEpoch, now, rules)
     }
 
-    private func checkWritable() throws(AppendError) {
+    private func checkWritable(by origin: AppendOrigin) throws(AppendError) {
         if let failure { throw .io(failure) }
-        if appendConfig.isReadOnly { throw readOnlyError }
+        guard appendConfig.isRestricted else { return }
+        if config.isReadOnly { throw readOnlyError }
+        if let error = config.access.rejection(of: origin, topic: topicPartition.topic) {
+            throw error
+        }
     }
 
     private var readOnlyError: AppendError {

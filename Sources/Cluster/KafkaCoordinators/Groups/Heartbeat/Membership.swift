@@ -62,6 +62,11 @@ extension GroupMachine {
                 "\(type.prefix(1).uppercased())\(type.dropFirst()) group \(groupID) not found.")
         }
         if let group = Request.Details.unwrap(known) { return GroupDraft(group.state) }
+        if !request.isJoining, case .classic(let classic) = known, isCopied(classic) {
+            // Unlike GROUP_ID_NOT_FOUND, this error makes the member join again.
+            throw GroupError(
+                .unknownMemberID, "Group \(groupID) was copied by a link without its members.")
+        }
         guard request.isJoining, case .classic(let classic) = known,
             let draft = try Request.Details.draft(replacing: classic, in: self)
         else { throw Request.Details.wrongType(groupID) }

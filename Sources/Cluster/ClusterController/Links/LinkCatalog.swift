@@ -1,0 +1,74 @@
+import KafkaConfig
+import KafkaSecurity
+import KafkaWire
+import LinkStatus
+
+/// The parsed links of an image, and their topics.
+package struct LinkCatalog: Sendable {
+    /// The links, by name.
+    package private(set) var links: [String: LinkSettings] = [:]
+    /// The topics of each link ID, by name.
+    private var topics: [KafkaUUID: [String: LinkedTopic]] = [:]
+
+    /// Creates the catalog of a cluster without links.
+    package init() {}
+
+    package init(_ image: MetadataImage) {
+        update([.allBrokers], in: image)
+    }
+
+    /// Applies changes to the configs of some resources.
+    package mutating func update(_ changed: Set<ConfigResource>, in image: MetadataImage) {
+        var changed = changed
+        if changed.contains(.allBrokers) {
+            let before = Set(links.values.map(\.id))
+            links = image.links
+            if Set(links.values.map(\.id)) != before {
+                topics = Dictionary(links.values.map { ($0.id, [:]) }) { $1 }
+                if !links.isEmpty { changed = Set(image.configs.resources) }
+            }
+        }
+        guard !links.isEmpty else { return }
+        for resource in changed where resource.type == .topic {
+            let state = image.linkState(of: resource.name)
+            for link in links.values {
+                topics[link.id]?[resource.name] = state?.linkID == link.id ? state : nil
+            }
+        }
+    }
+
+    /// Returns a link's topics, including the promoted ones, by name.
+    package func topics(of link: LinkSettings) -> [String: LinkedTopic] { topics[link.id] ?? [:] }
+}
+
+extension MetadataImage {
+    /// Whether a link exists.
+    package var hasLinks: Bool {
+        configs[.allBrokers].names.contains { LinkConfigs.split($0) != nil }
+    }
+
+    /// The links by name. The controller has validated their configs.
+    var links: [String: LinkSettings] {
+        guard hasLinks else { return [:] }
+        return LinkSettings.values(in: configs[.allBrokers].texts).reduce(into: [:]) {
+            $0[$1.key] = try? LinkSettings(name: $1.key, values: $1.value)
+        }
+    }
+
+    /// Returns the state of a topic that a link copies or has copied.
+    package func linkState(of topic: String) -> LinkedTopic? {
+        configs[.topic(topic)][.martletLinkState].flatMap(LinkedTopic.init(json:))
+    }
+
+    /// Returns whether a link keeps a topic read-only. An unreadable state counts as that.
+    package func isLinked(_ topic: String) -> Bool {
+        configs[.topic(topic)][.martletLinkState] != nil && linkState(of: topic)?.phase != .promoted
+    }
+
+    /// Returns the ACLs in order of ID. A link's ACLs share the upper half of its ID.
+    package func acls(ownedBy link: LinkSettings) -> [(id: KafkaUUID, acl: ACL, isOwned: Bool)] {
+        security.acls.sortedKeys.compactMap { id in
+            security.acls[id]?.acl.map { (id, $0, id.high == link.id.high) }
+        }
+    }
+}

@@ -1,0 +1,166 @@
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
+import LinkStatus
+
+/// The requests of operators. They set the wanted state, which brokers then reach with steps.
+extension LinkChange {
+    /// Changes a link's settings, and then runs the command among `values`.
+    mutating func alter(
+        _ name: String, _ link: LinkSettings?, _ values: [String: String?]
+    ) throws(DecisionFailure) {
+        var values = values
+        var command: LinkCommand?
+        if let json = values.removeValue(forKey: LinkCommand.key) {
+            command = json.flatMap(LinkCommand.init(json:))
+            if command == nil { throw .init(.invalidRequest, "The link's command is malformed.") }
+        }
+        if let key = LinkConfigs.maintained.first(where: { values[$0.name] != nil }) {
+            throw .init(.invalidConfig, "\(key.name) of a link is maintained by the controller.")
+        }
+        if command?.action == .create { return try create(name, link, values) }
+        guard let link else {
+            if command?.action == .delete { return }
+            throw .init(.resourceNotFound, "Link \(name) does not exist.")
+        }
+        let settings = try configure(name, from: link.values, values)
+        if let bound = link.sourceClusterID, settings.sourceClusterID != bound {
+            throw .init(
+                .invalidConfig,
+                "source.cluster.id of link \(name) is \(bound), and cannot change. Create another "
+                    + "link.")
+        }
+        if let command { try run(command, settings) }
+    }
+
+    private mutating func create(
+        _ name: String, _ existing: LinkSettings?, _ values: [String: String?]
+    ) throws(DecisionFailure) {
+        if let existing {
+            if !values.isEmpty, values.allSatisfy({ existing.values[$0.key] == $0.value }) {
+                return
+            }
+            throw .init(.duplicateResource, "Link \(name) already exists with other settings.")
+        }
+        try controller.checkLinkSupport("Link \(name) cannot be created")
+        var values = values
+        values["id"] = "\(KafkaUUID.random(using: &random))"
+        values["producer.id.limit"] = "\(max(0, image.nextProducerID))"
+        _ = try configure(name, from: [:], values)
+        moveProducerIDs(above: 0)
+    }
+
+    private mutating func configure(
+        _ name: String, from old: [String: String], _ changes: [String: String?]
+    ) throws(DecisionFailure) -> LinkSettings {
+        var values = old
+        for (key, value) in changes.sorted(by: { $0.key < $1.key }) {
+            values[key] = value
+            set(key, to: value, inLink: name)
+        }
+        do throws(ConfigError) { return try LinkSettings(name: name, values: values) } catch {
+            throw .init(.invalidConfig, "Link \(name): \(error)")
+        }
+    }
+
+    private mutating func run(_ command: LinkCommand, _ link: LinkSettings) throws(DecisionFailure)
+    {
+        let topics = try topics(command.topics, of: link)
+        let isWhole = command.topics.isEmpty
+        switch command.action {
+        case .create: break
+        case .delete: try delete(link, try self.topics([], of: link))
+        case .promote: try promote(topics, of: link, isWhole: isWhole)
+        case .failover:
+            if isWhole { set("mode", to: "failover", inLink: link.name) }
+            for (topic, state) in topics where state.phase.isCopy && state.phase != .stopping {
+                enter(.stopping, state, of: topic.name)
+            }
+        case .cancel:
+            let waiting = topics.filter { [.draining, .syncing].contains($0.state.phase) }
+            if link.mode == .promote, !waiting.isEmpty { set("mode", to: nil, inLink: link.name) }
+            for (topic, state) in waiting { enter(.copying, state, of: topic.name) }
+        case .truncate, .recopy:
+            guard !isWhole else { throw .init(.invalidRequest, "Name the topics to resolve.") }
+            for (topic, state) in topics { try align(topic, state, command) }
+        }
+    }
+
+    private typealias Topics = [(topic: TopicImage, state: LinkedTopic)]
+
+    private func topics(_ names: [String], of link: LinkSettings) throws(DecisionFailure) -> Topics
+    {
+        var found: Topics = []
+        for name in names.isEmpty ? image.topics.names : Set(names).sorted() {
+            if let state = image.linkState(of: name), state.linkID == link.id,
+                let topic = image.topics[name]
+            {
+                found.append((topic, state))
+            } else if !names.isEmpty {
+                throw .init(.unknownTopicOrPartition, "Link \(link.name) has no topic \(name).")
+            }
+        }
+        return found
+    }
+
+    private mutating func delete(_ link: LinkSettings, _ topics: Topics) throws(DecisionFailure) {
+        if let (topic, state) = topics.first(where: { $0.state.phase != .promoted }) {
+            throw .init(
+                .invalidRequest,
+                "Link \(link.name) cannot be deleted, because topic \(topic.name) is "
+                    + "\(state.phase.rawValue). Promote, fail over or delete its topics first.")
+        }
+        for key in link.values.keys.sorted() { set(key, to: nil, inLink: link.name) }
+    }
+
+    private mutating func promote(
+        _ topics: Topics, of link: LinkSettings, isWhole: Bool
+    ) throws(DecisionFailure) {
+        let pending = topics.filter { $0.state.phase.copies || $0.state.phase == .aligning }
+        let obstacle: String? =
+            if link.mode == .copy, !link.isDiscovered {
+                "it has not found the source's topics yet"
+            } else if link.isPaused, !pending.isEmpty {
+                "it is paused"
+            } else {
+                pending.first { $0.state.phase == .aligning }
+                    .map { "topic \($0.topic.name) is being aligned with the source" }
+            }
+        if let obstacle {
+            throw .init(
+                .invalidRequest,
+                "Link \(link.name) cannot be promoted, because \(obstacle). Let it catch up, or "
+                    + "use failover.")
+        }
+        if isWhole, link.mode == .copy { set("mode", to: "promote", inLink: link.name) }
+        for (topic, state) in pending where state.phase == .copying {
+            enter(.draining, state, of: topic.name)
+        }
+    }
+
+    private mutating func align(
+        _ topic: TopicImage, _ state: LinkedTopic, _ command: LinkCommand
+    ) throws(DecisionFailure) {
+        guard state.phase.copies || state.phase == .aligning, state.alignment != .requireEmpty
+        else {
+            throw .init(
+                .invalidRequest,
+                "Topic \(topic.name) is \(state.phase.rawValue), and does not follow the source.")
+        }
+        if let unknown = command.partitions.first(where: { topic[$0] == nil }) {
+            throw .init(.unknownTopicOrPartition, "\(topic.name) has no partition \(unknown).")
+        }
+        var next = state
+        if command.action == .recopy {
+            (next.alignment, next.alignedPartitions, next.startOffsets) = (.recopy, [], [])
+        } else if state.phase != .aligning {
+            (next.alignment, next.alignedPartitions) = (.truncate, Set(command.partitions).sorted())
+        } else if !state.alignedPartitions.isEmpty {
+            let all = Set(state.alignedPartitions + command.partitions).sorted()
+            next.alignedPartitions = command.partitions.isEmpty ? [] : all
+        }
+        guard next != state else { return }
+        enter(.aligning, next, of: topic.name)
+        try raiseEpochs(of: topic, by: 1)
+    }
+}

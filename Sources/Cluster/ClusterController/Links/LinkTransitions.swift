@@ -1,0 +1,201 @@
+import KafkaConfig
+import KafkaProtocol
+import KafkaWire
+import LinkStatus
+
+/// The steps of brokers.
+extension LinkChange {
+    /// Checks a step against the current state, and adds its records.
+    mutating func take(_ step: LinkStep, of link: LinkSettings) throws(DecisionFailure) {
+        switch step.action {
+        case .bind:
+            guard link.sourceClusterID ?? step.text == step.text, !step.text.isEmpty else {
+                throw Self.outdated
+            }
+            set("source.cluster.id", to: step.text, inLink: link.name)
+        case .discovered: set("discovered", to: "true", inLink: link.name)
+        case .create: try create(step, try newState(step, link), link)
+        case .adopt: try adopt(step, try newState(step, link), link)
+        case .addACL, .removeACL: try alterACL(step, link)
+        case .update, .raise, .synced, .advance, .release:
+            guard let topic = image.topics[step.topicID],
+                let state = image.linkState(of: topic.name), state.linkID == link.id,
+                state.revision == step.revision, step.leadership ?? topic.leadership == topic.leadership
+            else { throw Self.outdated }
+            try change(topic, state, step, link)
+        }
+    }
+
+    /// Returns whether the link still takes new topics and ACLs.
+    private func follows(_ link: LinkSettings) -> Bool {
+        guard !link.isPaused, link.mode == .promote else {
+            return !link.isPaused && link.mode == .copy
+        }
+        return image.topics.names.contains { name in
+            image.linkState(of: name).map { $0.linkID == link.id && $0.phase.copies } == true
+        }
+    }
+
+    // MARK: New topics
+
+    private func newState(
+        _ step: LinkStep, _ link: LinkSettings
+    ) throws(DecisionFailure) -> LinkedTopic {
+        guard let state = step.state, state.linkID == link.id, follows(link),
+            state.sourceClusterID == link.sourceClusterID, !TopicName.isInternal(step.topic)
+        else { throw Self.outdated }
+        return state
+    }
+
+    private mutating func create(
+        _ step: LinkStep, _ state: LinkedTopic, _ link: LinkSettings
+    ) throws(DecisionFailure) {
+        let isUnused =
+            step.topicID.high != 0 && image.topics[step.topicID] == nil
+            && !controller.deletedLinkedTopics.contains("\(step.topicID)")
+        let topic = CreateTopicsRequest.CreatableTopic(
+            name: step.topic, numPartitions: step.partitions,
+            replicationFactor: link.replicationFactor,
+            configs: step.configs.sorted { $0.key < $1.key }.map { .init(name: $0, value: $1) })
+        let decision = controller.createTopics(
+            CreateTopicsRequest(topics: [topic]), context: .node, using: &random)
+        for result in decision.response.topics { try check(result.errorCode, result.errorMessage) }
+        append(isUnused ? decision.records.map { $0.with(step.topicID) } : decision.records)
+        var state = state
+        state.syncedMs = nowMs
+        enter(link.mode == .promote ? .draining : .copying, state, of: step.topic)
+    }
+
+    private mutating func adopt(
+        _ step: LinkStep, _ state: LinkedTopic, _ link: LinkSettings
+    ) throws(DecisionFailure) {
+        let old = image.linkState(of: step.topic)
+        guard let topic = image.topics[step.topic], topic.id == step.topicID,
+            !image.isLinked(topic.name), old?.linkID != link.id,
+            old?.generation ?? 0 < state.generation, old?.revision ?? 0 == step.revision,
+            image.configs[.topic(topic.name)][.martletRemoteSourceTopic] == nil,
+            state.alignment == .requireEmpty || link.isReverse && state.alignment == .truncate
+        else { throw Self.outdated }
+        var state = state
+        state.revision = step.revision
+        enter(.aligning, state, of: topic.name)
+        if state.alignment == .truncate {
+            set(ConfigKey.martletReadOnly.name, to: nil, inTopic: topic.name)
+        }
+        try raiseEpochs(of: topic, by: 1)
+    }
+
+    // MARK: Linked topics
+
+    private mutating func change(
+        _ topic: TopicImage, _ state: LinkedTopic, _ step: LinkStep, _ link: LinkSettings
+    ) throws(DecisionFailure) {
+        switch step.action {
+        case .update where state.phase.copies: try update(topic, state, step)
+        case .raise where state.phase.copies:
+            for pair in step.epochs {
+                guard let partition = topic[Int32(clamping: pair[0])] else { throw Self.outdated }
+                try raise(partition, of: topic, to: pair[1])
+            }
+        case .synced where state.phase.copies:
+            var next = state
+            next.syncedMs = max(state.syncedMs, step.number ?? 0)
+            store(next, of: topic.name)
+        case .release where state.alignment == .requireEmpty:
+            store(nil, of: topic.name)
+            try raiseEpochs(of: topic, by: 1)
+        case .advance: try advance(topic, state, step, link)
+        default: throw Self.outdated
+        }
+    }
+
+    private mutating func update(
+        _ topic: TopicImage, _ state: LinkedTopic, _ step: LinkStep
+    ) throws(DecisionFailure) {
+        if step.partitions > topic.partitions.count {
+            append(try controller.addPartitions(to: topic, upTo: step.partitions, using: &random))
+            if state.phase == .syncing { enter(.draining, state, of: topic.name) }
+        }
+        guard !step.configs.isEmpty else { return }
+        let resource = ConfigResource.topic(topic.name)
+        try controller.validate(
+            image.configs[resource].texts.merging(step.configs) { $1 }, of: resource)
+        for (key, value) in step.configs.sorted(by: { $0.key < $1.key }) {
+            set(key, to: value, inTopic: topic.name)
+        }
+    }
+
+    private mutating func advance(
+        _ topic: TopicImage, _ state: LinkedTopic, _ step: LinkStep, _ link: LinkSettings
+    ) throws(DecisionFailure) {
+        guard var phase = step.phase else { throw Self.outdated }
+        var next = state
+        switch (state.phase, phase) {
+        case (.aligning, .copying):
+            if state.alignment != .truncate { next.syncedMs = nowMs }
+            if link.mode == .promote { phase = .draining }
+            next.sharedPartitions = nil
+            // The uploader of a tiered partition aligns its catalog once in each leader epoch.
+            try raiseEpochs(of: topic, by: 1)
+        case (.draining, .syncing): next.drainedEnds = step.number
+        case (.syncing, .draining), (.finishing, .promoted): break
+        case (.syncing, .sealing), (.stopping, .sealing):
+            (next.isForced, next.syncedMs) = (state.phase == .stopping, nowMs)
+            (next.sharedPartitions, next.startOffsets) = (Int32(topic.partitions.count), [])
+            try raiseEpochs(of: topic, by: TakeoverGaps.epoch)
+        case (.sealing, .finishing):
+            next.producerIDLimit = link.producerIDLimit
+            let shift = TakeoverGaps.producerIDShift
+            if let seen = step.number, seen >> shift >= image.nextProducerID >> shift {
+                next.producerIDLimit = image.nextProducerID
+                moveProducerIDs(above: seen)
+            } else if let seen = step.number, seen >= link.producerIDLimit, seen >> shift > 0 {
+                // An earlier promotion may have moved the allocator out of that ID's range.
+                next.producerIDLimit = image.nextProducerID
+            }
+        default: throw Self.outdated
+        }
+        if let report = step.report {
+            set(ConfigKey.martletLinkReport.name, to: "\(report.value)", inTopic: topic.name)
+        }
+        enter(phase, next, of: topic.name)
+    }
+
+    // MARK: ACLs
+
+    private mutating func alterACL(_ step: LinkStep, _ link: LinkSettings) throws(DecisionFailure) {
+        guard follows(link) else { throw Self.outdated }
+        guard step.action == .addACL, let creation = step.acl else {
+            guard let id = KafkaUUID(step.text), id.high == link.id.high,
+                image.security.acls[id] != nil
+            else { throw Self.outdated }
+            return append([.removeAccessControlEntryRecord(.init(id: id))])
+        }
+        let request = CreateAclsRequest(creations: [creation])
+        let decision = controller.createACLs(request, using: &random)
+        for result in decision.response.results { try check(result.errorCode, result.errorMessage) }
+        for case .accessControlEntryRecord(var record) in decision.records {
+            record.id.high = link.id.high
+            append([.accessControlEntryRecord(record)])
+        }
+    }
+
+    private func check(_ errorCode: Int16, _ message: String?) throws(DecisionFailure) {
+        if errorCode != 0 { throw .init(KafkaError(code: errorCode), message) }
+    }
+}
+
+extension MetadataRecord {
+    /// Returns a record of a new topic with another topic ID.
+    fileprivate func with(_ id: KafkaUUID) -> MetadataRecord {
+        switch self {
+        case .topicRecord(var record):
+            record.topicID = id
+            return .topicRecord(record)
+        case .partitionRecord(var record):
+            record.topicID = id
+            return .partitionRecord(record)
+        default: return self
+        }
+    }
+}
