@@ -1,0 +1,125 @@
+import KafkaCoordinators
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+import LinkStatus
+
+/// A group at the source.
+struct SourceGroup {
+    let id: String
+    /// `nil` if no broker has listed the group.
+    var coordinator: HostPort?
+    var isShareGroup = false
+}
+
+extension SourceClient {
+    /// Lists the groups of all brokers. `then` also receives the brokers' failures.
+    func groups(in cluster: SourceCluster, then: @escaping ([SourceGroup], [LinkFinding]) -> Void) {
+        let addresses = cluster.addresses
+        gather(addresses) { [self] address, done in
+            send(ListGroupsRequest(), to: address, then: done)
+        } then: { (results: [Result<ListGroupsResponse, LinkFinding>]) in
+            var (groups, failures): ([SourceGroup], [LinkFinding]) = ([], [])
+            for (address, result) in zip(addresses, results) {
+                switch result {
+                case .failure(let failure): failures.append(failure)
+                case .success(let response) where response.errorCode != 0:
+                    failures.append(
+                        LinkFinding(KafkaError(code: response.errorCode), "", "ListGroups"))
+                case .success(let response):
+                    groups += response.groups.map {
+                        SourceGroup(
+                            id: $0.groupID, coordinator: address,
+                            isShareGroup: $0.protocolType == "share")
+                    }
+                }
+            }
+            then(groups, failures)
+        }
+    }
+
+    /// Requests a group's offsets in some topics.
+    ///
+    /// - Parameter isStable: whether an open transaction with offsets makes the request fail.
+    func offsets(
+        of group: SourceGroup, in topics: Set<String>, isStable: Bool,
+        then: @escaping Then<[CopiedOffset]>
+    ) {
+        guard let coordinator = group.coordinator else {
+            return find(group) { [self] in
+                switch $0 {
+                case .success(let found):
+                    offsets(of: found, in: topics, isStable: isStable, then: then)
+                case .failure(let failure): then(.failure(failure))
+                }
+            }
+        }
+        func finish(_ api: String, _ result: Result<(Int16, [(Int16, CopiedOffset)]), LinkFinding>)
+        {
+            then(
+                result.flatMap { code, all in
+                    let own = all.filter { topics.contains($0.1.partition.topic) }
+                    let error = KafkaError(code: ([code] + own.map(\.0)).first { $0 != 0 } ?? 0)
+                    guard error == .none else { return .failure(LinkFinding(error, group.id, api)) }
+                    return .success(own.map(\.1).filter { $0.offset >= 0 })
+                })
+        }
+        if group.isShareGroup {
+            let request = DescribeShareGroupOffsetsRequest(groups: [
+                .init(groupID: group.id, topics: nil)
+            ])
+            return send(request, to: coordinator) {
+                finish("DescribeShareGroupOffsets", $0.map { Self.offsets(in: $0, of: group.id) })
+            }
+        }
+        let request = OffsetFetchRequest(groupID: group.id, topics: nil, requireStable: isStable)
+        send(request, versions: 7...7, to: coordinator) {
+            finish("OffsetFetch", $0.map { Self.offsets(in: $0, of: group.id) })
+        }
+    }
+
+    private func find(_ group: SourceGroup, then: @escaping Then<SourceGroup>) {
+        send(FindCoordinatorRequest(key: group.id), versions: 1...3) { result in
+            then(
+                result.flatMap { response in
+                    guard response.errorCode == 0, 1...65535 ~= response.port else {
+                        let error = KafkaError(code: response.errorCode)
+                        return .failure(LinkFinding(error, group.id, "FindCoordinator"))
+                    }
+                    let address = HostPort(host: response.host, port: Int(response.port))
+                    return .success(SourceGroup(id: group.id, coordinator: address))
+                })
+        }
+    }
+
+    private static func offsets(
+        in response: OffsetFetchResponse, of group: String
+    ) -> (Int16, [(Int16, CopiedOffset)]) {
+        var found: [(Int16, CopiedOffset)] = []
+        for topic in response.topics {
+            for entry in topic.partitions {
+                let offset = CopiedOffset(
+                    group: group,
+                    partition: TopicPartition(topic: topic.name, partition: entry.partitionIndex),
+                    offset: entry.committedOffset, leaderEpoch: entry.committedLeaderEpoch,
+                    metadata: entry.metadata ?? "")
+                found.append((entry.errorCode, offset))
+            }
+        }
+        return (response.errorCode, found)
+    }
+
+    private static func offsets(
+        in response: DescribeShareGroupOffsetsResponse, of group: String
+    ) -> (Int16, [(Int16, CopiedOffset)]) {
+        var found: [(Int16, CopiedOffset)] = []
+        for topic in response.groups.first?.topics ?? [] {
+            for entry in topic.partitions {
+                let name = TopicPartition(topic: topic.topicName, partition: entry.partitionIndex)
+                let offset = CopiedOffset(group: group, partition: name, offset: entry.startOffset)
+                found.append((entry.errorCode, offset))
+            }
+        }
+        return (response.groups.first?.errorCode ?? -1, found)
+    }
+}

@@ -1,0 +1,310 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaReplication
+import KafkaWire
+import LinkStatus
+import LogStorage
+
+/// One linked partition that this broker leads. Its position is the end of its log.
+final class CopiedPartition {
+    /// The next thing that the partition needs.
+    enum Need: Equatable {
+        /// The source's leader, from new metadata.
+        case route
+        /// A local leader epoch of at least this value.
+        case epoch(Int32)
+        case comparison(SourceCluster.Leader)
+        case records(SourceCluster.Leader)
+        /// It is busy, stopped, aligned, or no longer copied.
+        case nothing
+    }
+
+    private(set) var leader: LocalLeader
+    private(set) var state: LinkedTopic
+    /// Changes whenever results of earlier requests must be ignored.
+    private(set) var generation = 0
+    private let context: LinkContext
+    private var source: SourceCluster.Leader?
+    private var (end, lastEpoch) = (Offset.zero, LeaderEpoch.none)
+    private var (needsComparison, isComparing, isAligned, isStopped) = (false, false, false, false)
+    /// Whether the log was just positioned, so that it may still follow the source's start.
+    private var isNew = false
+    private var sourceStart = Offset.zero
+    private var backlog = Backlog()
+    /// The timestamp of the last copied batch, and the last time at the source's end (ms).
+    private var (recordMs, caughtUpMs) = (Int64(0), Int64(0))
+    private var status: PartitionLinkStatus
+
+    /// The time without a response after which a complete copy starts to age, in ms.
+    private static let silenceMs: Int64 = 2000
+
+    init(_ leader: LocalLeader, _ state: LinkedTopic, _ context: LinkContext) {
+        (self.leader, self.state, self.context) = (leader, state, context)
+        status = PartitionLinkStatus(leader.partition, phase: state.phase)
+        restart()
+    }
+
+    var name: TopicPartition { leader.partition }
+
+    /// Applies the current metadata.
+    func update(_ leader: LocalLeader, _ state: LinkedTopic) {
+        let isChanged = leader != self.leader || state.revision != self.state.revision
+        if state.revision != self.state.revision { status.setAside = nil }
+        (self.leader, self.state) = (leader, state)
+        if isChanged { restart() }
+    }
+
+    private func restart() {
+        generation += 1
+        (isComparing, isAligned, isStopped, status.problem) = (false, false, false, nil)
+        (backlog, sourceStart) = (Backlog(), .zero)
+        locate()
+        needsComparison = state.phase == .aligning || end < startOffset
+        let alignment = state.alignment(of: name.partition)
+        if state.phase == .aligning { isAligned = alignment == nil || alignment == .requireEmpty }
+    }
+
+    private func locate() {
+        (end, lastEpoch) =
+            context.host.read(leader) { ($0.log.logEndOffset, $0.lastRecordEpoch) } ?? (end, .none)
+    }
+
+    private var startOffset: Offset {
+        let index = Int(name.partition)
+        return index < state.startOffsets.count ? Offset(state.startOffsets[index]) : .zero
+    }
+
+    // MARK: The source's leader
+
+    var need: Need {
+        guard state.phase.copies || state.phase == .aligning, !isStopped, !isComparing, !isAligned
+        else { return .nothing }
+        guard let source else { return .route }
+        if needsComparison { return .comparison(source) }
+        return source.epoch > leader.epoch.rawValue ? .epoch(source.epoch) : .records(source)
+    }
+
+    /// Applies the source's metadata.
+    func route(to found: Result<SourceCluster.Leader, LinkFinding>) {
+        guard !isStopped, state.phase.isCopy else { return }
+        switch found {
+        case .failure(let problem): suspend(problem)
+        case .success(let found) where found.epoch < lastEpoch.rawValue && !isRecopied:
+            suspend(
+                LinkFinding(
+                    .unavailable, "\(name)",
+                    "The source reports leader epoch \(found.epoch), but the copy has reached "
+                        + "\(lastEpoch). If the source was rolled back, recopy the topic."))
+        case .success(let found): source = found
+        }
+    }
+
+    private var isRecopied: Bool { state.alignment(of: name.partition) == .recopy }
+
+    /// Waits for new metadata.
+    func suspend(_ problem: LinkFinding?) {
+        source = nil
+        guard let problem, !isStopped else { return }
+        if problem.kind.stops, status.problem != problem { context.log(.error, "\(problem)") }
+        status.problem = problem
+    }
+
+    private func stop(_ cause: LinkFinding) {
+        suspend(cause)
+        isStopped = true
+    }
+
+    // MARK: Fetching
+
+    /// Returns the partition's part of a fetch; `nil` while too much is uncommitted.
+    func item(from source: SourceCluster.Leader, maxBytes: Int32) -> SourceSession.Item? {
+        guard backlog.admits(end: end, { context.host.read(leader) { $0.highWatermark } }) else {
+            return nil
+        }
+        return .init(
+            partition: name, leader: source, offset: end, lastEpoch: lastEpoch, maxBytes: maxBytes)
+    }
+
+    /// Returns whether a response for `offset` continues the log.
+    func isAt(_ offset: Offset) -> Bool { offset == end }
+
+    /// Applies the partition's part of a response.
+    func receive(_ data: FetchResponse.PartitionData, _ records: RawSpan) {
+        let error = KafkaError(code: data.errorCode)
+        if error == .offsetOutOfRange || data.divergingEpoch.endOffset >= 0 {
+            needsComparison = true
+            return suspend(nil)
+        }
+        guard error == .none else { return suspend(LinkFinding(error, "\(name)", "Fetch")) }
+        status.sourceEndOffset = max(0, data.highWatermark)
+        if !records.isEmpty { append(records) }
+        if source != nil { sourceStart = Offset(data.logStartOffset) }
+    }
+
+    /// Records that a response had nothing more for the partition.
+    func confirm(_ now: ClockReading) {
+        guard source != nil, let sourceEnd = status.sourceEndOffset else { return }
+        (status.contactMs, status.problem) = (now.wallMs, nil)
+        if end.rawValue >= sourceEnd { (caughtUpMs, status.syncedMs) = (now.wallMs, now.wallMs) }
+    }
+
+    private func append(_ records: RawSpan) {
+        let scan = BatchScan(records, after: end)
+        let nowMs = context.host.now.wallMs
+        guard
+            let (isEmpty, config) = context.host.read(
+                leader,
+                {
+                    ($0.log.logStartOffset == $0.log.logEndOffset, $0.log.config)
+                })
+        else { return suspend(nil) }
+        if isEmpty { status.syncedMs = nowMs }
+        if scan.overlaps, !isEmpty {
+            return stop(
+                LinkFinding(
+                    .diverged, "\(name)",
+                    "A batch of the source spans the end of the copy, offset \(end). Fail the "
+                        + "topic over, or recopy it."))
+        }
+        let outageMs = nowMs - max(state.syncedMs, status.syncedMs ?? 0)
+        if scan.hasGap, config.compact, outageMs > config.deleteRetentionMs,
+            context.settings.checksTombstones
+        {
+            return stop(
+                LinkFinding(
+                    .compacted, "\(name)",
+                    "The source has compacted records after offset \(end), and the copy has been "
+                        + "behind for more than delete.retention.ms. It may keep deleted keys. "
+                        + "Recopy the topic, or set tombstone.check.enable=false."))
+        }
+        let (before, epoch) = (end, leader.epoch)
+        let failure = context.host.append(to: leader, bytes: records.byteCount) {
+            replica throws(AppendError) in
+            if replica.log.logEndOffset == before { try replica.appendCopied(records, upTo: epoch) }
+        }
+        locate()
+        if end != before {
+            (isNew, recordMs) = (false, scan.maxTimestamp)
+            backlog.add(scan.bytes)
+            status.copiedBytes += Int64(scan.bytes)
+        }
+        guard failure != nil || end == before else { return }
+        let reason = failure ?? "the response has no complete batch of a known leader epoch"
+        suspend(LinkFinding(.unavailable, "\(name)", "Cannot append at offset \(end): \(reason)."))
+    }
+
+    // MARK: Comparing
+
+    /// Compares the log with the source's, and cuts or stops it if necessary.
+    func compare(
+        with source: SourceCluster.Leader, _ client: SourceClient, then: @escaping () -> Void
+    ) {
+        isComparing = true
+        client.bounds(of: name, at: source, after: lastEpoch) { [self, generation] result in
+            guard generation == self.generation else { return then() }
+            isComparing = false
+            switch result {
+            case .failure(let problem): suspend(problem)
+            case .success(let bounds):
+                if let alignment = alignment(bounds) {
+                    perform(alignment, then: then)
+                } else {
+                    suspend(nil)
+                }
+            }
+            then()
+        }
+    }
+
+    private func alignment(_ bounds: SourceBounds) -> LogAlignment? {
+        context.host.read(leader) { replica in
+            let (log, config) = (replica.log, replica.log.config)
+            return LogAlignment(
+                partition: name, local: log.logStartOffset..<log.logEndOffset, lastEpoch: lastEpoch,
+                sharedEnd: replica.truncationOffset(
+                    divergingEpoch: bounds.epoch, endOffset: bounds.end),
+                isNew: isNew || end == .zero || end <= startOffset, startOffset: startOffset,
+                sourceStart: bounds.start, sourceEpoch: bounds.epoch, sourceEnd: bounds.end,
+                permission: state.alignment(of: name.partition),
+                isPurged: name.topic.hasSuffix("-repartition") && config.retentionMs < 0
+                    && config.retentionBytes < 0 && context.settings.followsRetention)
+        }
+    }
+
+    private func perform(_ alignment: LogAlignment, then: @escaping () -> Void) {
+        switch alignment.action {
+        case .stop(let cause): stop(cause)
+        case .proceed:
+            (needsComparison, isAligned, status.problem) = (false, state.phase == .aligning, nil)
+            // A fetch that fails again must back off.
+            if !isAligned, !isNew { suspend(nil) }
+        case .cut(let cut):
+            isComparing = true
+            context.host.cut(leader, cut) { [self, generation] in
+                if generation == self.generation { finish(cut, of: alignment.local) }
+                then()
+            }
+        }
+    }
+
+    private func finish(_ cut: LogCut, of before: Range<Offset>) {
+        isComparing = false
+        locate()
+        var removed = min(end, before.upperBound)..<before.upperBound
+        var isDone = end < before.upperBound
+        if case .restart(let offset, let setsAside) = cut {
+            removed = setsAside ? before : .zero ..< .zero
+            isDone = end == offset && context.host.read(leader) { $0.log.logStartOffset } == offset
+            isNew = isDone
+            if isDone { context.log(.info, "\(name) continues at the source's offset \(offset)") }
+        }
+        guard isDone else {
+            return stop(
+                LinkFinding(
+                    .diverged, "\(name)",
+                    "The log cannot be truncated, because the offset is only in the remote store "
+                        + "or the disk has failed. Recopy the topic."))
+        }
+        guard !removed.isEmpty else { return }
+        let last = max(removed.upperBound.rawValue, status.setAside?.upperBound ?? 0)
+        status.setAside = removed.lowerBound.rawValue..<last
+    }
+
+    // MARK: Periodic work
+
+    /// Follows the source's log start offset, does the leader's part of a promotion, and returns
+    /// the status. Returns `nil` if the replica no longer leads.
+    func maintain() -> PartitionLinkStatus? {
+        let host = context.host
+        var status = status
+        if state.phase == .sealing || state.phase == .finishing {
+            status.problem = PartitionSeal(leader: leader, state: state, context: context).apply(
+                &status)
+        }
+        let all = isRecopied
+        guard
+            let (start, committed, isAgreed) = host.read(
+                leader,
+                {
+                    ($0.log.logStartOffset, $0.highWatermark, $0.isAgreed(byAll: all))
+                })
+        else { return nil }
+        if case .records = need, min(sourceStart, committed) > start,
+            context.settings.followsRetention
+        {
+            host.raiseLogStart(of: leader, to: min(sourceStart, committed))
+        }
+        (status.phase, status.revision) = (state.phase, state.revision)
+        (status.leader, status.leaderEpoch) = (context.nodeID, leader.epoch.rawValue)
+        (status.logStartOffset, status.highWatermark) = (start.rawValue, committed.rawValue)
+        status.isSettled =
+            isAgreed
+            && (state.phase == .aligning ? isAligned : !needsComparison || !state.phase.copies)
+        let nowMs = host.now.wallMs
+        if state.phase.isCopy, status.lag != 0 || nowMs - caughtUpMs > Self.silenceMs {
+            let known = max(caughtUpMs, recordMs)
+            status.lagMs = max(0, nowMs - (known > 0 ? known : state.syncedMs))
+        }
+        return status
+    }
+}

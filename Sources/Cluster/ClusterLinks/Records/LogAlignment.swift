@@ -1,0 +1,70 @@
+import KafkaWire
+import LinkStatus
+
+/// Compares a copy with the source's log, and decides what must happen before it continues.
+struct LogAlignment {
+    /// The decision.
+    enum Action: Equatable {
+        /// The source continues the copy.
+        case proceed
+        case cut(LogCut)
+        case stop(LinkFinding)
+    }
+
+    let partition: TopicPartition
+    /// The offsets of the local log.
+    var local: Range<Offset>
+    /// The leader epoch of the last local record.
+    var lastEpoch = LeaderEpoch.none
+    /// The end of the local records up to `sourceEpoch`.
+    var sharedEnd: Offset
+    /// Whether nothing has been copied into the log yet.
+    var isNew = false
+    /// The offset at which a new copy starts, unless the source starts later.
+    var startOffset = Offset.zero
+    var sourceStart: Offset
+    /// The source's latest epoch up to `lastEpoch`, and its end offset there.
+    var sourceEpoch = LeaderEpoch.none
+    var sourceEnd: Offset
+    /// The records that an operator has allowed to be removed.
+    var permission: LinkedTopic.Alignment?
+    /// Whether the source deletes records only once they are consumed, and the copy does the same.
+    var isPurged = false
+
+    var action: Action {
+        let end = local.upperBound
+        let first = max(sourceStart, startOffset)
+        if local.isEmpty, permission == .recopy ? end != first : isNew && end < first {
+            return .cut(.restart(at: first, setsAside: false))
+        }
+        let restart = Action.cut(.restart(at: sourceStart, setsAside: true))
+        if permission == .recopy { return local.isEmpty ? .proceed : restart }
+        if sourceStart > end {
+            if permission == .truncate { return restart }
+            return isPurged ? .cut(.restart(at: sourceStart, setsAside: false)) : .stop(expired)
+        }
+        let hasOtherEpoch = sourceEpoch != .none && sourceEpoch < lastEpoch
+        let agreed = min(sourceEnd, sharedEnd, end)
+        // The source has no epochs below its start, so they cannot vouch for the local records.
+        if permission == .truncate, !local.isEmpty, agreed <= sourceStart { return restart }
+        guard agreed < end || hasOtherEpoch else { return .proceed }
+        guard permission == .truncate else { return .stop(diverged(at: agreed)) }
+        return agreed <= local.lowerBound ? restart : .cut(.truncate(agreed))
+    }
+
+    private var expired: LinkFinding {
+        LinkFinding(
+            .expired, "\(partition)",
+            "The source deleted offsets \(local.upperBound) to \(sourceStart - 1) before they "
+                + "were copied. Fail the topic over, or truncate the partition, which sets its "
+                + "records aside and continues at \(sourceStart).")
+    }
+
+    private func diverged(at offset: Offset) -> LinkFinding {
+        LinkFinding(
+            .diverged, "\(partition)",
+            "The source lacks the copied offsets \(offset) to \(local.upperBound - 1), as after "
+                + "an unclean election. Fail the topic over, or truncate the partition, which "
+                + "sets them aside.")
+    }
+}

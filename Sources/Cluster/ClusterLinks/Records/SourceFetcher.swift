@@ -1,0 +1,155 @@
+import KafkaProtocol
+import KafkaText
+import KafkaWire
+import LinkStatus
+
+/// Fetches records from one broker of the source, as a `read_uncommitted` consumer. The next fetch
+/// follows each response immediately.
+final class SourceFetcher {
+    /// The partitions that the broker leads, in order of name.
+    var partitions: [CopiedPartition] = []
+    private(set) var isBusy = false
+    private let address: HostPort
+    private let context: LinkContext
+    private let throttle: CopyThrottle
+    /// Called when a partition needs something other than records.
+    private let interrupted: () -> Void
+    private var session = SourceSession()
+    /// The generation in which each partition joined the session.
+    private var members: [TopicPartition: (partition: CopiedPartition, generation: Int)] = [:]
+
+    private static let maxWaitMs: Int32 = 500
+    /// The interval at which a partition with a full `Backlog` is checked.
+    private static let backlogWaitMs: Int32 = 20
+
+    init(
+        _ address: HostPort, _ context: LinkContext, _ throttle: CopyThrottle,
+        interrupted: @escaping () -> Void
+    ) {
+        (self.address, self.context, self.throttle) = (address, context, throttle)
+        self.interrupted = interrupted
+    }
+
+    /// Sends a fetch unless one is in flight or nothing can be fetched.
+    func fetch() {
+        let settings = context.settings
+        guard !isBusy, !context.isStopped, !settings.isPaused else { return }
+        let rate = settings.maxBytesPerSecond
+        let pauseMs = throttle.pauseMs(rate: rate, context.host.now)
+        guard pauseMs == 0 else { return wait(pauseMs) }
+        let maxBytes = Int32(min(settings.fetchMaxBytes, rate ?? .max))
+        var (items, isHeld): ([SourceSession.Item], Bool) = ([], false)
+        let before = members
+        members.removeAll(keepingCapacity: true)
+        for partition in partitions {
+            guard case .records(let leader) = partition.need, leader.address == address else {
+                continue
+            }
+            guard let item = partition.item(from: leader, maxBytes: maxBytes) else {
+                isHeld = true
+                continue
+            }
+            // The source would not repeat the offsets of a partition that it has in the session.
+            if let old = before[item.partition],
+                old.partition !== partition || old.generation != partition.generation
+            {
+                session.isInvalid = true
+            }
+            members[item.partition] = (partition, partition.generation)
+            items.append(item)
+        }
+        guard !items.isEmpty else {
+            session.isInvalid = true
+            return isHeld ? wait(Int64(Self.backlogWaitMs)) : ()
+        }
+        var (request, versions) = session.request(items)
+        (request.maxBytes, request.maxWaitMs) = (
+            maxBytes, isHeld ? Self.backlogWaitMs : Self.maxWaitMs
+        )
+        isBusy = true
+        let route = SourceRoute(address: address, connection: settings.connection, isFetch: true)
+        context.host.send(request, versions: versions, to: route) { [self, items] result in
+            isBusy = false
+            if !context.isStopped { handle(result, to: items) }
+            fetch()
+        }
+    }
+
+    private func wait(_ ms: Int64) {
+        isBusy = true
+        context.after(ms: ms) { [self] in
+            isBusy = false
+            fetch()
+        }
+    }
+
+    /// Returns the partition of a request, unless it has changed since.
+    private func current(_ item: SourceSession.Item) -> CopiedPartition? {
+        guard let (partition, generation) = members[item.partition],
+            partition.generation == generation, partition.need == .records(item.leader),
+            partition.isAt(item.offset)
+        else { return nil }
+        return partition
+    }
+
+    private func handle(
+        _ result: Result<(FetchResponse, [UInt8]), LinkFinding>, to items: [SourceSession.Item]
+    ) {
+        let requested = items.compactMap(current)
+        var problem: LinkFinding?
+        switch result {
+        case .failure(let failure): problem = failure
+        case .success(let (response, body)) where response.errorCode == 0:
+            session.accepted(response.sessionID)
+            throttle.use(body.count, rate: context.settings.maxBytesPerSecond, context.host.now)
+            return apply(response, body, to: requested)
+        case .success(let (response, _)):
+            let error = KafkaError(code: response.errorCode)
+            let isRoutine = error == .fetchSessionIDNotFound || error == .invalidFetchSessionEpoch
+            problem = isRoutine ? nil : LinkFinding(error, "", "Fetch")
+        }
+        // New metadata must confirm the cluster and the topics before fetching continues.
+        session.isInvalid = true
+        for partition in requested { partition.suspend(problem) }
+        interrupted()
+    }
+
+    private func apply(_ response: FetchResponse, _ body: [UInt8], to requested: [CopiedPartition])
+    {
+        var waiting = Dictionary(requested.map { ($0.name, $0) }) { $1 }
+        // Bytes have no padding.
+        let bytes = unsafe body.span.bytes
+        for topic in response.responses {
+            let name = session.name(of: topic)
+            for data in topic.partitions {
+                let key = TopicPartition(topic: name, partition: data.partitionIndex)
+                guard let partition = waiting.removeValue(forKey: key) else { continue }
+                let range = if case .inFrame(let range) = data.records { range } else { 0..<0 }
+                partition.receive(data, bytes.extracting(range))
+                if case .records = partition.need { continue }
+                interrupted()
+            }
+        }
+        let now = context.host.now
+        for partition in requested { partition.confirm(now) }
+    }
+}
+
+/// Spaces the fetches of one link on one broker, so that they keep to `max.bytes.per.second`.
+final class CopyThrottle {
+    /// When the bytes so far are paid for (monotonic ns).
+    private var paidNs = Int64.min
+
+    /// Returns the time until the next fetch may be sent, in ms. The rate is checked again each
+    /// second, because it may have changed.
+    func pauseMs(rate: Int64?, _ now: ClockReading) -> Int64 {
+        guard rate != nil, paidNs > now.monotonicNs else { return 0 }
+        return min(1000, (paidNs - now.monotonicNs) / 1_000_000 + 1)
+    }
+
+    /// Charges a response. Up to a second of unused time counts, which covers the round trip.
+    func use(_ bytes: Int, rate: Int64?, _ now: ClockReading) {
+        guard let rate else { return paidNs = .min }
+        paidNs = max(paidNs, now.monotonicNs - 1_000_000_000) + Int64(bytes) * 1_000_000_000 / rate
+    }
+}

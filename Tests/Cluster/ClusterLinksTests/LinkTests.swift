@@ -1,0 +1,131 @@
+import KafkaProtocol
+import KafkaWire
+import LinkStatus
+import Testing
+
+@testable import ClusterController
+@testable import ClusterLinks
+@testable import LogStorage
+
+@Suite struct LinkTests {
+    /// Returns a broker that has copied five records of leader epoch 40.
+    private func copied(nextProducerID: Int64 = 0) throws -> LinkedBroker {
+        let broker = try LinkedBroker(nextProducerID: nextProducerID)
+        broker.source.epoch = 40
+        try broker.source.append(5)
+        broker.run(ms: 3000)
+        return broker
+    }
+
+    @Test func copiesOffsetsEpochsAndConfigs() throws {
+        let broker = try copied()
+        let (image, log) = (broker.controller.image, try #require(broker.replica?.log))
+        #expect(log.logEndOffset == Offset(5) && log.latestEpoch == LeaderEpoch(40))
+        #expect(image.topics[broker.source.topicID]?[0]?.leaderEpoch == 140)
+        #expect(image.configs[.topic("orders")]["retention.ms"] == "77")
+        #expect(image.nextProducerID >= 2 << 40 && broker.published.partitions.map(\.lag) == [0])
+        broker.source.start = 3
+        broker.run(ms: 1000)
+        #expect(log.logStartOffset == Offset(3))
+    }
+
+    @Test(arguments: [("earliest", Int64(2)), ("latest", 5)])
+    func startsAtThePosition(start: String, expected: Int64) throws {
+        let broker = try LinkedBroker(["start": start])
+        try broker.source.append(5)
+        broker.source.start = 2
+        broker.run(ms: 3000)
+        try broker.source.append(1)
+        broker.run(ms: 1000)
+        #expect(
+            broker.published.partitions.map { [$0.logStartOffset, $0.highWatermark] } == [
+                [expected, 6]
+            ])
+    }
+
+    @Test func promotionWaitsForTheSourceToStandStill() throws {
+        let broker = try copied()
+        #expect(broker.command(.delete) == .invalidRequest && broker.command(.promote) == .none)
+        for _ in 0..<5 {
+            try broker.source.append(1)
+            broker.run(ms: 2000)
+        }
+        #expect(broker.state?.phase == .draining)
+        broker.run(ms: 8000)
+        #expect(broker.state?.phase == .promoted && broker.state?.isForced == false)
+        #expect(broker.report?.uncopied == [.init(partition: 0, start: 10, end: 10, broker: 1)])
+        broker.run(ms: 6000)
+        try broker.source.append(1)
+        broker.run(ms: 6000)
+        #expect(broker.published.findings.map(\.kind) == [.sourceWritten])
+        #expect(broker.command(.delete) == .none && !broker.controller.image.hasLinks)
+    }
+
+    @Test func failoverSurvivesACrashInEachPhase() throws {
+        let broker = try copied(nextProducerID: 1000)
+        try broker.source.append(1, producer: 9)
+        broker.run(ms: 1000)
+        broker.source.isDown = true
+        var phases: [LinkedTopic.Phase?] = []
+        for _ in 0..<400 {
+            #expect(broker.command(.failover) == .none)
+            if phases.last != broker.state?.phase {
+                phases.append(broker.state?.phase)
+                broker.restartAgent()
+            }
+            if broker.state?.phase == .promoted { break }
+            broker.run(ms: 5)
+        }
+        #expect(phases == [.stopping, .sealing, .finishing, .promoted])
+        #expect(broker.report?.aborted == [.init(partition: 0, producerID: 9, firstOffset: 5)])
+        let log = try #require(broker.replica?.log)
+        #expect(log.lastStableOffset(highWatermark: log.logEndOffset) == Offset(8))
+        #expect(
+            log.producer(ProducerID(9))?.producerEpoch == -1 && log.latestEpoch.rawValue == 1140)
+    }
+
+    @Test(arguments: [LinkFinding.Kind.diverged, .expired, .compacted, .recreated, .clusterChanged])
+    func stopsWithoutLosingTheCopy(cause: LinkFinding.Kind) throws {
+        let broker = try copied()
+        switch cause {
+        case .diverged: broker.source.truncate(to: 3)
+        case .expired: (broker.source.start, broker.source.end) = (7, 7)
+        case .compacted:
+            (broker.source.end, broker.source.isCompacted) = (7, true)
+            broker.replica?.log.config.compact = true
+            broker.replica?.log.config.deleteRetentionMs = 0
+        case .recreated: (broker.source.topicID.low, broker.source.epoch) = (8, 0)
+        default: (broker.source.clusterID, broker.source.epoch) = ("other", 0)
+        }
+        try broker.source.append(4)
+        broker.run(ms: 5000)
+        let log = try #require(broker.replica?.log)
+        #expect(
+            broker.problem == cause && log.logStartOffset == .zero && log.logEndOffset == Offset(5))
+        guard [.diverged, .expired, .compacted].contains(cause) else { return }
+        log.config.deleteRetentionMs = 60_000
+        #expect(
+            broker.command(cause == .compacted ? .recopy : .truncate, topics: ["orders"]) == .none)
+        broker.run(ms: 8000)
+        #expect(broker.problem == nil && log.logEndOffset.rawValue == broker.source.end)
+        #expect(
+            broker.report?.setAside.map { [$0.start, $0.end] } == [[cause == .diverged ? 3 : 0, 5]])
+    }
+
+    @Test func rejectsSecretsStaleStepsAndOtherWriters() throws {
+        let broker = try copied()
+        let controller = broker.controller
+        #expect(broker.command(.cancel, ["ssl.key.password": "secret"]) == .invalidConfig)
+        #expect(broker.command(.cancel, ["ssl.key.password": "${file:/a:b}"]) == .none)
+        #expect(broker.command(.create, ["bootstrap.servers": "other:1"]) == .duplicateResource)
+        let topic = try #require(controller.image.topics["orders"])
+        let step = LinkStep((topic, try #require(broker.state)), to: .promoted)
+        let response = broker.decide(
+            LinkStep.request([step], of: try #require(broker.catalog.links["east"])))
+        #expect(response.responses.map(\.errorCode) == [KafkaError.invalidUpdateVersion.rawValue])
+        let wipe = AlterConfigsRequest(resources: [.init(resourceType: 2, resourceName: "orders")])
+        var image = controller.image
+        try image.replay(controller.alterConfigs(wipe).records)
+        #expect(image.isLinked("orders") && controller.linkObstacle(toNodeWith: []) != nil)
+    }
+}
