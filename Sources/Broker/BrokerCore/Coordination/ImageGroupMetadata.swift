@@ -30,6 +30,8 @@ struct ImageGroupMetadata: GroupMetadataSource {
         return replicas.compactMap { image.brokers[$0]?.rack }.sorted()
     }
 
+    func wasLinked(_ topic: String) -> Bool { image.linkState(of: topic) != nil }
+
     func groupConfigs(of group: String) -> ConfigSet {
         image.configs[ConfigResource(.group, group)]
     }

@@ -48,7 +48,7 @@ final class MarkerWrite: Resumable {
             }
             if partition.topic == TopicName.consumerOffsets {
                 write(to: partition, throughShardOn: loop, now)
-            } else if cell.locked({ $0.log.config.isReadOnly }) {
+            } else if cell.locked({ $0.log.config.isReadOnly || $0.log.config.access.isLinked }) {
                 // The partition has no records of the transaction, and an error would keep the
                 // coordinator from ever completing it.
                 results[partition] = KafkaError.none

@@ -125,7 +125,11 @@ extension PartitionReplica {
             return .failed(.offsetOutOfRange)
         }
         if interest.lastFetchedEpoch != .none, !PlantedBug.unseenDivergence.isPlanted {
-            let (epoch, end) = log.endOffset(forEpoch: interest.lastFetchedEpoch)
+            var (epoch, end) = log.endOffset(forEpoch: interest.lastFetchedEpoch)
+            // A copy has no entry for the local epoch, and a follower may have copied further.
+            if epoch == .none, log.config.access.isLinked {
+                (epoch, end) = endOffset(forEpoch: interest.lastFetchedEpoch)
+            }
             guard epoch != .none, end >= .zero else { return .failed(.offsetOutOfRange) }
             if epoch < interest.lastFetchedEpoch || end < interest.fetchOffset {
                 sometimes(.divergenceTold)

@@ -150,6 +150,6 @@ extension BrokerView {
     func allowsDeleteRecords(topic: String) -> Bool {
         let configs = controller.topicConfigs(of: topic)
         return configs.list(.cleanupPolicy) != ["compact"]
-            && configs.text(.martletRemoteSourceTopic) == nil
+            && configs.text(.martletRemoteSourceTopic) == nil && !image.isLinked(topic)
     }
 }

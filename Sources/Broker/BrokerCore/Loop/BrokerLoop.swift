@@ -43,6 +43,7 @@ public final class BrokerLoop {
     let fetchers = ReplicaFetchers()
     private let withdrawalDriver = WithdrawalDriver()
     private let repairs = ReplicaRepairs()
+    private var links: LoopLinks?
     let meter = LoopMeter()
     var traffic = TrafficCounter()
     private var peerCalls = PeerCalls<(PeerOutcome, ClockReading) -> Void>()
@@ -62,6 +63,7 @@ public final class BrokerLoop {
         fetchSessions = FetchSessions(slots: limits.fetchSessions)
         fetchers.reconcile(on: self)
         repairs.viewChanged(on: self)
+        followLinks()
     }
 
     // MARK: Events
@@ -183,6 +185,18 @@ public final class BrokerLoop {
         emit(.wake(fetchSessions.viewChanged()))
         fetchers.reconcile(on: self)
         repairs.viewChanged(on: self)
+        followLinks()
+    }
+
+    private func followLinks() {
+        if links != nil || !view.links.links.isEmpty { startedLinks().viewChanged(on: self) }
+    }
+
+    /// Returns the loop's part for links, which it creates on first use.
+    func startedLinks() -> LoopLinks {
+        let started = links ?? LoopLinks(self)
+        links = started
+        return started
     }
 
     // MARK: Effects

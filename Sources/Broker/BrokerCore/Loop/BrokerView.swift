@@ -64,6 +64,9 @@ public final class BrokerView: Sendable {
     let groupEnvironment: GroupEnvironment
     /// The transaction coordinator's configs and the `transaction.version` feature level.
     let transactionSettings: TransactionSettings
+    /// The links to other clusters, and this broker's status of them once there has been one.
+    let links: LinkCatalog
+    let linkBoard: LinkBoard?
     private let idsByName: UTF8Dictionary<KafkaUUID>
 
     init(
@@ -86,7 +89,8 @@ public final class BrokerView: Sendable {
         tieringMetrics: TieringMetrics? = nil, history: HistoryPosition = HistoryPosition(),
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
-        coordination: CoordinationSettings? = nil
+        coordination: CoordinationSettings? = nil, links: LinkCatalog = LinkCatalog(),
+        linkBoard: LinkBoard? = nil
     ) {
         self.controller = controller
         self.activeController = activeController
@@ -116,6 +120,7 @@ public final class BrokerView: Sendable {
         self.resuming = resuming
         self.tieringMetrics = tieringMetrics
         self.history = history
+        (self.links, self.linkBoard) = (links, linkBoard)
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions
         groupEnvironment = GroupEnvironment(

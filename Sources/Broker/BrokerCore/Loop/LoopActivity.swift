@@ -15,5 +15,5 @@ extension BrokerLoop {
 extension BrokerView {
     /// Whether this node has or had a replicated partition, in which case an event loop must react
     /// to the view even if it has no connections.
-    public var hasReplication: Bool { !fetchers.plans.isEmpty }
+    public var hasReplication: Bool { !fetchers.plans.isEmpty || !links.links.isEmpty }
 }

@@ -245,6 +245,10 @@ public final class NodeController {
                 }
                 context.complete(ticket, with: convert(created, metadata.controller))
             }
+        case .linkSteps(let request, let convert):
+            channel.send(request) { [unowned self] in
+                context.complete(ticket, with: convert(try? $0.get()))
+            }
         case .quorum(let message, let version):
             driver.receive(message, version: version, for: ticket)
         }
@@ -479,6 +483,7 @@ public final class NodeController {
         updateHistory()
         views.apply(delta, since: before)
         guard !delta.isEmpty else { return }
+        if delta.producerIDs { producerIDs.allocatorMoved(to: metadata.image.nextProducerID) }
         let (node, after) = (context.nodeID, metadata.image)
         let local = delta.changedPartitions(on: node, before: before, after: after)
         counts.uncleanElections += delta.uncleanElections

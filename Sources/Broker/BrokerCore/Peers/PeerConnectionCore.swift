@@ -279,8 +279,11 @@ struct PeerConnectionCore {
 
     /// Authenticates if the other node requires it.
     private mutating func authenticate(_ now: ClockReading) {
-        let login =
+        var login =
             endpoint.isController ? settings.controllerCredentials : settings.brokerCredentials
+        if let link = endpoint.link {
+            login = link.usesSASL ? settings.linkCredentials.map { .fetched($0(link)) } : nil
+        }
         guard let login else { return checkIdentity(now) }
         setupDeadline = now.deadline(afterMs: settings.setupTimeoutMs)
         state = .settingUp

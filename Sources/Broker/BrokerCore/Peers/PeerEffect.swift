@@ -1,4 +1,5 @@
 public import KafkaSecurity
+import LinkStatus
 
 /// Identifies one attempt to connect to another node; never reused.
 public struct PeerConnectionID: Hashable, Sendable {
@@ -40,6 +41,8 @@ public struct PeerSettings: Sendable {
     /// This node's SASL credentials for brokers and for controllers; `nil` if SASL is not required.
     public var brokerCredentials: PeerCredentials?
     public var controllerCredentials: PeerCredentials?
+    /// Returns the SASL credentials for a link's source, which never receives those above.
+    public var linkCredentials: (@Sendable (LinkConnection) -> CredentialSource)?
     /// Random bytes, unique to one owner of connections, from which authentication nonces are
     /// derived.
     public var secret: [UInt8] = []

@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaText
 import KafkaWire
+import LinkStatus
 
 /// Where another node listens.
 public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
@@ -9,6 +10,8 @@ public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {
     /// Whether this is a controller listener rather than the inter-broker listener. Each has its
     /// own protocol.
     public var isController: Bool
+    /// The settings for a broker of a link's source; `nil` for a node of this cluster.
+    public var link: LinkConnection?
     public init(host: String, port: UInt16, isController: Bool = false) {
         self.host = host
         self.port = port

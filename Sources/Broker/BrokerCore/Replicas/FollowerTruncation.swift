@@ -73,7 +73,7 @@ struct FollowerTruncation: Sendable {
         var effects = BackgroundEffects()
         do {
             effects.wakes += try cell.flush(view.settings.durability) {
-                $0.follows(leader, in: epoch) && $0.log.prepareToLeaveJournal()
+                hasRole($0) && $0.log.prepareToLeaveJournal()
             }
             var start = Offset.zero
             // A flush after `prepare` would raise the recovery point again. The same lock keeps the
@@ -84,7 +84,7 @@ struct FollowerTruncation: Sendable {
                 start = cell.locked { $0.log.logStartOffset }
                 var planned = try planSetAside()
                 try planned?.copy()
-                try cut(at: end, settingAside: planned)
+                try cut(at: end, settingAside: planned, &effects)
             }
             if cell.locked({ $0.log.logStartOffset }) < start {
                 effects.wakes += try cell.flushManifest(view.settings.durability)
@@ -108,10 +108,17 @@ struct FollowerTruncation: Sendable {
         return effects
     }
 
+    /// The leader of a linked partition truncates its own log (ADR 66).
+    private func hasRole(_ replica: PartitionReplica) -> Bool {
+        leader == view.settings.nodeID
+            ? replica.leaderEpoch == epoch && replica.log.config.access.isCopy
+            : replica.follows(leader, in: epoch)
+    }
+
     private func prepare() throws(LogError) -> (end: Offset, needsCheckpoint: Bool)? {
         let replica = cell.enter()
         defer { cell.leave() }
-        guard replica.follows(leader, in: epoch) else {
+        guard hasRole(replica) else {
             sometimes(.truncationObsolete)
             return nil
         }
@@ -132,14 +139,18 @@ struct FollowerTruncation: Sendable {
     private func planSetAside() throws(LogError) -> SetAsideTruncation? {
         let replica = cell.enter()
         defer { cell.leave() }
-        guard replica.follows(leader, in: epoch) else { return nil }
+        guard hasRole(replica) else { return nil }
         return try replica.planSetAside(from: target.divergence(in: replica))
     }
 
-    private func cut(at end: Offset, settingAside planned: SetAsideTruncation?) throws(LogError) {
+    private func cut(
+        at end: Offset, settingAside planned: SetAsideTruncation?,
+        _ effects: inout BackgroundEffects
+    ) throws(LogError) {
         let replica = cell.enter()
         defer { cell.leave() }
-        guard replica.follows(leader, in: epoch) else { return }
+        guard hasRole(replica) else { return }
+        if replica.leaderEpoch != nil { effects.wakes += replica.prepareLeaderTruncation() }
         if let planned, let records = try replica.truncate(planned) {
             view.damage?.setAside(records, of: cell.topicPartition, leader: leader)
         }

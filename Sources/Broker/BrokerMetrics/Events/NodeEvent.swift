@@ -20,6 +20,7 @@ public enum NodeEvent: Sendable {
     case http(HTTPEvent)
     case storeOwner(StoreOwnerEvent)
     case source(SourceEvent)
+    case link(LinkEvent)
 
     /// The event's log entry.
     public var words: EventMessage {
@@ -43,6 +44,7 @@ public enum NodeEvent: Sendable {
         case .http(let event): event.message
         case .storeOwner(let event): event.message
         case .source(let event): event.message
+        case .link(let event): event.message
         }
     }
 }

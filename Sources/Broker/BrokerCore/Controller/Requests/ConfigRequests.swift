@@ -34,8 +34,10 @@ extension AlterConfigsResponse.AlterConfigsResourceResponse: ResponseItem {}
 
 extension IncrementalAlterConfigsRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        active.decide { controller, _ in
-            controller.incrementalAlterConfigs(self, allows: context.allows)
+        active.decide { controller, random in
+            altersLinks
+                ? controller.alterLinks(self, context: context, using: &random)
+                : controller.incrementalAlterConfigs(self, allows: context.allows)
         }
     }
     var emptyResponse: IncrementalAlterConfigsResponse {

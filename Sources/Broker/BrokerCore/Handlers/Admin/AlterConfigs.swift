@@ -32,6 +32,7 @@ private struct AlterConfigsHandler {
         if let response = BrokerLoggers(view: loop.view).alterLevels(request, context) {
             return loop.respond(response, to: context)
         }
+        if request.altersLinks { return loop.toController(request, context) }
         var trial = request
         trial.validateOnly = false
         route(request, request.resources.map { ($0.resourceType, $0.resourceName) }, context) {

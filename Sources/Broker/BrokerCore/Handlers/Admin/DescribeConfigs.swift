@@ -10,7 +10,10 @@ extension API {
         DescribeConfigsRequest.self,
         needs: .named(
             (.describeConfigs, .topic), (.describeConfigs, .group), (.describeConfigs, .cluster))
-    ) { DescribeConfigsHandler(loop: $0).describeConfigs($1, $2) }
+    ) { loop, request, context in
+        if LinkQueries(loop: loop).handle(request, context) { return }
+        DescribeConfigsHandler(loop: loop).describeConfigs(request, context)
+    }
 }
 
 /// DescribeConfigs (key 32): the effective values and their sources, from the published image. Log

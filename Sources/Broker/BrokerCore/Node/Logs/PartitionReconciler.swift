@@ -76,6 +76,10 @@ final class PartitionReconciler {
         logs.invalidateConfigs()
         for topic in delta.sortedDeletedTopics { remove(topic) }
         for (topic, partitions) in local {
+            // A log must be known as a copy before it leads, or it would record the local epoch.
+            if delta.configs.contains(.topic(topic.name)), metadata.image.isLinked(topic.name) {
+                applyConfig(.topic(topic.name))
+            }
             let known = before.topics[topic.id]
             for partition in partitions {
                 let isNew = known?[partition]?.hasReplica(on: context.nodeID) != true

@@ -134,7 +134,7 @@ final class CommittedMetadata {
             names.append(RestoredTopic.feature)
         }
         if stores.source != nil { names.append(SupportedFeatures.remoteSource) }
-        names.append(SupportedFeatures.withdrawals)
+        names += [SupportedFeatures.withdrawals, SupportedFeatures.links]
         return supportedFeatures + controller.internalTopicFeatures + names.map { ($0, 0, 1) }
     }
 

@@ -9,6 +9,7 @@ extension Controller {
         let configs = topicConfigs(of: topic)
         var config = LogConfig(
             configs, producerIDExpirationMs: brokerConfigs.number(.producerIDExpirationMs))
+        config.access = access(to: topic, isFrozen: configs.flag(.martletReadOnly))
         guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
         let store = if case .readOnly = mode { stores.source } else { stores.own }
         if store != nil { config.tiering = TieringConfig(mode, configs) }
@@ -17,6 +18,16 @@ extension Controller {
             config.tiering?.uploadIntervalMs = min(interval, 1000)
         }
         return config
+    }
+
+    private func access(to topic: String, isFrozen: Bool) -> LogAccess {
+        guard image.isLinked(topic) else { return isFrozen ? .frozen : .writable }
+        guard let state = image.linkState(of: topic) else {
+            return .copy(link: "", isPromoting: false)
+        }
+        guard state.phase.isCopy else { return .sealed(link: state.link) }
+        return .copy(
+            link: state.link, isPromoting: state.phase != .copying && state.phase != .aligning)
     }
 
     /// Returns how a topic uses tiered storage on a node that has the store; `nil` if it does not.

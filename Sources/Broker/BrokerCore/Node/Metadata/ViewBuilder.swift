@@ -25,6 +25,9 @@ final class ViewBuilder {
     /// The level of `kraft.version` last published.
     private var kraftVersion: Int16 = 0
     private var lingering = LingeringBrokers()
+    /// The parsed links; `nil` until the first view.
+    private var links: LinkCatalog?
+    private var linkBoard: LinkBoard?
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, quorum: QuorumReplica, logs: LocalLogs,
@@ -48,6 +51,7 @@ final class ViewBuilder {
     /// Drops the cached values that a metadata change affects.
     func apply(_ delta: MetadataDelta, since before: MetadataImage) {
         if delta.acls { authorizer = nil }
+        if !delta.configs.isEmpty { links?.update(delta.configs, in: metadata.image) }
         let changesOwnConfigs = delta.configs.contains(where: context.appliesToThisBroker)
         if delta.features || changesOwnConfigs
             || delta.configs.contains(where: { $0.type == .clientMetrics })
@@ -87,6 +91,11 @@ final class ViewBuilder {
         var settings = viewSettings(brokerEpoch: brokerEpoch)
         settings.broker.isIsolated = isIsolated
         let (table, environment) = (logs.table, context.environment)
+        let links = self.links ?? LinkCatalog(metadata.image)
+        self.links = links
+        if linkBoard == nil, !links.links.isEmpty {
+            linkBoard = LinkBoard(lock: environment.makeLock())
+        }
         return BrokerView(
             controller: metadata.controller, activeController: activeController,
             heartbeats: heartbeats, imageOffset: metadata.lastOffset, settings: settings.broker,
@@ -103,7 +112,7 @@ final class ViewBuilder {
             tieringMetrics: table.tieringMetrics,
             history: history, topicChanges: coordinators.topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
-            coordination: settings.coordination)
+            coordination: settings.coordination, links: links, linkBoard: linkBoard)
     }
 
     private var otherVoters: [(id: BrokerID, endpoint: PeerEndpoint)] {

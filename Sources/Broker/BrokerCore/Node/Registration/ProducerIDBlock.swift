@@ -1,3 +1,4 @@
+import ClusterController
 import DequeModule
 import KafkaProtocol
 import KafkaWire
@@ -9,6 +10,8 @@ final class ProducerIDBlock {
     private let channel: ControllerChannel
     private var free: Range<Int64> = 0..<0
     private var waiters = Deque<(Result<ProducerID, KafkaError>) -> Void>()
+    /// The start of the range that the controller allocates from.
+    private var floor: Int64 = 0
     /// Whether a request for a block is in flight.
     private var isInFlight = false
 
@@ -20,11 +23,16 @@ final class ProducerIDBlock {
     /// Queues a request for an unused id, which a later `step` completes.
     func allocate(then: @escaping (Result<ProducerID, KafkaError>) -> Void) { waiters.append(then) }
 
+    /// Stops using a block from before a link moved the allocator, whose ids the link may copy.
+    func allocatorMoved(to next: Int64) {
+        floor = (next >> TakeoverGaps.producerIDShift) << TakeoverGaps.producerIDShift
+    }
+
     /// Hands out ids to the waiters, and requests a new block when the current one is exhausted.
     /// Returns `false` if there is nothing to do.
     func step(brokerEpoch: Int64) -> Bool {
         guard !waiters.isEmpty, !isInFlight else { return false }
-        if !free.isEmpty {
+        if !free.isEmpty, free.lowerBound >= floor {
             let id = ProducerID(free.removeFirst())
             waiters.removeFirst()(.success(id))
             return true
@@ -36,7 +44,7 @@ final class ProducerIDBlock {
         isInFlight = true
         let request = AllocateProducerIDsRequest(brokerID: context.nodeID, brokerEpoch: brokerEpoch)
         channel.send(request, checking: \.errorCode) { [unowned self] response in
-            isInFlight = false
+            (isInFlight, free) = (false, 0..<0)
             if let response {
                 let start = response.producerIDStart
                 free = start..<start + Int64(max(0, response.producerIDLen))

@@ -23,6 +23,14 @@ extension ClusterBackup {
             default: break
             }
         }
+        // A restored cluster must not contact a source before an operator has looked at it.
+        for link in LinkCatalog(image).links.keys.sorted() {
+            let key = LinkConfigs.name(of: "paused", in: link)
+            let type = ConfigResourceType.broker.rawValue
+            records.append(
+                .configRecord(.init(resourceType: type, resourceName: "", name: key, value: "true"))
+            )
+        }
         let tokens = image.security.delegationTokens.count
         if tokens > 0 { omitted.append("\(tokens) delegation tokens") }
         topics = image.topics.sorted.map { topic in

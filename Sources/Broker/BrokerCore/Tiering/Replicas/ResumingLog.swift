@@ -1,4 +1,3 @@
-import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
@@ -85,23 +84,15 @@ struct ResumingLog: Sendable {
     }
 
     private func abortTransactions(_ log: PartitionLog) throws(LogError) -> Int {
-        let open = log.activeProducers().filter { $0.currentTxnFirstOffset != nil }
-        for producer in open {
-            let marker = TransactionMarker(
-                isCommit: false, coordinatorEpoch: max(0, producer.coordinatorEpoch))
-            do {
-                let batch = try marker.batch(
-                    producerID: producer.producerID, producerEpoch: producer.producerEpoch,
-                    timestamp: nowMs, baseOffset: log.logEndOffset, partitionLeaderEpoch: epoch)
-                // Bytes have no padding.
-                _ = try unsafe log.appendReplicated(batch.span.bytes)
-            } catch AppendError.io(let cause) {
-                throw .io(cause)
-            } catch {
-                throw .corrupt("an abort marker cannot be appended: \(error)")
-            }
+        // The link copies the markers.
+        guard !log.config.access.isCopy else { return 0 }
+        do {
+            return try log.abortOpenTransactions(in: epoch, now: nowMs).count
+        } catch AppendError.io(let cause) {
+            throw .io(cause)
+        } catch {
+            throw .corrupt("an abort marker cannot be appended: \(error)")
         }
-        return open.count
     }
 
     private func withReplica<Value>(

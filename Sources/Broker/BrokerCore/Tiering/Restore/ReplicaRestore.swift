@@ -150,7 +150,9 @@ final class ReplicaRestore {
     private func finish() throws -> Outcome {
         try log.endCopy(at: catalog.endOffset, epochs: catalog.epochs)
         try log.deleteRecords(before: catalog.logStartOffset)
-        let open = log.activeProducers().filter { $0.currentTxnFirstOffset != nil }
+        // A link continues its copy, and needs a log with only the source's batches.
+        let isCopy = context.controller.logConfig(of: log.topicPartition.topic).access.isCopy
+        let open = log.activeProducers().filter { !isCopy && $0.currentTxnFirstOffset != nil }
         for producer in open {
             let marker = TransactionMarker(
                 isCommit: false, coordinatorEpoch: max(0, producer.coordinatorEpoch))
@@ -160,7 +162,7 @@ final class ReplicaRestore {
                     timestamp: context.nowMs, baseOffset: log.logEndOffset,
                     partitionLeaderEpoch: epoch))
         }
-        try append(records: appended.map { ($0.key, $0.value) })
+        if !isCopy { try append(records: appended.map { ($0.key, $0.value) }) }
         let corrections = positions?.corrections(for: context.topics) ?? []
         try append(records: corrections.map { (try $0.encodedKey(), try $0.encodedValue()) })
         let offsets = log.logStartOffset..<log.logEndOffset

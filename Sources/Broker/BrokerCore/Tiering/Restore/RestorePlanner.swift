@@ -6,13 +6,6 @@ import RemoteLog
 
 /// Computes the plan of a restore from the contents of a store. It sends no request.
 struct RestorePlanner {
-    /// Added to each leader epoch, because the lost cluster may have held elections that the store
-    /// does not show. Java consumers ignore a leader whose epoch is below one that they have seen.
-    static let epochGap: Int32 = 1000
-    /// New producer ids start at a multiple of 2 to this power, far above all that were in use.
-    static let producerIDShift: Int64 = 40
-    /// The number of such multiples among which one restore chooses.
-    private static let producerIDBlocks: Int64 = 1024
     /// The maximum number of partitions of a topic.
     static let maxPartitions: Int32 = 200_000
     private static let tieringKey = "remote.storage.enable"
@@ -54,10 +47,10 @@ struct RestorePlanner {
         }
         dropMachineConfigs(&plan)
         // Each restore has its own range, also if the last one's cluster wrote no backup.
-        let earlier = Int64(survey.objects.owners.last?.generation ?? 0) * Self.producerIDBlocks
-        let used = min(max(earlier, plan.nextProducerID >> Self.producerIDShift), 1 << 22)
-        let block = used + .random(in: 2...Self.producerIDBlocks, using: &random)
-        plan.nextProducerID = block << Self.producerIDShift
+        let earlier =
+            Int64(survey.objects.owners.last?.generation ?? 0) * TakeoverGaps.producerIDRanges
+        let used = max(earlier, plan.nextProducerID >> TakeoverGaps.producerIDShift)
+        plan.nextProducerID = TakeoverGaps.producerID(afterRange: used, using: &random)
         return (plan, deleted)
     }
 
@@ -148,13 +141,13 @@ struct RestorePlanner {
             let catalog = found?.catalog
             let epochs = [found?.writer.epoch, catalog?.epochs.last?.epoch]
             let epoch = epochs.reduce(old.leaderEpoch) { max($0, $1?.rawValue ?? 0) }
-            guard epoch < .max - 2 * Self.epochGap else {
+            guard epoch < .max - 2 * TakeoverGaps.epoch else {
                 throw Self.unusable(topic.name, "its leader epoch \(epoch) is too high")
             }
             hasRecords = hasRecords || catalog?.segments.isEmpty == false
             topic.partitions[index] = ClusterBackup.Partition(
                 replicas: assignment.replicas(for: old.replicas),
-                leaderEpoch: epoch + Self.epochGap, source: catalog.map(Self.source))
+                leaderEpoch: epoch + TakeoverGaps.epoch, source: catalog.map(Self.source))
         }
         let isInBackup = stored?.state ?? .inBackup == .inBackup
         return notes(&topic, isInBackup: isInBackup, hasRecords) + Self.abandoned(in: stored)
