@@ -57,7 +57,7 @@ final class LoopShell: @unchecked Sendable {
     init(
         core: BrokerLoop, eventLoop: any EventLoop, node: NodeShell, clock: Clock,
         log: EventLog, peers: PeerSettings,
-        certificates: NodeCertificates
+        certificates: NodeCertificates, links: LinkSecurity
     ) {
         self.core = core
         self.eventLoop = eventLoop
@@ -66,7 +66,8 @@ final class LoopShell: @unchecked Sendable {
         self.log = log
         self.maintenance = node.maintenance
         self.peers = PeerShell(
-            eventLoop: eventLoop, clock: clock, settings: peers, certificates: certificates)
+            eventLoop: eventLoop, clock: clock, settings: peers, certificates: certificates,
+            links: links)
         self.peers.answered = { [unowned self] id, outcome in
             self.node.peerResponded(outcome)
             core.peerResponded(id, outcome, now: beginEvent())

@@ -11,6 +11,7 @@ import Synchronization
 final class NodeSecurity: Sendable {
     let certificates: NodeCertificates
     let checks: CredentialVerifiers
+    let links: LinkSecurity
     /// The node's static configuration; `nil` for a node that was configured in code, and so has
     /// neither TLS nor SASL.
     private let file: BrokerConfig?
@@ -43,6 +44,7 @@ final class NodeSecurity: Sendable {
     ) throws(NodeError) {
         certificates = try NodeCertificates(configuration)
         checks = try CredentialVerifiers(configuration.logins, pool, log)
+        links = LinkSecurity(configuration.source, pool, log)
         file = configuration.source
         isAlone = configuration.node.isAlone
         self.log = log

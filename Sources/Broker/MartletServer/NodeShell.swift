@@ -88,6 +88,7 @@ final class NodeShell: @unchecked Sendable {
         var peers = PeerSettings()
         peers.brokerCredentials = logins.broker
         peers.controllerCredentials = logins.controller
+        peers.linkCredentials = { [links = security.links] in links.credentials(of: $0) }
         peers.frameBytes = limits.frameBytes
         peers.clientID = "broker-\(view.settings.nodeID.rawValue)"
         peers.clusterID = view.settings.clusterID
@@ -108,7 +109,7 @@ final class NodeShell: @unchecked Sendable {
             core.securityConfigValidator = { [security] in security.validate($0) }
             return LoopShell(
                 core: core, eventLoop: eventLoop, node: self, clock: clock, log: log,
-                peers: peers, certificates: certificates)
+                peers: peers, certificates: certificates, links: security.links)
         }
         controllerPeers = PeerShell(
             eventLoop: eventLoops[0], clock: clock, settings: peers, certificates: certificates)

@@ -15,6 +15,8 @@ final class PeerShell: @unchecked Sendable {
     private let eventLoop: any EventLoop
     private let clock: Clock
     private let certificates: NodeCertificates
+    /// `nil` for an owner that runs no links.
+    private let links: LinkSecurity?
     private var core: PeerConnections
     private var connecting: Set<PeerConnectionID> = []
     private var channels: [PeerConnectionID: any Channel] = [:]
@@ -39,8 +41,9 @@ final class PeerShell: @unchecked Sendable {
 
     init(
         eventLoop: any EventLoop, clock: Clock, settings: PeerSettings,
-        certificates: NodeCertificates
+        certificates: NodeCertificates, links: LinkSecurity? = nil
     ) {
+        self.links = links
         self.eventLoop = eventLoop
         self.clock = clock
         self.certificates = certificates
@@ -149,7 +152,21 @@ final class PeerShell: @unchecked Sendable {
 
     private func connect(_ id: PeerConnectionID, _ endpoint: PeerEndpoint) {
         connecting.insert(id)
-        let bootstrap = ClientBootstrap(group: eventLoop)
+        guard let link = endpoint.link, let links else { return connect(id, endpoint, tls: nil) }
+        let promise = eventLoop.makePromise(of: LinkSecurity.Profile.self)
+        links.profile(of: link) { promise.completeWith($0.mapError { $0 }) }
+        promise.futureResult.assumeIsolated().whenComplete { [self] result in
+            guard connecting.contains(id) else { return }
+            switch result {
+            case .success(let profile): connect(id, endpoint, tls: profile.tls)
+            case .failure(let error): closed(id, "\(error)")
+            }
+        }
+    }
+
+    /// - Parameter tls: the context of a link that uses TLS.
+    private func connect(_ id: PeerConnectionID, _ endpoint: PeerEndpoint, tls: ClientTLS?) {
+        var bootstrap = ClientBootstrap(group: eventLoop)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.socketOption(.so_keepalive), value: 1)
             .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: Self.keepAliveSeconds)
@@ -160,8 +177,14 @@ final class PeerShell: @unchecked Sendable {
             .channelOption(.maxMessagesPerRead, value: 1)
             .channelOption(.recvAllocator, value: Self.reading)
             .channelInitializer { [self] channel in
-                channel.eventLoop.makeCompletedFuture { try adopt(channel, id, endpoint) }
+                channel.eventLoop.makeCompletedFuture { try adopt(channel, id, endpoint, tls) }
             }
+        // Any fixed size turns the kernel's tuning off, which is better on most long paths.
+        if let size = endpoint.link?.values["receive.buffer.bytes"].flatMap({
+            SocketOptionValue($0)
+        }), size > 0 {
+            bootstrap = bootstrap.channelOption(.socketOption(.so_rcvbuf), value: size)
+        }
         let port = Int(endpoint.port)
         // Resolving a host starts a thread, even if it is an IP address.
         let address = try? SocketAddress(ipAddress: endpoint.host, port: port)
@@ -177,11 +200,13 @@ final class PeerShell: @unchecked Sendable {
         }
     }
 
-    private func adopt(_ channel: any Channel, _ id: PeerConnectionID, _ endpoint: PeerEndpoint)
-        throws
-    {
-        let tls = try certificates.clientHandler(for: endpoint)
-        let socket = tls == nil ? try DirectSocket(channel) : nil
+    private func adopt(
+        _ channel: any Channel, _ id: PeerConnectionID, _ endpoint: PeerEndpoint,
+        _ linkTLS: ClientTLS?
+    ) throws {
+        try linkTLS?.addHandlers(to: channel, host: endpoint.host)
+        let tls = endpoint.link == nil ? try certificates.clientHandler(for: endpoint) : nil
+        let socket = tls == nil && linkTLS == nil ? try DirectSocket(channel) : nil
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(tls) }
         try pipeline.addHandler(PeerHandler(id, self, socket: socket))
