@@ -174,6 +174,10 @@ final class RegistryLog: Sendable {
         resumeWaits()
         while !Task.isCancelled {
             if let batch = try await consumer.poll(timeout: .milliseconds(500)) {
+                // The reversal of a link has truncated the topic, so the state has lost records.
+                guard batch.nextOffset.rawValue >= position else {
+                    throw DataError("it was truncated")
+                }
                 contents.withLock { take(batch, into: &$0) }
             }
             resumeWaits()

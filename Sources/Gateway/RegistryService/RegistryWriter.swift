@@ -121,6 +121,8 @@ final class RegistryWriter: Sendable {
             RegistryError(42209, "The schema is too large for the registry's topic: \(error)")
         case .broker(.topicAuthorizationFailed, _), .broker(.transactionalIDAuthorizationFailed, _):
             RegistryError(40301, "Not authorized to change schemas: \(error)")
+        case .broker(.policyViolation, _):
+            RegistryError(42205, "The schema registry is read-only: \(error)")
         case .timedOut:
             RegistryError(
                 50002, "The write to the registry's topic timed out and may still succeed: \(error)"
