@@ -24,8 +24,8 @@ public struct FuzzTarget: Sendable {
             messageTargets, recordTargets, codecTargets, fileTargets, logTargets, catalogTargets,
             cacheTargets, followerTargets, manifestTargets, objectStoreTargets, mysqlTargets,
             postgresTargets, parquetTargets, avroTargets, messagingTargets, javaTargets,
-            clusterBackupTargets, clusterFileTargets,
-            tierTextTargets, quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
+            clusterBackupTargets, clusterFileTargets, tierTextTargets, linkTextTargets,
+            quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,
         ].flatMap { $0 }

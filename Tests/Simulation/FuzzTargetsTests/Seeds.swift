@@ -37,7 +37,9 @@ enum Seeds {
         for name in ["aws-response", "aws-profiles", "mysql-packets", "mysql-binlog", "mysql-ddl"] {
             all[name] = try Corpus.inputs(of: name)
         }
-        for name in ["cluster-backup", "remote-catalog", "tier-text", "java-serialization"] {
+        for name in [
+            "cluster-backup", "remote-catalog", "tier-text", "link-text", "java-serialization",
+        ] {
             all[name] = try Corpus.inputs(of: name)
         }
         for name in [
