@@ -43,7 +43,7 @@ package protocol LinkHost: AnyObject {
 
     /// Runs `body` with a replica locked. Returns `nil` unless it leads in the given epoch.
     func read<Value>(_ leader: LocalLeader, _ body: (PartitionReplica) -> Value) -> Value?
-    /// Runs `body` like `read`, and then replicates and syncs what it has appended. Returns the
+    /// Runs `body` like `read`, and then replicates and syncs the appended batches. Returns the
     /// reason for a failure.
     ///
     /// - Parameter bytes: the disk space that `body` needs.

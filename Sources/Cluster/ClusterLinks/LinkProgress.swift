@@ -14,7 +14,7 @@ struct LinkProgress {
         }
     }
 
-    /// Returns a partition's status if it is from the topic's revision and the current leader epoch.
+    /// Returns a partition's status if it has the topic's revision and current leader epoch.
     func status(of partition: Int32, in topic: LinkContext.Topic) -> PartitionLinkStatus? {
         let status = partitions[TopicPartition(topic: topic.image.name, partition: partition)]
         let isCurrent =

@@ -92,7 +92,7 @@ public struct BrokerConfig: Sendable, ConfigValues {
 
     /// Returns a link's connection settings with their secrets resolved. It reads files.
     ///
-    /// Whoever may create a link chooses the host that receives these values. So only providers
+    /// The creator of a link chooses the host that receives these values. So only providers
     /// with `allowed.paths` or `allowlist.pattern` are used, and stores must be under those paths.
     ///
     /// - Throws: `ConfigError` naming the key that cannot be resolved.

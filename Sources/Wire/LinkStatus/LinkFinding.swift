@@ -47,7 +47,7 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
     /// The cause and the remedy, as sentences.
     package let message: String
 
-    /// Creates a finding. Long strings are shortened, because they may come from the source.
+    /// Creates a finding. Long strings are shortened, because they may quote the source.
     package init(_ kind: Kind, _ subject: String = "", _ message: String) {
         self.kind = kind
         self.subject = String(Substring(subject.unicodeScalars.prefix(Self.maxScalars)))

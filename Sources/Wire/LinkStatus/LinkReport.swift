@@ -45,7 +45,7 @@ package struct LinkReport: Equatable, Sendable {
     package static let maxEntries = 250
 
     /// For each partition, from the promotion point to the source's end at the last contact. The
-    /// source's records from `start` on were not copied. The largest ranges come first.
+    /// source's records from `start` on were not copied. The largest ranges are first.
     package private(set) var uncopied: [Offsets] = []
     /// The transactions that the promotion aborted.
     package private(set) var aborted: [OpenLinkTransaction] = []

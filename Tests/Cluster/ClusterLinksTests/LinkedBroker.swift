@@ -117,7 +117,8 @@ final class LinkedBroker: LinkHost {
     ) {
         after(ms: 80) { [self] in
             let version = min(versions.upperBound, ScriptedSource.versions[Request.apiKey] ?? 0)
-            var (input, output) = (WireWriter(), WireWriter())
+            var input = WireWriter()
+            var output = WireWriter()
             do {
                 #expect(versions.contains(version))
                 try request.encode(to: &input, version: version)

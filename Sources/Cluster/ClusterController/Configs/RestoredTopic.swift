@@ -78,7 +78,9 @@ extension Controller {
                     + "\(restored.source). Choose another name, or change the ACLs.")
         }
         let enableKey = ConfigKey.remoteStorageEnable.name
-        topic.configs.removeAll { $0.name == key || $0.name == enableKey || Self.isLinkKey($0.name) }
+        topic.configs.removeAll {
+            $0.name == key || $0.name == enableKey || Self.isLinkKey($0.name)
+        }
         topic.configs.append(.init(name: enableKey, value: "true"))
         return restored
     }

@@ -20,7 +20,8 @@ extension LinkChange {
         case .update, .raise, .synced, .advance, .release:
             guard let topic = image.topics[step.topicID],
                 let state = image.linkState(of: topic.name), state.linkID == link.id,
-                state.revision == step.revision, step.leadership ?? topic.leadership == topic.leadership
+                state.revision == step.revision,
+                step.leadership ?? topic.leadership == topic.leadership
             else { throw Self.outdated }
             try change(topic, state, step, link)
         }

@@ -3,8 +3,8 @@ import KafkaText
 import KafkaWire
 import LinkStatus
 
-/// Copies the records of the linked partitions that this broker leads. It gives each partition
-/// what it needs next, and assigns it to the fetcher of its leader at the source.
+/// Copies the records of the linked partitions that this broker leads. It serves each partition's
+/// next need, and assigns it to the fetcher of its leader at the source.
 final class RecordCopier {
     private let context: LinkContext
     private let client: SourceClient
@@ -113,7 +113,7 @@ final class RecordCopier {
         client.metadata(of: Set(requested.map(\.name.topic)).sorted()) { [self] result in
             refresh.end(context.host.now)
             for partition in requested {
-                // Another broker's failure is no reason to interrupt a working fetch.
+                // Another broker's failure must not interrupt a working fetch.
                 if case .failure(let problem) = result, !problem.kind.stops,
                     partition.need != .route
                 {

@@ -70,7 +70,7 @@ struct TopicPlan {
         if let local {
             if step.configs.isEmpty, step.partitions <= local.partitions.count { return }
         } else {
-            // A topic that came from here had the same ID here, before it was deleted.
+            // The deleted original of that topic had the same ID in this cluster.
             (step.topic, step.topicID, step.state) = (
                 name, isFromHere ? .zero : source.topicID, state
             )

@@ -27,7 +27,8 @@ extension GroupMachine {
     package func offsets(in topics: Set<String>, before limitMs: Int64 = .max) -> [CopiedOffset] {
         var found: [CopiedOffset] = []
         for group in offsets.committed.sortedGroups {
-            for (topic, partitions) in offsets.committed.sorted(group) where topics.contains(topic) {
+            for (topic, partitions) in offsets.committed.sorted(group) where topics.contains(topic)
+            {
                 for (index, commit) in partitions where commit.commitMs < limitMs {
                     found.append(
                         CopiedOffset(
@@ -63,7 +64,9 @@ extension GroupMachine {
                     metadata: copy.metadata)
             }
             write(plan.records)
-            if let error = plan.errors.first(where: { $0 != .none }) { errors.append((group, error)) }
+            if let error = plan.errors.first(where: { $0 != .none }) {
+                errors.append((group, error))
+            }
         }
         return errors
     }
