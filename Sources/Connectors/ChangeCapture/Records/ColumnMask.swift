@@ -103,15 +103,7 @@ enum ColumnMask: Sendable, Equatable {
 
     /// The stream that `ObjectOutputStream` writes for one string, which is in modified UTF-8.
     private static func javaSerialization(of text: String) -> [UInt8] {
-        var body: [UInt8] = []
-        for unit in text.utf16 {
-            let low = 0x80 | UInt8(unit & 0x3f)
-            switch unit {
-            case 1..<0x80: body.append(UInt8(unit))
-            case ..<0x800: body += [0xc0 | UInt8(unit >> 6), low]
-            default: body += [0xe0 | UInt8(unit >> 12), 0x80 | UInt8((unit >> 6) & 0x3f), low]
-            }
-        }
+        let body = JavaArray.modifiedUTF8(text)
         let isLong = body.count > UInt16.max
         let length = (0..<(isLong ? 8 : 2)).reversed().map {
             UInt8(truncatingIfNeeded: body.count >> (8 * $0))
