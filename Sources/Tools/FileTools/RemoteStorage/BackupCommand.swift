@@ -22,6 +22,9 @@ enum BackupCommand {
         }
     }
 
+    /// The coordinator's status, and the description of a partition whose upload is pending.
+    private typealias Response = (status: RecoveryPointStatus, waitingFor: String?)
+
     static let verb = Verb(
         name: "backup",
         summary: "Upload everything now, and wait until a recovery point covers it.",
@@ -46,10 +49,15 @@ enum BackupCommand {
         var (printed, pending) = ("", PendingBytes())
         // It outlasts an attempt, because the next one names no partition at first.
         var slowest: String?
-        var brokers: [BrokerID] = []
+        var brokers = try Self.brokers(of: cluster)
+        guard var response = try request(id, cluster, brokers: &brokers) else {
+            throw Failure(
+                "No broker of this cluster takes recovery points.",
+                remedy: "Run this release with martlet.remote.storage on all nodes.")
+        }
         while true {
-            let (status, waitingFor) = try request(id, cluster, brokers: &brokers)
-            slowest = waitingFor ?? slowest
+            let status = response.status
+            slowest = response.waitingFor ?? slowest
             if status.isBackedUp { break }
             if pending.update(to: status.pendingBytes, isFailing: status.problem != nil) {
                 deadline = Deadline(milliseconds: timeoutMs)
@@ -68,6 +76,9 @@ enum BackupCommand {
                     remedy: "Run martlet doctor, or raise --timeout-ms.")
             }
             Clocks.pause(milliseconds: pollMs)
+            response =
+                try request(id, cluster, brokers: &brokers)
+                ?? waiting(because: "no broker takes recovery points")
         }
         console.print("Backed up: a recovery point covers all topics that are uploaded.")
     }
@@ -80,25 +91,28 @@ enum BackupCommand {
             + "\(status.pendingPartitions)."
     }
 
-    /// Sends the request to the brokers in order of id, until it reaches the coordinator. Returns
-    /// its status, and the description of a partition whose upload is pending.
+    private static func brokers(of cluster: AdminSession) throws -> [BrokerID] {
+        try cluster.call { try await $0.describeCluster().nodes }.map(\.id).sorted()
+    }
+
+    private static func waiting(because problem: String) -> Response {
+        var status = RecoveryPointStatus()
+        status.problem = problem
+        return (status, nil)
+    }
+
+    /// Sends the request to each broker until it reaches the coordinator. Returns nil if all deny
+    /// being the coordinator. A stalled broker is a problem in the status instead of an error, so
+    /// only `--timeout-ms` applies to it.
     ///
-    /// - Parameter brokers: the last known brokers. Once there are some, a stalled broker or a slow
-    ///   handover is a problem in the status instead of an error, so only `--timeout-ms` applies.
+    /// - Parameter brokers: the last known brokers, which are updated if none is the coordinator.
     private static func request(
         _ id: String, _ cluster: AdminSession, brokers: inout [BrokerID]
-    ) throws -> (status: RecoveryPointStatus, waitingFor: String?) {
+    ) throws -> Response? {
         let deadline = Deadline(milliseconds: handoverMs)
-        let isFirst = brokers.isEmpty
-        var unreachable = RecoveryPointStatus()
         repeat {
-            do {
-                brokers = try cluster.call { try await $0.describeCluster().nodes }.map(\.id)
-            } catch {
-                if isFirst { throw error }
-                unreachable.problem = "\(error)"
-            }
-            for broker in brokers.sorted() {
+            var problem: String?
+            for broker in brokers {
                 let keys = [RecoveryPointStatus.backupKey, id]
                 switch try cluster.call({ await $0.statusEntries(keys, at: broker) }) {
                 case .success(let entries):
@@ -107,18 +121,13 @@ enum BackupCommand {
                     }
                 case .failure(let error):
                     if case .broker(.clusterAuthorizationFailed, _) = error { throw error }
-                    unreachable.problem = "broker \(broker): \(error)"
+                    problem = "broker \(broker): \(error)"
                 }
             }
-            if unreachable.problem != nil { return (unreachable, nil) }
+            do { brokers = try Self.brokers(of: cluster) } catch { problem = problem ?? "\(error)" }
+            if let problem { return waiting(because: problem) }
             Clocks.pause(milliseconds: pollMs)
         } while !deadline.hasPassed
-        guard isFirst else {
-            unreachable.problem = "no broker takes recovery points"
-            return (unreachable, nil)
-        }
-        throw Failure(
-            "No broker of this cluster takes recovery points.",
-            remedy: "Run this release with martlet.remote.storage on all nodes.")
+        return nil
     }
 }
