@@ -15,7 +15,7 @@ final class BinlogStream {
     private var opening: [BinlogEvent] = []
     private var payloads: ArraySlice<ArraySlice<UInt8>> = []
     private var transaction: (payload: BinlogEvent, events: PayloadReader)?
-    /// The stream of a prepared XA transaction whose events come next, and its XA COMMIT.
+    /// The stream of a prepared XA transaction whose events are read next, and its XA COMMIT.
     private var spliced: (stream: BinlogStream, commit: BinlogEvent)?
     /// Whether the end of the binlog was reached. Always false for a stream that waits.
     private(set) var hasEnded = false
