@@ -5,6 +5,7 @@ import contextlib
 import json
 import pathlib
 import subprocess
+import time
 
 import confluent_kafka
 import pytest
@@ -276,6 +277,33 @@ def test_an_unlogged_change_aborts_a_blocking_snapshot(capture):
     assert capture.rows(2)[1] == ("d", 1, "a")
     capture.stop()
     assert "martlet.blocking.snapshot" not in capture.offset()
+
+
+def test_a_blocking_snapshot_is_cancelled_through_the_offset(capture):
+    capture.sql(SIGNALS)
+    capture.start(signal_data_collection=f"{capture.name}.signals", **tables(capture, "items"))
+    endless = [{"data-collection": ".*", "filter": "SLEEP(600) = 0"}]
+    capture.sql(signal(capture, "items", type="blocking", **{"additional-conditions": endless}))
+    wait_for(lambda: "martlet.blocking.snapshot" in capture.offset(), "stored snapshot", TIMEOUT, interval=0.05)
+    capture.worker.call("PUT", f"{capture.path}/stop", status=204)
+    offsets = capture.worker.get(f"{capture.path}/offsets")
+    del offsets["offsets"][0]["offset"]["martlet.blocking.snapshot"]
+    capture.worker.call("PATCH", f"{capture.path}/offsets", offsets)
+    capture.resume()
+    capture.sql("INSERT INTO items VALUES (2, 'b')")
+    assert capture.rows(2) == [("r", 1, "a"), ("c", 2, "b")]
+    for [session] in capture.database.poll("SELECT id FROM information_schema.processlist WHERE state = 'User sleep'"):
+        capture.database.run(f"KILL {session}")
+
+
+def test_a_lost_connection_is_retried_after_the_configured_wait(capture):
+    capture.start(retriable_restart_connector_wait_ms=5000, **tables(capture, "items"))
+    wait_for(capture.database.readers, "binlog reader", TIMEOUT, interval=0.05)
+    lost = time.monotonic()
+    capture.database.disconnect_readers()
+    capture.sql("INSERT INTO items VALUES (2, 'b')")
+    assert capture.rows(2)[-1] == ("c", 2, "b")
+    assert time.monotonic() - lost >= 5
 
 
 def test_connections_are_killed_during_a_blocking_snapshot(capture):
