@@ -1,4 +1,4 @@
-"""Avro pipelines continue with subjects that earlier releases registered."""
+"""Avro and JSON Schema pipelines continue with subjects that earlier releases registered."""
 # ruff: noqa: F811  # Tests name the imported fixtures as parameters.
 
 import json
@@ -31,6 +31,11 @@ def without_the_key(fields):
     del fields["id"]
 
 
+def failure(worker, prefix):
+    return wait_for(lambda: [task["trace"] for task in worker.get(f"/connectors/{prefix}/status")["tasks"]
+                             if task["state"] == "FAILED"], "failed task", 60)[0]
+
+
 def test_subjects_of_earlier_releases(new_worker, new_topics, postgres, registry):
     postgres.sql("postgres", "CREATE DATABASE upgrade")
     postgres.sql("upgrade", TABLE)
@@ -55,10 +60,6 @@ def test_subjects_of_earlier_releases(new_worker, new_topics, postgres, registry
         context = SerializationContext(records[0].topic(), MessageField.VALUE)
         return [list(AvroDeserializer(client)(record.value(), context)["after"].values()) for record in records]
 
-    def failure(prefix):
-        return wait_for(lambda: [task["trace"] for task in worker.get(f"/connectors/{prefix}/status")["tasks"]
-                                 if task["state"] == "FAILED"], "failed task", 60)[0]
-
     start("today", "true")
     new_topics("today").wait(2, worker.tail)
     today = client.get_latest_version("today.public.t-value").schema.schema_str
@@ -77,11 +78,44 @@ def test_subjects_of_earlier_releases(new_worker, new_topics, postgres, registry
     assert rows("second", 1, second) == expected[1:]
     register("nulls", as_in_aa34933)
     start("nulls", "false")
-    assert "field moods" in failure("nulls")
+    assert "field moods" in failure(worker, "nulls")
 
     register("keyless", without_the_key)
     start("keyless", "true")
-    assert "compatibility of subject keyless.public.t-value to NONE" in failure("keyless")
+    assert "compatibility of subject keyless.public.t-value to NONE" in failure(worker, "keyless")
     client.set_compatibility("keyless.public.t-value", "NONE")
     worker.call("POST", "/connectors/keyless/tasks/0/restart", status=204)
     assert len(new_topics("keyless").wait(2, worker.tail)["keyless.public.t"]) == 2
+
+
+def test_json_schema_with_required_enum_elements(new_worker, new_topics, postgres, registry):
+    """Release aa34933 registered such schemas."""
+    postgres.sql("postgres", "CREATE DATABASE required")
+    postgres.sql("required", TABLE)
+    client, worker = SchemaRegistryClient({"url": registry}), new_worker().start()
+
+    def start(prefix, registers, row):
+        worker.call("PUT", f"/connectors/{prefix}/config", source(postgres, "required", prefix, name=prefix) | {
+            "value.converter": "io.confluent.connect.json.JsonSchemaConverter", "snapshot.mode": "initial_only",
+            "value.converter.schema.registry.url": registry, "value.converter.auto.register.schemas": registers,
+            "snapshot.select.statement.overrides": "public.t",
+            "snapshot.select.statement.overrides.public.t": f"SELECT * FROM t WHERE id = {row}"},
+            status=201)
+
+    start("optional", "true", "1")
+    new_topics("optional").wait(1, worker.tail)
+    text = client.get_latest_version("optional.public.t-value").schema.schema_str
+    schema = json.loads(text.replace("optional.public", "required.public"))
+    for part in ("before", "after"):
+        array = schema["properties"][part]["oneOf"][1]["properties"]["moods"]["oneOf"][1]
+        array["items"] = array["items"]["oneOf"][1]
+    earlier = client.register_schema("required.public.t-value", Schema(json.dumps(schema), "JSON"))
+    start("required", "false", "2")
+    (record,) = new_topics("required").wait(1, worker.tail)["required.public.t"]
+    assert int.from_bytes(record.value()[1:5]) == earlier
+    assert json.loads(record.value()[5:])["after"]["moods"] == ["calm"]
+
+    renamed = json.dumps(schema).replace("required.public", "holes.public")
+    client.register_schema("holes.public.t-value", Schema(renamed, "JSON"))
+    start("holes", "false", "1")
+    assert "field moods: null is not allowed. Register the new schema" in failure(worker, "holes")

@@ -84,10 +84,7 @@ struct AvroConverter: Converter {
     ) throws(DataError) -> [UInt8] {
         var bytes = MessagePrefix(schemaID: substitute.id).bytes
         do throws(DataError) { try substitute.writer.write(value, to: &bytes) } catch {
-            throw DataError(
-                "the registry rejected the record's schema, and the earlier schema "
-                    + "\(substitute.id) of subject \(subject) cannot hold the record: \(error). "
-                    + substitute.remedy)
+            throw DataError(error, substitute: substitute.id, of: subject, substitute.remedy)
         }
         return bytes
     }
@@ -97,14 +94,7 @@ struct AvroConverter: Converter {
     private mutating func substitute(
         for new: SchemaLookup.NewSchema, from schemas: [SchemaLookupResult], reason: String
     ) throws(DataError) {
-        let compatibility =
-            "the compatibility of subject \(new.subject) to NONE for one registration (PUT "
-            + #"/config/\#(new.subject) with {"compatibility": "NONE"})"#
-        let remedy =
-            new.isRegistered
-            ? "If its consumers can read the new schema, set \(compatibility), and restart the task"
-            : "Register the new schema, or run the task once with auto.register.schemas=true. If "
-                + "the registry reports a conflict, set \(compatibility)"
+        let remedy = new.remedy
         let fitting = schemas.reversed().compactMap { found -> Substitute? in
             // A version in another schema language does not parse, and is not a candidate.
             guard let waiting, case .avro(let schema)? = try? link.parse(found) else { return nil }

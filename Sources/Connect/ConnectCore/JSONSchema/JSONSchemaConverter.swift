@@ -11,6 +11,22 @@ struct JSONSchemaConverter: Converter {
     private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
     /// The converted schemas, by schema id and subject.
     private var schemas = BoundedCache<UTF8Key, ConnectSchema>(limit: RegistryCache.limit)
+    private var substitutes = BoundedCache<[UTF8Key], Substitute>(limit: RegistryCache.limit)
+    /// The schema of the record that is waiting for its ID.
+    private var waiting: ConnectSchema?
+
+    /// A registered schema that is used instead of one that the registry rejected. It differs only
+    /// in that the elements of its enum arrays are required.
+    private struct Substitute {
+        let id: Int32
+        let remedy: String
+    }
+
+    private var substituteSettings: JSONSchemaSettings {
+        var settings = settings
+        settings.requiresEnumElements = true
+        return settings
+    }
 
     static let keys = RegistryKeys.all + RegistryKeys.latest + JSONSchemaSettings.keys
 
@@ -38,8 +54,30 @@ struct JSONSchemaConverter: Converter {
         // Optionals and unions become a `oneOf`, which has no title.
         let hasTitle = !schema.isOptional && !JSONSchemaNames.isUnion(schema)
         let subject = try link.subject(topic, record: hasTitle ? schema.name : nil)
+        if substitutes.last != nil, let substitute = substitutes[[UTF8Key(subject), UTF8Key(text)]]
+        {
+            writer = JSONSchemaDataWriter(substituteSettings)
+            do throws(DataError) { _ = try writer.append(data.value, schema) } catch {
+                throw DataError(error, substitute: substitute.id, of: subject, substitute.remedy)
+            }
+            return MessagePrefix(schemaID: substitute.id).bytes + writer.bytes
+        }
+        waiting = schema
         let target = try link.target(of: text, under: subject)
         return MessagePrefix(schemaID: target.id).bytes + writer.bytes
+    }
+
+    private mutating func substitute(
+        for new: SchemaLookup.NewSchema, from schemas: [SchemaLookupResult], reason: String
+    ) throws(DataError) {
+        guard let waiting else { throw DataError(reason) }
+        let text = try JSONSchemaGenerator.text(waiting, substituteSettings)
+        let wanted = try JSONValue(parsing: Array(text.utf8))
+        // A version in another schema language may not parse, and is not a candidate.
+        let found = schemas.last { (try? JSONValue(parsing: Array($0.text.utf8))) == wanted }
+        guard let found else { throw DataError("\(reason). \(new.remedy)") }
+        substitutes[[UTF8Key(new.subject), UTF8Key(new.text)]] = Substitute(
+            id: found.id, remedy: new.remedy)
     }
 
     // MARK: Deserialization
@@ -79,6 +117,9 @@ struct JSONSchemaConverter: Converter {
     mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
         throws(DataError)
     {
+        if case .id(let new) = lookup.query, let (reason, schemas) = answer.rejection {
+            return try substitute(for: new, from: schemas, reason: reason)
+        }
         guard let (id, source) = try link.applyLookup(lookup, answer) else { return }
         sources[id] = source
     }

@@ -3,13 +3,14 @@ import KafkaText
 /// Writes data as the JSON that `JSONSchemaGenerator` describes.
 struct JSONSchemaDataWriter {
     private var writer: JSONWriter
-    private let ignoresDefaults: Bool
+    private let settings: JSONSchemaSettings
 
+    private var ignoresDefaults: Bool { settings.ignoresDefaults }
     var bytes: [UInt8] { writer.bytes }
 
     init(_ settings: JSONSchemaSettings) {
         writer = JSONWriter(decimalFormat: settings.decimalFormat, fillsDefaults: false)
-        ignoresDefaults = settings.ignoresDefaults
+        self.settings = settings
     }
 
     /// Appends a value.
@@ -23,6 +24,10 @@ struct JSONSchemaDataWriter {
             guard schema.isOptional else { return false }
             writer.append("null")
         case .array(let elements) where schema.type == .array:
+            if schema.valueSchema.map(settings.requires) == true, elements.contains(where: \.isNull)
+            {
+                throw DataError("null is not allowed")
+            }
             writer.append("[")
             for (index, element) in elements.enumerated() {
                 if index > 0 { writer.append(",") }

@@ -57,7 +57,8 @@ struct JSONSchemaGenerator {
             type = [("type", .string(isNumber ? "number" : "string"))]
         case .array:
             type = [("type", .string("array"))]
-            rest = [("items", try part(schema.valueSchema ?? .string, index: nil))]
+            let items = schema.valueSchema ?? .string
+            rest = [("items", try part(items, index: nil, isBranch: settings.requires(items)))]
             connectType = nil
         case .map: (type, rest) = try map(schema)
         case .struct:

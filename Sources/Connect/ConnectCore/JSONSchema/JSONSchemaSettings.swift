@@ -16,6 +16,14 @@ struct JSONSchemaSettings: Sendable {
     let flattensUnions: Bool
     /// `decimal.format`: whether decimals are written as Base64 strings or as JSON numbers.
     let decimalFormat: DecimalFormat
+    /// Whether arrays of Debezium's enums have required elements, as in Debezium and in an earlier
+    /// release, whatever their Connect schema declares.
+    var requiresEnumElements = false
+
+    /// Returns whether `requiresEnumElements` applies to an array with these elements.
+    func requires(_ elements: ConnectSchema) -> Bool {
+        requiresEnumElements && elements.name == "io.debezium.data.Enum"
+    }
 
     static let keys: [PluginKey] =
         RegistryKeys.data + [

@@ -23,6 +23,17 @@ public struct SchemaLookup: Sendable, Hashable {
         /// Whether the registry ignores insignificant differences in order (`normalize.schemas`).
         public let isNormalized: Bool
 
+        /// The step after which a registry that has rejected the schema accepts it.
+        var remedy: String {
+            let compatibility =
+                "the compatibility of subject \(subject) to NONE for one registration (PUT "
+                + #"/config/\#(subject) with {"compatibility": "NONE"})"#
+            return isRegistered
+                ? "If its consumers can read the new schema, set \(compatibility), and restart the task"
+                : "Register the new schema, or run the task once with auto.register.schemas=true. "
+                    + "If the registry reports a conflict, set \(compatibility)"
+        }
+
         public static func == (a: NewSchema, b: NewSchema) -> Bool {
             a.subject.hasSameBytes(as: b.subject) && a.text.hasSameBytes(as: b.text)
                 && (a.language, a.isRegistered, a.isNormalized) == (
@@ -51,8 +62,8 @@ public struct SchemaLookupResult: Sendable {
     public let imports: [(name: String, text: String)]
     /// The schema's version under each subject that contains it.
     public let versions: [String: Int32]
-    /// The registry's error and the subject's schemas, oldest first, if it rejected an Avro schema.
-    /// The other properties are then empty.
+    /// The registry's error and the subject's schemas, oldest first, if it rejected an Avro or JSON
+    /// schema. The other properties are then empty.
     package var rejection: (reason: String, schemas: [SchemaLookupResult])?
 
     public init(
@@ -63,5 +74,14 @@ public struct SchemaLookupResult: Sendable {
         self.text = text
         self.imports = imports
         self.versions = versions
+    }
+}
+
+extension DataError {
+    /// The error for a record that the substitute of its rejected schema cannot hold.
+    init(_ cause: DataError, substitute id: Int32, of subject: String, _ remedy: String) {
+        self.init(
+            "the registry rejected the record's schema, and the earlier schema \(id) of subject "
+                + "\(subject) cannot hold the record: \(cause). \(remedy)")
     }
 }

@@ -10,7 +10,7 @@ import Synchronization
 final class SchemaLookups: Sendable {
     /// The HTTP clients, keyed by the registry's connection properties.
     private let clients = Mutex<[[String: String]: HTTPCalls]>([:])
-    /// The schemas of the subjects that have rejected an Avro schema. They are cached, because the
+    /// The schemas of the subjects that have rejected a new schema. They are cached, because the
     /// lookup is repeated for each record that none of them can hold.
     private let rejecting = Mutex<[SchemaLookup: [SchemaLookupResult]]>([:])
 
@@ -52,8 +52,8 @@ final class SchemaLookups: Sendable {
         }
     }
 
-    /// Returns the ID of a schema. If the registry does not have or accept an Avro schema, returns
-    /// the subject's schemas instead, one of which may fit the data.
+    /// Returns the ID of a schema. If the registry does not have or accept an Avro or JSON schema,
+    /// returns the subject's schemas instead, one of which may fit the data.
     private func id(
         of new: SchemaLookup.NewSchema, _ lookup: SchemaLookup, _ requests: SchemaRequests
     ) async throws -> SchemaLookupResult {
@@ -63,7 +63,7 @@ final class SchemaLookups: Sendable {
                     of: new.text, new.language, under: new.subject, registers: new.isRegistered,
                     normalizes: new.isNormalized))
         } catch let rejection as SchemaRejection
-            where new.language == "AVRO" && rejection.code != 42201
+            where new.language != "PROTOBUF" && rejection.code != 42201
         {
             var schemas = rejecting.withLock { $0[lookup] } ?? []
             do {
