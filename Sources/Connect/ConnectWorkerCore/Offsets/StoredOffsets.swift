@@ -5,7 +5,7 @@ import KafkaText
 /// `["connector",{"filename":"a.txt"}]` → `{"position":8}`.
 ///
 /// Java looks up an offset by the exact bytes of its key, with fields in `HashMap` order. Here keys
-/// are compared by value, and keep the bytes that they were read with.
+/// are compared by value, and keep the bytes that they were read with. New keys have Java's order.
 public struct StoredOffsets: Sendable {
     private struct Key: Hashable {
         let connector: UTF8Key
@@ -72,7 +72,7 @@ public struct StoredOffsets: Sendable {
         let place = places[Key(connector: connector, partition: partition.asStored)]
         let key = place.flatMap { stored[$0].key }
         return .init(
-            key: key ?? PlainJSON.bytes(.array([.string(connector), .map(partition)])),
+            key: key ?? Self.bytes(connector, partition),
             value: offset.map { PlainJSON.bytes(.map($0)) })
     }
 
@@ -87,8 +87,7 @@ public struct StoredOffsets: Sendable {
         }
         set {
             let key = Key(connector: connector, partition: partition.asStored)
-            let bytes = PlainJSON.bytes(.array([.string(connector), .map(partition)]))
-            set(key, bytes, newValue.map { PlainJSON.bytes(.map($0)) })
+            set(key, Self.bytes(connector, partition), newValue.map { PlainJSON.bytes(.map($0)) })
         }
     }
 
@@ -107,6 +106,11 @@ public struct StoredOffsets: Sendable {
             places[key] = stored.count
             stored.append(.init(key: bytes, value: value))
         }
+    }
+
+    private static func bytes(_ connector: String, _ partition: ConnectMap) -> [UInt8] {
+        let fields = JavaHashOrder.filled(partition.entries)
+        return PlainJSON.bytes(.array([.string(connector), .map(fields)]))
     }
 
     private static func key(_ bytes: [UInt8]) -> Key? {
