@@ -82,7 +82,8 @@ class Capture:
 
     def stop(self):
         """Stops the connector once it has stored an offset at the end of the binlog."""
-        status = "SHOW MASTER STATUS" if self.database.is_mariadb else "SHOW BINARY LOG STATUS"
+        is_old = self.database.is_mariadb or self.database.poll("SELECT @@version")[0][0].startswith("5.")
+        status = "SHOW MASTER STATUS" if is_old else "SHOW BINARY LOG STATUS"
         self.sql("CREATE TABLE IF NOT EXISTS ticks (n INT); INSERT INTO ticks VALUES (1)")
         file, position = self.database.sql(status).split("\t")[:2]
         wait_for(lambda: (self.offset().get("file", ""), self.offset().get("pos")) >= (file, int(position)),

@@ -22,8 +22,10 @@ COMMON = [
     "--innodb-use-native-aio=0", "--innodb-file-per-table=0", "--character-set-server=utf8mb4",
     "--performance-schema=0"]
 MARIADB = ["--binlog-format=ROW", "--innodb-log-file-size=8M", "--debug-no-sync"]
-MYSQL = ["--mysqlx=0", "--mysql-native-password=ON", "--enforce-gtid-consistency=ON", "--innodb-doublewrite=0",
-         "--innodb-redo-log-capacity=16M", "--innodb-log-writer-threads=0", "--innodb-log-spin-cpu-pct-hwm=0"]
+# MySQL 5.7 lacks the options with the prefix "loose", which it then ignores.
+MYSQL = ["--loose-mysqlx=0", "--loose-mysql-native-password=ON", "--enforce-gtid-consistency=ON",
+         "--innodb-doublewrite=0", "--loose-innodb-redo-log-capacity=16M", "--loose-innodb-log-writer-threads=0",
+         "--loose-innodb-log-spin-cpu-pct-hwm=0"]
 
 
 class MySQLServer:
