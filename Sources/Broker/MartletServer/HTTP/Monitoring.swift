@@ -56,6 +56,9 @@ struct Monitoring: Sendable {
         let routes = NodeRoutes(
             metrics: metrics, clientMetrics: { shell.fold.clientMetrics() },
             isServing: { clients.isOpen }, hasController: { shell.hasController() },
+            isInSync: {
+                CatchUp.isInSync(shell.view.settings.nodeID.rawValue, in: shell.view.image)
+            },
             clusterID: shell.view.settings.clusterID,
             isStalled: { !shell.view.stalledDirectories(now: Clock().monotonicNs).isEmpty },
             readableSince: { shell.fold.readableSince($0, in: $1) })

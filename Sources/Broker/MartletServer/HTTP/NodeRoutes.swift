@@ -13,6 +13,8 @@ struct NodeRoutes: Sendable {
     let isServing: @Sendable () -> Bool
     /// Whether the node is the active controller or in contact with it.
     let hasController: @Sendable () -> Bool
+    /// Whether the node is in the ISR of its partitions (`CatchUp.isInSync`).
+    let isInSync: @Sendable () -> Bool
     let clusterID: String
     /// Whether a log directory has stalled.
     let isStalled: @Sendable () -> Bool
@@ -24,12 +26,18 @@ struct NodeRoutes: Sendable {
         router.get("metrics") { request, _ in answer(request) { metrics($0) } }
         router.get("metrics/clients") { request, _ in answer(request) { _ in clientMetrics() } }
         router.get("health") { _, _ in Self.state("up", isGood: true) }
+        let catchUp = CatchUp()
         router.get("ready") { request, _ in
             guard isServing() else { return Self.state("starting", isGood: false) }
             if isStalled() { return Self.state("disk-stalled", isGood: false) }
             let needsQuorum = request.uri.queryParameters["quorum"] != nil
             guard !needsQuorum || hasController() else {
                 return Self.state("no-controller", isGood: false)
+            }
+            if request.uri.queryParameters["in-sync"] != nil,
+                let obstacle = catchUp.obstacle(hasController: hasController, isInSync: isInSync)
+            {
+                return Self.state(obstacle.rawValue, isGood: false)
             }
             return Self.state("ready", isGood: true)
         }
