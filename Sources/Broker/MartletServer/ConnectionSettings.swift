@@ -3,8 +3,10 @@ import KafkaConfig
 
 /// The memory and socket buffer limits of a node's connections.
 public struct ConnectionSettings: Sendable {
-    /// The smaller of `martlet.memory.max` and `queued.max.request.bytes`, in bytes.
-    public var memoryMax: Int = Int(clamping: ProcessInfo.processInfo.physicalMemory / 4)
+    /// The smaller of `martlet.memory.max` and `queued.max.request.bytes`, in bytes. The default is
+    /// a quarter of the container's memory limit, or else of the machine's memory.
+    public var memoryMax: Int =
+        (ControlGroup.memoryLimit ?? Int(clamping: ProcessInfo.processInfo.physicalMemory)) / 4
     /// `socket.send.buffer.bytes` and `socket.receive.buffer.bytes`, if set. With `nil`, the
     /// operating system tunes the buffer for each connection.
     public var sendBufferBytes: Int?

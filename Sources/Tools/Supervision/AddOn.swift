@@ -41,14 +41,20 @@ extension AddOn {
     /// Runs in the node. Starts supervising a child with these settings.
     ///
     /// - Parameters:
+    ///   - containerMemory: the memory limit of the node's container in bytes, if it has one. By
+    ///     default, the child may use at most half of it.
     ///   - listener: a socket for the child to accept connections from.
     ///   - clientProperties: returns the current client properties. A change restarts the child.
     package func supervise(
-        _ config: BrokerConfig, listener: BoundSocket? = nil,
+        _ config: BrokerConfig, containerMemory: Int?, listener: BoundSocket? = nil,
         clientProperties: @escaping @Sendable () -> [String: String]
     ) throws -> Supervisor {
+        var memoryMax = Int(config.number(Self.memoryKey))
+        if let containerMemory, config.staticConfigs[Self.memoryKey] == nil {
+            memoryMax = min(memoryMax, containerMemory / 2)
+        }
         let input = ChildInput(
-            settings: self, parent: getpid(), memoryMax: Int(config.number(Self.memoryKey)),
+            settings: self, parent: getpid(), memoryMax: memoryMax,
             logFormat: config.text(.martletLogFormat))
         let job = Supervisor.Job(
             name: Self.name, command: Self.command,

@@ -49,7 +49,7 @@ struct ConnectAddOn: AddOn {
         guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
         else { return nil }
         do {
-            return try supervise(config) {
+            return try supervise(config, containerMemory: ControlGroup.memoryLimit) {
                 (server.securityConfig ?? config).clientProperties(listener)
             }
         } catch {

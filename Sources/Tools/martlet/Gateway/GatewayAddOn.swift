@@ -98,7 +98,8 @@ struct GatewayAddOn: AddOn {
             let socket = try Gateway.bind(addOn.address, fallsBack: addOn.acceptsAnyPort)
             addOn.port = socket.port
             let supervisor = try addOn.supervise(
-                config, listener: socket, clientProperties: clients)
+                config, containerMemory: ControlGroup.memoryLimit, listener: socket,
+                clientProperties: clients)
             console.print("The REST API is at \(addOn.address.url)")
             return supervisor
         } catch {
