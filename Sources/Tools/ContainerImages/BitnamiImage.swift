@@ -22,6 +22,8 @@ struct BitnamiImage {
         "KAFKA_EXTRA_FLAGS": "KAFKA_CFG_* variables",
     ]
     private static let configDirectories = ["/opt/bitnami/kafka/config/", "/bitnami/kafka/config/"]
+    /// The paths of the stores and the JAAS file that the scripts read.
+    static let securityFiles = configDirectories.flatMap { [$0 + "certs", $0 + "kafka_jaas.conf"] }
 
     /// The password of each user for which the environment sets none.
     private static let defaultPassword = "bitnami"

@@ -53,8 +53,10 @@ package struct ContainerSetup {
     ) throws(Failure) {
         let container = Container(environment: environment, root: root)
         self.container = container
-        let variables = KafkaVariables(environment)
-        var given = try variables.entries()
+        let variables = KafkaVariables(
+            environment,
+            hasBitnamiFiles: container.firstExisting(BitnamiImage.securityFiles) != nil)
+        var given = try variables.entries().map(Self.withoutTrailingComma)
         var base = file
         let isImageFile = file.valuesByKey == Self.imageDefaults
         let bitnamiFile = container.firstExisting(BitnamiImage.mountedConfigs)
@@ -73,6 +75,7 @@ package struct ContainerSetup {
                         + variables.knownNames.joined(separator: ", "))
             }
         }
+        if !given.isEmpty { warnings += variables.warningsOfOtherImage }
         let values = given.valuesByKey
         // With `process.roles`, the variables configure the whole node, as in Kafka's images.
         let isDefinedByVariables = values["process.roles"] != nil
@@ -88,6 +91,7 @@ package struct ContainerSetup {
             // 1 must not leak into a cluster that the variables describe.
             base.removeAll { isDefinedByVariables || $0.key == "log.dirs" }
         }
+        base = base.map(Self.withoutTrailingComma)
         let merged = BrokerConfig.properties(layers: [base, given])
         let bitnami = variables.isBitnami ? try BitnamiImage(container, given: merged) : nil
         self.bitnami = bitnami
@@ -105,6 +109,19 @@ package struct ContainerSetup {
             Self.entries(secrets.overrides),
         ]
         entries = Self.entries(BrokerConfig.properties(layers: layers))
+    }
+
+    /// Removes a comma from the end of a list of listeners. Published compose files have one,
+    /// because Apache Kafka ignored it before KIP-1161.
+    private static func withoutTrailingComma(_ entry: PropertiesFile.Entry) -> PropertiesFile.Entry
+    {
+        let keys = [
+            "listeners", "advertised.listeners", "listener.security.protocol.map",
+            "controller.listener.names",
+        ]
+        let value = entry.value.trimmed
+        guard keys.contains(entry.key), value.hasSuffix(",") else { return entry }
+        return PropertiesFile.Entry(key: entry.key, value: String(value.dropLast()))
     }
 
     private static func entries(_ values: [String: String]) -> [PropertiesFile.Entry] {

@@ -14,6 +14,9 @@ package struct KafkaVariables {
 
         /// Whether a broker has a config of that name.
         var isKnown: Bool { ConfigKeyKinds([key: value]).unknown.isEmpty }
+
+        /// Whether Bitnami's image defines the name.
+        var isBitnamis: Bool { name.hasPrefix(bitnamiPrefix) || bitnamiAliases[name] != nil }
     }
 
     private static let bitnamiPrefix = "KAFKA_CFG_"
@@ -32,16 +35,37 @@ package struct KafkaVariables {
         "KAFKA_MAX_MESSAGE_BYTES": "message.max.bytes",
     ]
 
-    /// Whether the variables were written for Bitnami's image.
+    /// The prefixes of the variables that only Bitnami's scripts read.
+    private static let bitnamiScriptPrefixes = [
+        "KAFKA_TLS_", "KAFKA_CERTIFICATE_", "KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS",
+        "KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_SASL_MECHANISM", "KAFKA_BROKER_USER",
+        "KAFKA_BROKER_PASSWORD", "KAFKA_INTER_BROKER_USER", "KAFKA_INTER_BROKER_PASSWORD",
+        "KAFKA_CONTROLLER_USER", "KAFKA_CONTROLLER_PASSWORD", "KAFKA_INITIAL_CONTROLLERS",
+        "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_SKIP_KRAFT_STORAGE_INIT",
+    ]
+
+    /// Whether the defaults and scripts of Bitnami's image apply.
     let isBitnami: Bool
     /// The environment variables that set configs, sorted by name.
     private let variables: [Variable]
 
     /// Selects the variables of `environment` that set configs.
-    package init(_ environment: [String: String]) {
+    ///
+    /// - Parameter hasBitnamiFiles: whether files are mounted that only Bitnami's scripts read.
+    package init(_ environment: [String: String], hasBitnamiFiles: Bool = false) {
+        let names = environment.keys
+        let usesScripts = names.contains { name in
+            Self.bitnamiAliases[name] != nil
+                || Self.bitnamiScriptPrefixes.contains { name.hasPrefix($0) }
+        }
+        // A leftover KAFKA_CFG_* variable alone must not bring Bitnami's default users, stores and
+        // random cluster ID to a node that was written for another image.
+        let isForApache =
+            names.contains("KAFKA_PROCESS_ROLES") && !names.contains("KAFKA_CFG_PROCESS_ROLES")
+            && !usesScripts && !hasBitnamiFiles
         let isBitnami =
             environment["BITNAMI_APP_NAME"] == "kafka"
-            || environment.keys.contains { $0.hasPrefix(Self.bitnamiPrefix) }
+            || (!isForApache && names.contains { $0.hasPrefix(Self.bitnamiPrefix) })
         self.isBitnami = isBitnami
         variables = environment.sorted { $0.key < $1.key }.compactMap { name, value in
             if let key = BrokerConfig.key(ofVariable: name, prefix: Self.bitnamiPrefix) {
@@ -76,13 +100,39 @@ package struct KafkaVariables {
         ]
     }
 
+    /// The variable that sets `process.roles`, whose spelling shows the image that the variables
+    /// were written for; `nil` if there is none, or one of each spelling.
+    private var roles: Variable? {
+        let found = variables.filter { $0.key == "process.roles" }
+        return found.count == 1 ? found.first : nil
+    }
+
+    /// Returns the variable that overrides `variable`, because it is spelled like the roles.
+    private func overriding(_ variable: Variable) -> Variable? {
+        guard let roles, variable.isBitnamis != roles.isBitnamis else { return nil }
+        return variables.first { $0.key == variable.key && $0.isBitnamis == roles.isBitnamis }
+    }
+
+    /// A warning for each variable that is spelled for another image than the roles are.
+    var warningsOfOtherImage: [String] {
+        guard let roles else { return [] }
+        return variables.filter { $0.isBitnamis != roles.isBitnamis && $0.isKnown }.map {
+            let effect =
+                overriding($0).map { "It has no effect, because \($0.name) is set. Remove it." }
+                ?? "It sets \($0.key) here, although the original image may ignore it. Rename or "
+                + "remove it."
+            return "\($0.name) is spelled for another image than \(roles.name). \(effect)"
+        }
+    }
+
     /// Returns the configs that the variables set.
     ///
-    /// - Throws: `Failure` for a malformed value, or for two variables that disagree about a key.
+    /// - Throws: `Failure` for a malformed value, or for two variables that disagree about a key
+    ///   if the spelling of the roles does not decide between them.
     package func entries() throws(Failure) -> [PropertiesFile.Entry] {
         var entries: [PropertiesFile.Entry] = []
         var firstByKey: [String: Variable] = [:]
-        for variable in variables {
+        for variable in variables where overriding(variable) == nil {
             if let first = firstByKey[variable.key], first.value != variable.value {
                 throw Failure(
                     "\(first.name) and \(variable.name) set \(variable.key) to different values.",

@@ -75,6 +75,38 @@ struct ContainerSetupTests {
             ])
     }
 
+    @Test(arguments: [("KAFKA_", "KAFKA_CFG_"), ("KAFKA_CFG_", "KAFKA_")])
+    func spellingOfTheRolesDecides(own: String, other: String) throws {
+        let setup = try setup([
+            own + "PROCESS_ROLES": "broker", own + "NUM_PARTITIONS": "1",
+            other + "NUM_PARTITIONS": "3", other + "LOG_RETENTION_HOURS": "2",
+        ])
+        let configs = setup.entries.valuesByKey
+        #expect([configs["num.partitions"], configs["log.retention.hours"]] == ["1", "2"])
+        let warnings = setup.warnings.joined(separator: "\n")
+        #expect(warnings.contains("It sets log.retention.hours here"))
+        #expect(warnings.contains("no effect, because \(own)NUM_PARTITIONS is set"))
+    }
+
+    @Test func leftoverVariableDoesNotAddBitnamisDefaultUser() throws {
+        var environment = [
+            "KAFKA_PROCESS_ROLES": "broker", "KAFKA_LISTENERS": "SASL_PLAINTEXT://:1",
+            "KAFKA_CFG_NUM_PARTITIONS": "3",
+        ]
+        let key = "listener.name.sasl_plaintext.plain.sasl.jaas.config"
+        #expect(try configs(environment)[key] == nil)
+        environment["KAFKA_CLIENT_PASSWORDS"] = "a"
+        #expect(try configs(environment)[key]?.hasSuffix(#"user_user="a";"#) == true)
+    }
+
+    @Test func listenerListsMayEndWithAComma() throws {
+        try mount(ApacheImage.mountedConfig, "controller.listener.names=C, ")
+        let configs = try configs(["KAFKA_ADVERTISED_LISTENERS": "A://a:1,B://a:2,"])
+        let keys = ["controller.listener.names", "advertised.listeners", "listeners"]
+        #expect(
+            keys.map { configs[$0] } == ["C", "A://a:1,B://a:2", "A://0.0.0.0:1,B://0.0.0.0:2"])
+    }
+
     @Test func anEditedConfigFileIsKept() throws {
         let file = imageFile + [.init(key: "super.users", value: "User:ann")]
         let setup = try ContainerSetup(
