@@ -4,11 +4,20 @@
 #define HIDDEN __attribute__((visibility("hidden")))
 #define OLDER(name, symbol, version) __asm__(".symver " name "," symbol "@" version)
 
-OLDER("olderHypot", "hypot", "GLIBC_2.2.5");
+// The first version of glibc for each architecture.
+#if defined(__x86_64__)
+#define FIRST_GLIBC "GLIBC_2.2.5"
+#elif defined(__aarch64__)
+#define FIRST_GLIBC "GLIBC_2.17"
+#else
+#error "Packages are built only for x86-64 and arm64."
+#endif
+
+OLDER("olderHypot", "hypot", FIRST_GLIBC);
 double olderHypot(double, double);
 HIDDEN double hypot(double x, double y) { return olderHypot(x, y); }
 
-OLDER("olderHypotf", "hypotf", "GLIBC_2.2.5");
+OLDER("olderHypotf", "hypotf", FIRST_GLIBC);
 float olderHypotf(float, float);
 HIDDEN float hypotf(float x, float y) { return olderHypotf(x, y); }
 
