@@ -1,0 +1,16 @@
+#!/bin/bash
+# Applies provisioning.cluster, and unregisters the brokers that a scale-down has removed.
+if [[ -f /etc/martlet/cluster.yaml ]]; then as_node apply -f /etc/martlet/cluster.yaml --wait 240 --update-secrets; fi
+
+# A registered broker receives replicas of new topics even while it is down.
+while
+    brokers=$(as_node cluster list-endpoints --include-fenced-brokers)
+    removed=$(awk -v count="$BROKERS" 'NR > 1 && $1 >= count' <<< "$brokers")
+    [[ $removed == *unfenced* ]]
+do sleep 1; done
+[[ $removed ]] || exit 0
+surplus=$(as_node topics --describe | surplus_brokers)
+if [[ $surplus ]]; then
+    fail "These removed brokers have received replicas: $surplus. Raise brokers.replicas again, and drain them."
+fi
+while read -r id _; do as_node cluster unregister --id "$id"; done <<< "$removed"

@@ -1,0 +1,42 @@
+{{- /* Rules between values, which the schema cannot explain. */}}
+{{- $name := include "martlet.name" . }}
+{{- if or (gt (len $name) 40) (not (regexMatch "^[a-z][-a-z0-9]*$" $name)) }}
+{{- fail (printf "The name %s must be a DNS label of at most 40 characters that starts with a letter. Set fullnameOverride." $name) }}
+{{- end }}
+{{- with .Values }}
+{{- if and (not .controllers.dedicated) (lt (int .brokers.replicas) (int .controllers.replicas)) }}
+{{- fail (printf "brokers.replicas=%v is below controllers.replicas=%v, and the first brokers are the controllers. Raise it." .brokers.replicas .controllers.replicas) }}
+{{- end }}
+{{- if and (or .tls.existingSecret .tls.issuerRef) (not .tls.enabled) }}
+{{- fail "tls.existingSecret and tls.issuerRef need tls.enabled=true." }}
+{{- end }}
+{{- if and .tls.existingSecret .tls.issuerRef }}
+{{- fail "Set only one of tls.existingSecret and tls.issuerRef." }}
+{{- end }}
+{{- if and (or .sasl.existingSecret .sasl.superUsers .provisioning.cluster.users .provisioning.cluster.acls) (not .sasl.enabled) }}
+{{- fail "Users, ACLs, sasl.existingSecret and sasl.superUsers need sasl.enabled=true." }}
+{{- end }}
+{{- if .external.enabled }}
+{{- if not (or .sasl.enabled .external.allowAnonymous) }}
+{{- fail "external.enabled would open the cluster to anyone. Set sasl.enabled or external.allowAnonymous." }}
+{{- end }}
+{{- if and (not .external.domain) (or (eq .external.type "LoadBalancer") (and .tls.enabled (not .tls.existingSecret))) }}
+{{- fail "Load balancers, and certificates that the chart requests, need host names. Set external.domain." }}
+{{- end }}
+{{- end }}
+{{- if and .console.enabled .console.ingress.host (not (or .sasl.enabled .console.ingress.allowAnonymous)) }}
+{{- fail "console.ingress.host would open the cluster to anyone. Set sasl.enabled or console.ingress.allowAnonymous." }}
+{{- end }}
+{{- if and .monitoring.serviceMonitor (not .monitoring.enabled) }}
+{{- fail "monitoring.serviceMonitor needs monitoring.enabled=true." }}
+{{- end }}
+{{- end }}
+
+{{- /* Claims outlive the release. Without `lookup`, the API server rejects the StatefulSet instead. */}}
+{{- $claim := printf "data-%s-broker-0" $name }}
+{{- $stored := dig "metadata" "annotations" dict (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
+{{- range $key, $value := dict "martlet/controllers" (include "martlet.quorum" .) "martlet/cluster-id" (include "martlet.clusterId" .) }}
+{{- if ne (get $stored $key | default $value) $value }}
+{{- fail (printf "The claim %s has %s=%s, and the values give %s. Neither the controllers nor clusterId can change: restore the values." $claim $key (get $stored $key) $value) }}
+{{- end }}
+{{- end }}
