@@ -11,8 +11,6 @@ x-node: &node
   restart: on-failure
   # A stop hands leadership over first.
   stop_grace_period: 90s
-  ulimits:
-    nofile: 1048576
 
 x-cluster: &cluster
   CLUSTER_ID: bWFydGxldC1jbHVzdGVyMQ

@@ -1,9 +1,12 @@
-# A cluster of three nodes on Kubernetes 1.28 or later: kubectl apply --filename kubernetes.yaml
+# A cluster of three nodes on Kubernetes 1.28 or later. The Helm chart has more options.
+#
+# Before the first apply, set `image` to where you pushed or loaded it, and replace CLUSTER_ID. An existing
+# installation must keep its CLUSTER_ID.
 #
 # Clients connect to martlet:9092 (from other namespaces martlet.NAMESPACE.svc:9092). There is no TLS
 # and no authentication yet: keep others out with a NetworkPolicy.
 #
-# Upgrade, one node after the other, the next when the last one has served for minReadySeconds:
+# Upgrade, one node after the other, the next when the replicas of the last one are in sync:
 #   kubectl set image statefulset/martlet martlet=martlet:VERSION
 #   kubectl rollout status statefulset/martlet
 apiVersion: v1
@@ -49,8 +52,8 @@ data:
     offsets.topic.replication.factor=3
     transaction.state.log.replication.factor=3
     transaction.state.log.min.isr=2
-    # A quarter of the pod's memory; by default it is a quarter of the machine's.
-    martlet.memory.max=536870912
+    # Metrics and probes.
+    martlet.admin.listener=0.0.0.0:9404
 ---
 # Evictions, of nodes that are drained for example, take one broker away at a time.
 apiVersion: policy/v1
@@ -74,8 +77,7 @@ spec:
   # Two controllers elect the first leader, so none waits for another one to be ready.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
-  # Time for the replicas of a restarted node to be in sync before the next one stops.
-  minReadySeconds: 30
+  minReadySeconds: 5
   selector:
     matchLabels: {app: martlet}
   template:
@@ -100,6 +102,7 @@ spec:
       containers:
         - name: martlet
           image: martlet
+          imagePullPolicy: IfNotPresent
           env:
             # The same on all nodes: `martlet storage random-uuid` makes one for each cluster.
             - {name: CLUSTER_ID, value: bWFydGxldC1jbHVzdGVyMQ}
@@ -114,6 +117,7 @@ spec:
           ports:
             - {name: clients, containerPort: 9092}
             - {name: controllers, containerPort: 9093}
+            - {name: metrics, containerPort: 9404}
           # Controllers listen from the first moment, clients are let in once the node serves.
           startupProbe:
             tcpSocket: {port: controllers}
@@ -124,8 +128,9 @@ spec:
             periodSeconds: 10
             failureThreshold: 6
           readinessProbe:
-            tcpSocket: {port: clients}
+            httpGet: {path: "/ready?in-sync", port: metrics}
             periodSeconds: 2
+            timeoutSeconds: 5
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 2Gi}
