@@ -346,15 +346,21 @@ screenshots: build clients
 install: build
 	scripts/install-links $(BINARY) "$(DESTDIR)$(PREFIX)"
 
-## package: a tarball, a Debian package and a container image in .build/package (docs/getting-started/install.md)
+## package: a tarball, a Debian package, container images and a Helm chart in .build/package (docs/getting-started/install.md)
 package: build
 	scripts/install-packages busybox-static ca-certificates
 	scripts/package
 
-## package-test: install and run them on bare Debian 12 and 13, as root; PREVIOUS=older.deb
-package-test:
-	scripts/install-packages debootstrap iproute2 kcat systemd python3-pytest python3-yaml
-	/usr/bin/python3 -m pytest -p no:cacheprovider tests-packages
+## package-test: run them on bare Debian 12 and 13, in Podman and on Kubernetes' API server, as root; PREVIOUS=older.deb
+package-test: .build/kubernetes .build/package-venv
+	scripts/install-packages curl debootstrap iproute2 kcat openssl systemd
+	scripts/unpack-packages .build/podman --omit 'login|passwd' podman runc netavark aardvark-dns iptables
+	.build/package-venv/bin/python -m pytest -p no:cacheprovider tests-packages
+
+.build/package-venv: tests-packages/requirements.txt
+	scripts/install-packages python3 python3-venv
+	python3 -m venv --clear $@
+	$@/bin/pip install --quiet --disable-pip-version-check -r $< || { rm -r $@; exit 1; }
 
 ## clean: remove all that was built; ./data stays
 clean:
@@ -388,6 +394,7 @@ servers:
 .build/opensearch: PACKAGES := opensearch
 .build/mongodb: PACKAGES := mongodb pymongo
 .build/mysql: PACKAGES := mysql-server=8.4 mysql-client=8.4
-$(FROM_CONDA):
+.build/kubernetes: PACKAGES := kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd docker-compose
+$(FROM_CONDA) .build/kubernetes:
 	@command -v micromamba >/dev/null || { echo "$(PACKAGES) comes from conda-forge: install micromamba"; exit 1; }
 	micromamba create --yes --quiet --prefix $(abspath $@) --channel conda-forge $(PACKAGES)
