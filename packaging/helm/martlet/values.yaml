@@ -51,8 +51,8 @@ controllers:
   pod: {}
 
 rack:
-  # Sets broker.rack from a label of the pod. Kubernetes copies the zone's label from the node to the
-  # pod if its feature PodTopologyLabelsAdmission is on. A broker without the label does not start.
+  # Sets broker.rack from a label of the pod. Kubernetes 1.35 copies the zone's label from the node to
+  # the pod; earlier versions need a policy engine for that. A broker without the label does not start.
   enabled: false
   label: topology.kubernetes.io/zone
 

@@ -4,8 +4,8 @@ if [[ -f /etc/martlet/cluster.yaml ]]; then as_node apply -f /etc/martlet/cluste
 
 # A registered broker receives replicas of new topics even while it is down.
 while
-    brokers=$(as_node cluster list-endpoints --include-fenced-brokers)
-    removed=$(awk -v count="$BROKERS" 'NR > 1 && $1 >= count' <<< "$brokers")
+    registered=$(as_node cluster list-endpoints --include-fenced-brokers)
+    removed=$(awk -v count="$BROKERS" 'NR > 1 && $1 >= count' <<< "$registered")
     [[ $removed == *unfenced* ]]
 do sleep 1; done
 [[ $removed ]] || exit 0
