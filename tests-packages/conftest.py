@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from engine import Engine
 from machine import ROOT, Machine
 
 sys.path.append(str(ROOT / "tests-clients/support"))
@@ -31,9 +32,17 @@ def tarball():
     return one(PACKAGES, "*.tar.gz")
 
 
-@pytest.fixture
-def image():
-    return one(PACKAGES, "*-image.tar")
+@pytest.fixture(scope="module")
+def engine(tmp_path_factory):
+    engine = Engine(tmp_path_factory.mktemp("engine"))
+    yield engine
+    engine.close()
+
+
+@pytest.fixture(scope="module")
+def image(engine):
+    """The name of the image in the engine."""
+    return engine.load(one(PACKAGES, "*-image.tar"))
 
 
 @pytest.fixture(params=["bookworm", "trixie"])

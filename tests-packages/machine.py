@@ -21,11 +21,11 @@ exec cat
 """
 
 
-def wait_for(condition, what, seconds=30):
+def wait_for(condition, what, seconds=30, pause=0.01):
     deadline = time.monotonic() + seconds
     while not condition():
         assert time.monotonic() < deadline, f"no {what} within {seconds} s"
-        time.sleep(0.01)
+        time.sleep(pause)
 
 
 def bare_root(release):
@@ -118,31 +118,6 @@ class Machine:
         return self.start(
             *shlex.split(section["ExecStart"]), user=f"{section['User']}:{section['Group']}",
             directory=section["WorkingDirectory"])
-
-
-def connect(machines):
-    """Joins machines by a switch, so that each reaches the others under their names.
-
-    - Parameter machines: machines by their names, several with blanks between them.
-    - Returns: the machine that is the switch; closing it takes the cables away."""
-    switch = Machine(next(iter(machines.values())).root.parent / "switch")
-    hosts = "127.0.0.1 localhost\n"
-
-    def configure(machine, command):
-        subprocess.run(machine.beside("ip", *command.split()), check=True)
-
-    configure(switch, "link add switch type bridge")
-    configure(switch, "link set switch up")
-    for number, (names, machine) in enumerate(machines.items(), 1):
-        peer = f"peer name eth0 netns {machine.holder.pid}"
-        configure(switch, f"link add port{number} type veth {peer}")
-        configure(switch, f"link set port{number} master switch up")
-        configure(machine, f"address add 10.0.0.{number}/24 dev eth0")
-        configure(machine, "link set eth0 up")
-        hosts += f"10.0.0.{number} {names}\n"
-    for machine in machines.values():
-        (machine.root / "etc/hosts").write_text(hosts)
-    return switch
 
 
 class Service:

@@ -1,16 +1,17 @@
 """The image in place of apache/kafka, confluentinc/cp-kafka and bitnami/kafka: their variables, volumes and
 commands, and the kinds of starter scripts that Testcontainers' Kafka modules use."""
 
+import json
 import os
 import re
 import subprocess
+import tarfile
 
 import pytest
 
 from conftest import PACKAGES, one
-from machine import wait_for
+from machine import Machine, wait_for
 from server_deployments import DEPLOYMENTS, MOUNTED_CONFIG, properties_text
-from test_containers import Image
 
 SINGLE_NODE = {
     "KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "7",
@@ -25,6 +26,40 @@ CLUSTER_ID = "bWFydGxldC1pbWFnZS0wNw"
 # The replication factor is left to Bitnami's default.
 BITNAMI = {name.replace("KAFKA_", "KAFKA_CFG_"): value for name, value in APACHE.items() if "REPLICATION" not in name}
 AT = "--bootstrap-server localhost:9092"
+
+
+class Image:
+    """An OCI image layout in a tar, unpacked and checked."""
+
+    def __init__(self, file, folder):
+        self.folder = folder / "image"
+        with tarfile.open(file) as tar:
+            tar.extractall(self.folder)
+        index = json.loads((self.folder / "index.json").read_text())
+        manifest = json.loads(self.blob(index["manifests"][0]))
+        self.config = json.loads(self.blob(manifest["config"]))["config"]
+        self.layers = manifest["layers"]
+
+    def blob(self, descriptor):
+        data = self.path(descriptor).read_bytes()
+        assert len(data) == descriptor["size"]
+        return data
+
+    def path(self, descriptor):
+        path = self.folder / "blobs" / descriptor["digest"].replace(":", "/")
+        digest = subprocess.run(["sha256sum", path], check=True, capture_output=True, text=True)
+        assert digest.stdout.split()[0] == path.name
+        return path
+
+    def machine(self, folder):
+        """A container that does not run yet."""
+        root = folder / "root"
+        root.mkdir(parents=True)
+        for layer in self.layers:
+            subprocess.run(
+                ["tar", "--extract", "--same-owner", "--file", self.path(layer), "-C", root],
+                check=True)
+        return Machine(folder)
 
 
 class Container:
