@@ -29,7 +29,8 @@ public struct SchemaLookup: Sendable, Hashable {
                 "the compatibility of subject \(subject) to NONE for one registration (PUT "
                 + #"/config/\#(subject) with {"compatibility": "NONE"})"#
             return isRegistered
-                ? "If its consumers can read the new schema, set \(compatibility), and restart the task"
+                ? "If its consumers can read the new schema, set \(compatibility), and restart "
+                    + "the task"
                 : "Register the new schema, or run the task once with auto.register.schemas=true. "
                     + "If the registry reports a conflict, set \(compatibility)"
         }
