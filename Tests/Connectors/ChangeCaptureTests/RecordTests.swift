@@ -20,6 +20,15 @@ func captureSettings(_ more: [String: String] = [:], skipsLogEvents: Bool = fals
     private static let birds = TableName(schema: "public", name: "birds")
     private static let text = DeclaredType(name: "text", isCharacterType: true, length: 9, scale: 0)
 
+    @Test(.timeLimit(.minutes(5)))
+    func theConfiguredWaitReplacesThePauseBeforeARetry() async throws {
+        let retries = RetryPolicy(captureSettings(["retriable.restart.connector.wait.ms": "50"]))
+        let start = ContinuousClock.now
+        #expect(retries.failure(after: "lost", pause: .seconds(3600)) == nil)
+        _ = try await retries.attempt { [] }
+        #expect(start.duration(to: .now) >= .milliseconds(50))
+    }
+
     /// Returns the format of a table with the required key `id` and the optional column `my name`.
     private func format(_ settings: CaptureSettings, _ table: TableName = birds) throws
         -> TableFormat
