@@ -32,11 +32,27 @@ static const int targets[DESCRIPTOR_COUNT] = {
     STDIN_FILENO, STDERR_FILENO, MT_JAVA_SOURCE_DESCRIPTOR, MT_JAVA_SOURCE_DESCRIPTOR + 1,
     MT_JAVA_SOURCE_DESCRIPTOR + 2};
 
+// Starts a shell that kills the caller's process group, and thus the processes that plugins have
+// started, when the caller ends or the worker closes the other end of standard error. The kernel's
+// signal for a parent's death reaches only one process, and a killed worker cannot send any.
+static void start_guard(void) {
+    pid_t jvm = getpid(), guard = _Fork();
+    if (guard < 0) _exit(126);
+    if (guard > 0) return;
+    if (prctl(PR_SET_PDEATHSIG, SIGUSR1) != 0 || getppid() != jvm) _exit(126);
+    // The worker detects the JVM's exit by the end of the link, so the guard must not keep it open.
+    if (dup2(STDERR_FILENO, STDIN_FILENO) < 0) _exit(126);
+    closefrom(MT_JAVA_SOURCE_DESCRIPTOR);
+    execl("/bin/sh", "martlet-java-guard", "-c",
+          "trap '' HUP INT TERM; trap 'kill -s KILL 0' USR1; read line; kill -s KILL 0", NULL);
+    _exit(127);
+}
+
 // Runs between fork and exec, so it may only make system calls.
 _Noreturn static void run(char *const *arguments, int *sources, pid_t parent) {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) _exit(126);
     // Ctrl-C must reach only the worker, which then stops the tasks in order.
-    setpgid(0, 0);
+    if (setpgid(0, 0) != 0) _exit(126);
     int unused = MT_JAVA_SOURCE_DESCRIPTOR + FILE_COUNT;
     for (int i = 0; i < DESCRIPTOR_COUNT; i++) sources[i] = fcntl(sources[i], F_DUPFD, unused);
     for (int i = 0; i < DESCRIPTOR_COUNT; i++) {
@@ -53,6 +69,7 @@ _Noreturn static void run(char *const *arguments, int *sources, pid_t parent) {
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
+    start_guard();
     execv(arguments[0], arguments);
     _exit(127);
 }
