@@ -10,6 +10,8 @@ import org.apache.kafka.connect.runtime.rest.entities.*;
 import org.apache.kafka.connect.runtime.rest.errors.BadRequestException;
 import org.apache.kafka.connect.source.*;
 import org.apache.kafka.connect.util.FutureCallback;
+import org.apache.maven.artifact.versioning.InvalidVersionSpecificationException;
+import org.apache.maven.artifact.versioning.VersionRange;
 
 /** Validates one config, and returns the body of the REST response without its error count. */
 final class Validation {
@@ -27,18 +29,51 @@ final class Validation {
 
     /** @param connects whether to call the connector's validation, which may open connections */
     JsonNode run(boolean connects) throws Exception {
-        Connector connector = connector();
-        ClassLoader loader = host.plugins.connectorLoader(config.get("connector.class"), null);
+        VersionRange version = version();
+        Connector connector;
+        try {
+            connector = connector(version);
+        } catch (VersionedPluginLoadingException missing) {
+            return describe(rejectVersion(missing), null);
+        }
+        ClassLoader loader = host.plugins.connectorLoader(config.get("connector.class"), version);
         try (LoaderSwap swap = host.plugins.withClassLoader(loader)) {
-            JsonNode body = Link.JSON.valueToTree(connects ? validateAll() : validateKeys(connector));
-            body.get("configs").forEach(entry -> complete((ObjectNode) entry));
-            if (connector instanceof SourceConnector source) checkExactlyOnce(source);
-            hideSecrets();
-            return body;
+            return describe(connects ? validateAll() : validateKeys(connector), connector);
         }
     }
 
-    private Connector connector() {
+    private JsonNode describe(ConfigInfos result, Connector connector) {
+        JsonNode body = Link.JSON.valueToTree(result);
+        body.get("configs").forEach(entry -> complete((ObjectNode) entry));
+        if (connector instanceof SourceConnector source) checkExactlyOnce(source);
+        hideSecrets();
+        return body;
+    }
+
+    /** Apache Kafka reports this too, but fails with a NullPointerException the second time. */
+    private ConfigInfos rejectVersion(VersionedPluginLoadingException missing) {
+        String name = config.get("connector.class");
+        ConfigDef keys = ConnectorConfig.enrichedConfigDef(host.plugins, name);
+        Map<String, ConfigValue> found = keys.validateAll(config);
+        for (String key : List.of("connector.class", ConnectorConfig.CONNECTOR_VERSION)) {
+            found.get(key).addErrorMessage(missing.getMessage());
+        }
+        return AbstractHerder.generateResult(
+            name, keys.configKeys(), List.copyOf(found.values()), List.copyOf(keys.groups()));
+    }
+
+    /** Returns the versions of the connector that the config allows, or null for the latest. */
+    private VersionRange version() {
+        String key = ConnectorConfig.CONNECTOR_VERSION;
+        try {
+            return PluginUtils.connectorVersionRequirement(config.get(key));
+        } catch (InvalidVersionSpecificationException error) {
+            throw new BadRequestException("Invalid value " + config.get(key) + " for " + key
+                + ": expected a version, or a range such as [1.0,2.0)");
+        }
+    }
+
+    private Connector connector(VersionRange version) {
         String name = config.get("connector.class");
         try {
             host.plugins.pluginClass(name);
@@ -48,7 +83,9 @@ final class Validation {
                 + "worker's log has the reason; plugin.discovery=service_load skips old plugins");
         }
         try {
-            return host.plugins.newConnector(name);
+            return host.plugins.newConnector(name, version);
+        } catch (VersionedPluginLoadingException missing) {
+            throw missing;
         } catch (ConnectException error) {
             throw new BadRequestException("The Java connector " + name + " cannot be loaded. Check "
                 + "that its directory in plugin.path has all of its jars", error);
