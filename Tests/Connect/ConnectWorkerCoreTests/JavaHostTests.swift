@@ -48,15 +48,69 @@ import Testing
         #expect(offsets.value(forKey: Array(#"["c",null]"#.utf8)) == nil)
     }
 
+    /// An exactly-once task in the JVM finds an offset only by the bytes that it would write.
+    @Test func newKeysHaveTheFieldOrderOfJava() {
+        let partition: ConnectMap = ["topic": "t", "partition": .int64(0), "cluster": "a"]
+        let expected = Array(#"["c",{"cluster":"a","partition":0,"topic":"t"}]"#.utf8)
+        var offsets = StoredOffsets([])
+        #expect(offsets.entry("c", partition, [:]).key == expected)
+        offsets["c", partition] = [:]
+        #expect(offsets.entries.map(\.key) == [expected])
+    }
+
     @Test func onlyTheKeyMovesAConnector() {
-        let forced = ["martlet.runtime": "java"]
-        #expect(ConnectorRuntime.native.unrequestedMove([:], obstacle: nil) == nil)
-        #expect(ConnectorRuntime.java.unrequestedMove([:], obstacle: "x") == nil)
-        #expect(ConnectorRuntime.native.unrequestedMove(forced, obstacle: "x") == nil)
-        #expect(ConnectorRuntime.native.unrequestedMove([:], obstacle: "x") != nil)
-        #expect(
-            ConnectorRuntime.java.unrequestedMove(["martlet.runtime": "auto"], obstacle: nil) != nil
-        )
+        let cases: [(ConnectorRuntime?, RuntimeChoice, error: String?)] = [
+            (.native, .native, nil), (.java, .java(obstacle: "x"), nil),
+            (.native, .forced(.java), nil), (.java, .forced(.native), nil),
+            (nil, .java(obstacle: "x"), nil), (.native, .withoutJava, nil),
+            (.native, .java(obstacle: "x"), "correct this: x"),
+            (.java, .native, "would run natively"),
+            (.java, .withoutJava, "does not set martlet.connect.java.libs"),
+        ]
+        for (current, choice, error) in cases {
+            let found = choice.unrequestedMove(from: current)
+            #expect(error.map { found?.contains($0) == true } ?? (found == nil), "\(choice)")
+        }
+    }
+
+    @Test func theLogHidesCurrentAndEarlierSecrets() {
+        var secrets = LogSecrets()
+        func add(_ password: String, of owner: String) {
+            secrets.add(
+                Secrets(["password": password], resolved: ["password": password]), of: owner)
+        }
+        func shown(_ line: String) -> String { secrets.hide(Array(line.utf8)[...]) }
+        secrets.add(Secrets(["url": "db://${v:p}@h"], resolved: ["url": "db://abc@h"]), of: "a")
+        add("abcd\r\nsecond", of: "a")
+        #expect(shown("é abc abcd second") == "é ${v:p} [hidden] [hidden]")
+        for number in 0...LogSecrets.maxEarlier { add("<\(number)>", of: "b") }
+        #expect(shown("<0>") == "[hidden]")
+        add("last", of: "b")
+        #expect(shown("<0> <1> abc") == "<0> [hidden] ${v:p}")
+    }
+
+    @Test func aRevokedConnectorIsReleasedAfterItsInstanceHasEnded() {
+        var (core, share) = (WorkerCore(share: WorkSet()), WorkSet())
+        share.connectors.insert("c")
+        core.apply(.connector("c", config: [:]))
+        core.own(share)
+        let hasStarted = core.startInstance("c", number: 1)
+        #expect(hasStarted && core.hasReleasedUnassigned)
+        core.own(WorkSet())
+        #expect(!core.hasReleasedUnassigned)
+        core.instanceEnded(number: 1)
+        let hasStartedLate = core.startInstance("c", number: 1)
+        #expect(!hasStartedLate && core.hasReleasedUnassigned)
+    }
+
+    @Test func aStartThatAStopHasCancelledDoesNotBlockTheNext() {
+        var core = WorkerCore()
+        core.apply(.connector("c", config: [:]))
+        core.apply(.tasks("c", [[:]]))
+        core.restart("c", connector: true, tasks: [])
+        core.apply(.target("c", .stopped))
+        core.apply(.target("c", .started))
+        #expect(core.takeEffects().last == .startConnector("c", config: [:], number: 4))
     }
 
     /// These keys are stored in the config topic.

@@ -7,6 +7,7 @@ import java.util.*;
 import java.util.concurrent.*;
 import org.apache.kafka.common.utils.Time;
 import org.apache.kafka.connect.connector.policy.ConnectorClientConfigOverridePolicy;
+import org.apache.kafka.connect.errors.ConnectException;
 import org.apache.kafka.connect.runtime.*;
 import org.apache.kafka.connect.runtime.distributed.DistributedConfig;
 import org.apache.kafka.connect.runtime.isolation.*;
@@ -95,6 +96,7 @@ final class Host {
             policy);
         herder = new StandaloneHerder(worker, clusterId, policy);
         set(Worker.class, "herder", worker, herderOfTasks());
+        set(Worker.class, "workerConfigTransformer", worker, reporting(worker.configTransformer()));
         worker.start();
         // A service manager sends SIGTERM to all processes at once. Tasks then commit their offsets.
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
@@ -123,6 +125,30 @@ final class Host {
         Field field = type.getDeclaredField(name);
         field.setAccessible(true);
         field.set(object, value);
+    }
+
+    /**
+     * Returns a transformer that reports each config before a plugin receives it, so that the
+     * worker can hide its secrets in the log. A provider may return a new secret on every call.
+     */
+    private WorkerConfigTransformer reporting(WorkerConfigTransformer original) {
+        return new WorkerConfigTransformer(worker, Map.of()) {
+            @Override
+            public Map<String, String> transform(String connector, Map<String, String> raw) {
+                if (raw == null) return null;
+                Map<String, String> resolved = original.transform(connector, raw);
+                var config = new HashMap<String, Object>(Map.of("raw", raw, "resolved", resolved));
+                config.put("connector", connector);
+                try {
+                    link.call("secrets", "config", config);
+                } catch (InterruptedException | ExecutionException error) {
+                    throw new ConnectException("Cannot report secrets to the worker", error);
+                }
+                return resolved;
+            }
+
+            @Override public void close() { original.close(); }
+        };
     }
 
     /** Returns the herder that {@code Worker} calls for active topics and for expiring secrets. */

@@ -2,6 +2,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.*;
 import java.util.*;
 import java.util.concurrent.*;
+import java.util.regex.*;
+import org.apache.kafka.common.config.ConfigTransformer;
 import org.apache.kafka.connect.runtime.*;
 import org.apache.kafka.connect.storage.*;
 import org.apache.kafka.connect.util.ConnectorTaskId;
@@ -51,6 +53,9 @@ abstract class Run {
     /** Returns the name that Apache Kafka gives to the plugin's thread. */
     abstract String threadName();
 
+    /** Returns whether the plugin's thread can be interrupted without the loss of a record. */
+    boolean isInterruptible() { return true; }
+
     final void begin() {
         host.runs.put(number, this);
         enqueue(() -> {
@@ -66,11 +71,9 @@ abstract class Run {
 
     final void requestStop() {
         enqueue(this::stop);
-        // The task would skip and commit a record whose converter or transform was interrupted.
-        String tolerance = Objects.toString(config.get("errors.tolerance"), "").trim();
-        if (this instanceof TaskRun && tolerance.equalsIgnoreCase("all")) return;
         // Many tasks sleep in poll. An interrupt stops them without a restart of the JVM.
         Host.TIMER.schedule(() -> {
+            if (!isInterruptible()) return;
             for (Thread thread : Thread.getAllStackTraces().keySet()) {
                 if (!hasEnded && thread.getName().equals(threadName())) thread.interrupt();
             }
@@ -140,8 +143,21 @@ abstract class Run {
         for (String key : raw.keySet()) {
             String value = resolved.get(key);
             if (value != null && value.length() > 2 && !value.equals(raw.get(key))) {
-                text = text.replace(value, raw.get(key));
+                text = hideParts(text.replace(value, raw.get(key)), raw.get(key), value);
             }
+        }
+        return text;
+    }
+
+    /** Hides the value of each variable in a template such as a URL, which may appear alone. */
+    private static String hideParts(String text, String template, String value) {
+        Pattern variable = ConfigTransformer.DEFAULT_PATTERN;
+        var literals = Arrays.stream(variable.split(template, -1)).map(Pattern::quote).toList();
+        Matcher parts = Pattern.compile(String.join("(.*?)", literals), Pattern.DOTALL).matcher(value);
+        if (!parts.matches()) return text;
+        Matcher variables = variable.matcher(template);
+        for (int i = 1; variables.find(); i++) {
+            if (parts.group(i).length() > 2) text = text.replace(parts.group(i), variables.group());
         }
         return text;
     }

@@ -13,6 +13,7 @@ final class TaskRun extends Run implements TaskStatus.Listener {
     private final ClusterConfigState cluster;
     /** An error outside the task, such as a config provider's, for which it was stopped. */
     private volatile Throwable failure;
+    private volatile boolean isSource;
 
     /** Apache Kafka's store of active topics, which here reports each new one to the worker. */
     static final class Topics extends MemoryStatusBackingStore {
@@ -41,7 +42,8 @@ final class TaskRun extends Run implements TaskStatus.Listener {
         host.topics.tasks.put(id, this);
         Map<String, String> own = cluster.taskConfig(id);
         Class<?> type = host.plugins.connectorClass(config.get("connector.class"));
-        if (SinkConnector.class.isAssignableFrom(type)) {
+        isSource = !SinkConnector.class.isAssignableFrom(type);
+        if (!isSource) {
             worker.startSinkTask(id, cluster, config, own, this, state);
         } else if (worker.config().exactlyOnceSourceEnabled()) {
             worker.startExactlyOnceSourceTask(
@@ -63,6 +65,17 @@ final class TaskRun extends Run implements TaskStatus.Listener {
     @Override
     void stop() {
         if (worker.taskIds().contains(id)) worker.stopAndAwaitTask(id);
+    }
+
+    /**
+     * A sink that catches the interrupt returns from {@code put} or {@code flush} as if it had
+     * written its records, and a tolerant source skips the record whose transform was interrupted.
+     * The stopping task would commit the offsets of both.
+     */
+    @Override
+    boolean isInterruptible() {
+        String tolerance = Objects.toString(config.get("errors.tolerance"), "").trim();
+        return isSource && !tolerance.equalsIgnoreCase("all");
     }
 
     /** Called when the task has closed or could not be built. */

@@ -4,7 +4,8 @@ public struct Secrets: Sendable {
     /// The string displayed in place of a password.
     public static let placeholder = "[hidden]"
 
-    private var values: [(secret: String, shown: String)] = []
+    /// Each secret with its replacement, longest first.
+    private(set) var values: [(secret: String, shown: String)] = []
 
     /// - Parameters:
     ///   - config: the config as submitted.

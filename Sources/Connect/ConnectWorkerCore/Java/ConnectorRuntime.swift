@@ -40,21 +40,46 @@ package enum ConnectorRuntime: String, Sendable {
     package static func kind(ofTask config: [String: String]?) -> ConnectorKind? {
         config?[kindKey].flatMap(ConnectorKind.init(rawValue:))
     }
+}
 
-    /// Returns the error for a connector that would leave this runtime although its config does not
+/// The runtime that a connector's config selects on this worker.
+package enum RuntimeChoice: Sendable, Equatable {
+    /// `martlet.runtime` names the runtime.
+    case forced(ConnectorRuntime)
+    /// The built-in plugins support the config.
+    case native
+    /// The built-in plugins reject a class or value, with this message.
+    case java(obstacle: String)
+    /// Java plugins are not enabled.
+    case withoutJava
+
+    /// The error for a connector that needs the JVM on a worker without Java plugins.
+    package static let javaIsDisabled =
+        "The connector needs the JVM, but the worker's config does not set "
+        + "\(WorkerSettings.javaLibrariesKey). Set it to the directory with Apache Kafka's jars, "
+        + "or set \(ConnectorRuntime.keyName)=native for the connector"
+
+    /// The selected runtime.
+    package var runtime: ConnectorRuntime {
+        switch self {
+        case .forced(let runtime): runtime
+        case .native, .withoutJava: .native
+        case .java: .java
+        }
+    }
+
+    /// Returns the error for a connector that would leave its runtime although its config does not
     /// request that, or nil if it stays or the config forces the other one.
-    ///
-    /// - Parameter obstacle: why the config cannot run natively, or nil if it can.
-    package func unrequestedMove(_ config: [String: String], obstacle: String?) -> String? {
-        guard Self(forcedBy: config) == nil else { return nil }
-        let key = Self.keyName
-        switch (self, obstacle) {
-        case (.native, let obstacle?):
+    package func unrequestedMove(from current: ConnectorRuntime?) -> String? {
+        let key = ConnectorRuntime.keyName
+        switch (current, self) {
+        case (.native, .java(let obstacle)):
             return "The connector runs natively, but this config needs the JVM. Set \(key)=java to "
                 + "move it there, or correct this: \(obstacle)"
-        case (.java, nil):
+        case (.java, .native):
             return "The connector runs in the JVM, but this config would run natively. Set "
                 + "\(key)=java to keep it there, or \(key)=native to move it"
+        case (.java, .withoutJava): return Self.javaIsDisabled
         default: return nil
         }
     }
@@ -106,6 +131,17 @@ extension WorkerCore {
         guard let connector = connectors[name], owns(name) else { return false }
         return !connector.isRemoved && connector.target != .stopped && connector.lastStart == number
     }
+
+    /// Returns whether the connector start `number` may create an instance. If so, the worker keeps
+    /// the connector from other workers until `instanceEnded`.
+    package mutating func startInstance(_ name: String, number: UInt64) -> Bool {
+        guard isCurrent(name, start: number) else { return false }
+        instances[number] = name
+        return true
+    }
+
+    /// Reports that the instance of the connector start `number` has stopped.
+    package mutating func instanceEnded(number: UInt64) { instances[number] = nil }
 
     /// Lets a current instance call `connectorStarted` again, with new task configs or a failure.
     package mutating func reopenStart(_ name: String, number: UInt64) {

@@ -8,7 +8,7 @@ package import ConnectCore
 ///     to the host    start, ping, startConnector, startTask, pause, stop,
 ///                    validate, keys, offsets, setOffsets, fence, metrics
 ///     to the worker  running, tasks, topic, expired, failed, ended,
-///                    fence, confirm, getOffsets, storeOffsets, listOffsets
+///                    fence, confirm, secrets, getOffsets, storeOffsets, listOffsets
 package struct HostMessage: Sendable, Equatable {
     /// The maximum length of a line in bytes, including its line feed.
     package static let maxBytes = 32 << 20

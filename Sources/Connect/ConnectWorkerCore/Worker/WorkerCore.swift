@@ -69,6 +69,8 @@ public struct WorkerCore: Sendable {
     /// This worker's assignment, or nil to run everything.
     private(set) var share: WorkSet?
     private(set) var runs: [UInt64: TaskID] = [:]
+    /// The connectors of the Java instances that have not ended, by the number of their start.
+    var instances: [UInt64: String] = [:]
     private var lastNumber: UInt64 = 0
     private var effects: [Effect] = []
 
@@ -157,8 +159,11 @@ public struct WorkerCore: Sendable {
         }
     }
 
-    /// Whether all tasks that are not assigned to this worker have stopped.
-    public var hasReleasedUnassigned: Bool { runs.values.allSatisfy { owns($0) } }
+    /// Whether all tasks and Java connector instances that are not assigned to this worker have
+    /// stopped.
+    public var hasReleasedUnassigned: Bool {
+        runs.values.allSatisfy { owns($0) } && instances.values.allSatisfy { owns($0) }
+    }
 
     /// Returns whether a connector is assigned to this worker.
     public func owns(_ connector: String) -> Bool { share?.connectors.contains(connector) ?? true }
@@ -292,6 +297,8 @@ public struct WorkerCore: Sendable {
     private mutating func settle(_ name: String) {
         guard let connector = connectors[name] else { return }
         if connector.isRemoved || connector.target == .stopped {
+            // A start in progress may never report, and must not block the next one.
+            connectors[name]?.start = nil
             guard stopAllTasks(name) else { return }
             notifyWaiters(connector.waiters, nil)
             forgetTasks(name)
@@ -342,7 +349,6 @@ public struct WorkerCore: Sendable {
         connectors[name]?.appliedConfig = nil
         connectors[name]?.replacesTasks = false
         connectors[name]?.waiters = []
-        connectors[name]?.start = nil
         connectors[name]?.status = RunStatus(.stopped)
     }
 

@@ -6,7 +6,7 @@ import Foundation
 struct JavaCommand: Sendable {
     /// The releases of Apache Kafka whose `connect-runtime` the host supports. Its API is not
     /// public, and may change in any minor release.
-    static let kafkaReleases = ["4.3"]
+    static let kafkaReleases = ["4.3", "4.4"]
 
     /// The path of `java`, followed by its arguments.
     let arguments: [String]

@@ -205,7 +205,8 @@ final class JavaHost: Sendable {
         let command = try JavaCommand(
             libraries: libraries, options: settings.javaOptions,
             environment: ProcessInfo.processInfo.environment)
-        let process = try JavaProcess(command, log: log) { [offsets] in
+        let secrets = Secrets(settings.properties, resolved: settings.properties)
+        let process = try JavaProcess(command, secrets, log: log) { [offsets] in
             try await offsets.respond($0)
         }
         state.withLock { $0.starts += 1 }

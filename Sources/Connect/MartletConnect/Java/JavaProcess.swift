@@ -36,17 +36,23 @@ final class JavaProcess: Sendable {
     private static let maxLogBytes = 64 << 10
 
     private let state = Mutex(State())
+    private let secrets = Mutex(LogSecrets())
     private let socket: Int32
     private let writes = DispatchQueue(label: "martlet.connect.java")
     private let log: Logger
 
     /// Starts the JVM.
     ///
-    /// - Parameter respond: handles the requests that belong to no run.
-    init(_ command: JavaCommand, log: Logger, respond: @escaping Responder) throws(RunFailure) {
+    /// - Parameters:
+    ///   - known: the secrets in the worker's config.
+    ///   - respond: handles the requests for offsets.
+    init(_ command: JavaCommand, _ known: Secrets, log: Logger, respond: @escaping Responder)
+        throws(RunFailure)
+    {
         let (channel, errors) = (try Self.socketPair(), try Self.socketPair())
         socket = channel.own
         self.log = log
+        secrets.withLock { $0.add(known, of: "worker") }
         // The kernel kills the JVM when this thread ends, so it cannot outlive the worker.
         let thread = Thread { [self] in finish(run(command, channel.child, errors, respond)) }
         thread.name = "java-host"
@@ -226,11 +232,23 @@ final class JavaProcess: Sendable {
             for message in try reader.read(buffer.prefix(max(0, count))) {
                 if let number = message.op == "reply" ? message.id : message.run {
                     state.withLock { $0.receivers[number] }?(.success(message))
+                } else if message.op == "secrets" {
+                    Task { await reply(to: message) { self.addSecrets($0["config"]) } }
                 } else {
                     Task { await reply(to: message, respond) }
                 }
             }
         }
+    }
+
+    /// Adds the secrets of a config, which the host passes to no plugin until it has the reply.
+    private func addSecrets(_ config: ConnectValue) -> ConnectValue {
+        let fields = config.map ?? [:]
+        let found = Secrets(
+            fields["raw"]?.strings ?? [:], resolved: fields["resolved"]?.strings ?? [:])
+        let owner = fields["connector"]?.string.map { "connector \($0)" } ?? "requests"
+        secrets.withLock { $0.add(found, of: owner) }
+        return .null
     }
 
     private static func hasExited(_ pid: pid_t) -> Bool {
@@ -245,7 +263,7 @@ final class JavaProcess: Sendable {
             bytes.lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 }
             ?? (bytes.count > Self.maxLogBytes ? bytes.count : 0)
         for line in bytes[..<end].split(separator: UInt8(ascii: "\n")) {
-            let text = String(decoding: line, as: UTF8.self)
+            let text = secrets.withLock { $0.hide(line) }
             state.withLock { if $0.output.count < Self.keptLines { $0.output.append(text) } }
             let levels: [(String, Logger.Level)] = [
                 ("ERROR ", .error), ("WARN ", .warning), ("INFO ", .info),

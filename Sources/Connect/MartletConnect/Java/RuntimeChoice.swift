@@ -5,19 +5,20 @@ import KafkaConfig
 /// Decides where a connector runs. The decision depends on its config and the worker's, but not on
 /// the JVM's plugins, so it needs no JVM.
 extension WorkerEnvironment {
-    /// Returns the runtime that a connector's config selects.
-    func runtime(for config: [String: String]) -> ConnectorRuntime {
-        ConnectorRuntime(forcedBy: config) ?? (obstacle(in: config) == nil ? .native : .java)
+    /// Returns the runtime that a connector's config selects. With Java plugins and without
+    /// `martlet.runtime`, this checks every value, so callers keep the result.
+    func choice(for config: [String: String]) -> RuntimeChoice {
+        if let runtime = ConnectorRuntime(forcedBy: config) { return .forced(runtime) }
+        guard java != nil else { return .withoutJava }
+        return obstacle(in: config).map(RuntimeChoice.java) ?? .native
     }
 
     /// Returns the first class or value in a config that the native runtime rejects, as a message.
-    /// Without Java plugins it is always nil, and validation reports them.
-    func obstacle(in config: [String: String]) -> String? {
-        guard java != nil else { return nil }
+    private func obstacle(in config: [String: String]) -> String? {
         if let key = variables.keyForJava(in: config) {
             return "\(key) uses a Java config provider"
         }
-        let resolved = (try? variables.resolve(config)) ?? config
+        let resolved = resolvedIfPossible(config)
         guard let plugin = try? plugins.connector(resolved) else {
             return "\(config["connector.class"] ?? "") is not a built-in connector"
         }
@@ -43,18 +44,18 @@ extension WorkerEnvironment {
     ///
     /// - Throws: `RunFailure` if Java plugins are not enabled.
     func javaHost() throws(RunFailure) -> JavaHost {
-        guard let java else {
-            throw RunFailure(
-                "The connector needs the JVM, but the worker's config does not set "
-                    + "\(WorkerSettings.javaLibrariesKey). Set it to the directory with Apache "
-                    + "Kafka's jars, or set \(ConnectorRuntime.keyName)=native for the connector")
-        }
+        guard let java else { throw RunFailure(RuntimeChoice.javaIsDisabled) }
         return java
     }
 
     /// Returns the secrets of a config that may use Java config providers. The JVM hides theirs.
     func secrets(of config: [String: String]) -> Secrets {
-        Secrets(config, resolved: (try? variables.resolve(config)) ?? config)
+        Secrets(config, resolved: resolvedIfPossible(config))
+    }
+
+    /// Keeps the variables if one has no value or needs the JVM. Validation reports the former.
+    private func resolvedIfPossible(_ config: [String: String]) -> [String: String] {
+        (try? variables.resolve(config)) ?? config
     }
 }
 
@@ -72,7 +73,7 @@ extension Worker {
     func profile(of name: String) -> ConnectorProfile? {
         let (config, task) = update { ($0.config(of: name), $0.taskConfigs(of: name)?.first) }
         guard let config else { return nil }
-        let runtime = ConnectorRuntime(ofTask: task) ?? environment.runtime(for: config)
+        let runtime = ConnectorRuntime(ofTask: task) ?? environment.choice(for: config).runtime
         let native = try? environment.plugins.connector(config)
         guard runtime == .java else {
             return ConnectorProfile(runtime: runtime, kind: native?.kind, version: native?.version)

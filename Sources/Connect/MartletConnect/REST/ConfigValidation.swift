@@ -14,21 +14,23 @@ struct ConfigValidation: Sendable {
 extension ConnectAPI {
     /// Validates each key of a config.
     ///
-    /// - Parameter connects: whether to contact the external system if all keys are valid.
+    /// - Parameters:
+    ///   - choice: the runtime that the config selects.
+    ///   - connects: whether to contact the external system if all keys are valid.
     /// - Throws: 400 if the connector class is missing or unknown, 500 if the JVM is not available.
     func validation(
-        of config: [String: String?], connects: Bool
+        of config: [String: String?], _ choice: RuntimeChoice, connects: Bool
     ) async throws(APIError) -> ConfigValidation {
         let (environment, given) = (worker.environment, config.compactMapValues { $0 })
         guard let name = given["connector.class"] else {
             throw APIError(400, "Connector config contains no connector type")
         }
         var javaError: APIError?
-        if environment.runtime(for: given) == .java {
+        if choice.runtime == .java {
             do throws(APIError) { return try await validateInJava(config, connects) } catch {
                 // For a built-in connector, the native errors show why it needs the JVM.
                 let isBuiltIn = (try? environment.plugins.connector(given)) != nil
-                guard isBuiltIn, ConnectorRuntime(forcedBy: given) == nil else { throw error }
+                guard isBuiltIn, choice != .forced(.java) else { throw error }
                 javaError = error
             }
         }

@@ -47,9 +47,11 @@ extension ConnectAPI {
     func put(_ request: Request, replaces: Bool) async throws(APIError) -> Reply {
         // Contact the external system and the JVM before taking the mutex, so that a slow one does
         // not delay the requests for other connectors.
-        _ = try await validate(request, replaces, isRepeated: false)
+        let first = try await validate(request, replaces, after: nil)
         let outcome = await mutex.take { () async -> Result<(String, isNew: Bool), APIError> in
-            do throws(APIError) { return .success(try await decide(request, replaces)) } catch {
+            do throws(APIError) {
+                return .success(try await decide(request, replaces, after: first))
+            } catch {
                 return .failure(error)
             }
         }
@@ -66,15 +68,16 @@ extension ConnectAPI {
     private struct ValidConfig {
         let name: String
         let config: [String: String]
+        let choice: RuntimeChoice
         let isNew: Bool
         let unknownKeys: [String]
     }
 
-    /// - Parameter isRepeated: whether the request has passed validation before, so that neither
-    ///   the external system nor the JVM is contacted.
+    /// - Parameter first: the result of the request's earlier validation, if any. Neither the
+    ///   external system nor the JVM is then contacted again.
     /// - Throws: 409 if the connector exists and may not be replaced, 400 for an invalid config.
     private func validate(
-        _ request: Request, _ replaces: Bool, isRepeated: Bool
+        _ request: Request, _ replaces: Bool, after first: ValidConfig?
     ) async throws(APIError) -> ValidConfig {
         var request = request
         try request.addName()
@@ -84,16 +87,17 @@ extension ConnectAPI {
         let given = request.config.compactMapValues { $0 }
         let config = old.map { Secrets.restored(given, from: $0) } ?? given
         request.config.merge(config.mapValues { $0 as String? }) { $1 }
-        let (environment, runtime) = (worker.environment, worker.profile(of: name)?.runtime)
-        if let error = runtime?.unrequestedMove(config, obstacle: environment.obstacle(in: config))
-        {
+        let known = first?.config == config ? first?.choice : nil
+        let choice = known ?? worker.environment.choice(for: config)
+        if let error = choice.unrequestedMove(from: worker.profile(of: name)?.runtime) {
             throw APIError(400, error)
         }
-        if isRepeated, environment.runtime(for: config) == .java {
-            return ValidConfig(name: name, config: config, isNew: old == nil, unknownKeys: [])
+        if first != nil, choice.runtime == .java {
+            return ValidConfig(
+                name: name, config: config, choice: choice, isNew: old == nil, unknownKeys: [])
         }
         let check = try await validation(
-            of: request.config, connects: request.checksConnection && !isRepeated)
+            of: request.config, choice, connects: request.checksConnection && first == nil)
         guard check.errors.isEmpty else {
             let count = check.errors.count
             throw APIError(
@@ -105,14 +109,15 @@ extension ConnectAPI {
             )
         }
         return ValidConfig(
-            name: name, config: config, isNew: old == nil, unknownKeys: check.unknownKeys)
+            name: name, config: config, choice: choice, isNew: old == nil,
+            unknownKeys: check.unknownKeys)
     }
 
     /// Validates a config and stores it as the connector's.
     private func decide(
-        _ request: Request, _ replaces: Bool
+        _ request: Request, _ replaces: Bool, after first: ValidConfig
     ) async throws(APIError) -> (String, isNew: Bool) {
-        let valid = try await validate(request, replaces, isRepeated: true)
+        let valid = try await validate(request, replaces, after: first)
         let (name, config) = (valid.name, valid.config)
         let prefixes = (try? worker.environment.plugins.connector(config))?.prefixes ?? []
         for key in valid.unknownKeys where !prefixes.contains(where: key.hasPrefix) {

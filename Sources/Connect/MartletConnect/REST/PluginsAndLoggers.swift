@@ -25,7 +25,8 @@ extension ConnectAPI {
             // A redacted password cannot authenticate. Storing the config restores it, and contacts
             // the external system then.
             let isRedacted = config.values.contains { $0 == Secrets.placeholder }
-            return Reply(body: try await validation(of: config, connects: !isRedacted).body)
+            let choice = worker.environment.choice(for: config.compactMapValues { $0 })
+            return Reply(body: try await validation(of: config, choice, connects: !isRedacted).body)
         default: preconditionFailure("the route \(route) belongs to another handler")
         }
     }

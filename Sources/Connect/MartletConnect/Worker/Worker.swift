@@ -180,15 +180,19 @@ final class Worker: Sendable {
     {
         // An upgrade or a new worker config may change the runtime that a stored config selects.
         let previous = ConnectorRuntime(ofTask: update { $0.taskConfigs(of: name)?.first })
-        if let error = previous?.unrequestedMove(config, obstacle: environment.obstacle(in: config))
-        {
+        let choice = environment.choice(for: config)
+        if let error = choice.unrequestedMove(from: previous) {
             return report(name, number, .failure(RunFailure(error)))
         }
-        guard environment.runtime(for: config) == .java else {
+        guard choice.runtime == .java else {
             return await startNativeConnector(name, config, number)
         }
+        guard update({ $0.startInstance(name, number: number) }) else { return }
         log.info("connector \(name) runs in the JVM")
-        javaConnectors.start(name, number) { await self.runJavaConnector(name, config, number, $0) }
+        javaConnectors.start(name, number) { gate in
+            await self.runJavaConnector(name, config, number, gate)
+            self.update { $0.instanceEnded(number: number) }
+        }
         // The connector may have been stopped or revoked before its instance was added.
         update { _ in }
     }
@@ -250,7 +254,8 @@ final class Worker: Sendable {
                 count: tasks.count)
         }
         let runtime =
-            ConnectorRuntime(ofTask: configs.task) ?? environment.runtime(for: configs.connector)
+            ConnectorRuntime(ofTask: configs.task)
+            ?? environment.choice(for: configs.connector).runtime
         runs.withLock { runs in
             // Start the task while holding the lock on `runs`, so that its entry is added before
             // the task can end and remove it.
