@@ -3,6 +3,7 @@
 import os
 import signal
 import urllib.request
+import zipfile
 from concurrent.futures import ThreadPoolExecutor
 
 import java_plugins
@@ -79,6 +80,10 @@ def metrics(worker):
         return set(response.read().decode().splitlines())
 
 
+def invalid_keys(result):
+    return {entry["value"]["name"] for entry in result["configs"] if entry["value"]["errors"]}
+
+
 def starts(config):
     with open(f"{config['folder']}/{config['name']}.log") as log:
         return len(log.readlines())
@@ -104,6 +109,11 @@ def test_a_connector_changes_its_runtime_only_on_request(worker, server, new_top
     # The two transforms need different versions of one library.
     custom = config | tagged("Old", "New")
     assert "Set martlet.runtime=java" in put(worker, custom, 400)["message"]
+    # The first config would run natively, and the second in the JVM.
+    for other in [config, custom]:
+        other = other | {"martlet.runtime": "${env:HOME}"}
+        result = worker.call("PUT", "/connector-plugins/FileStreamSource/config/validate", other)
+        assert invalid_keys(result) == {"martlet.runtime"}
     assert "Unknown class" in put(worker, custom | {"martlet.runtime": "native"}, 400)["message"]
     put(worker, custom | {"martlet.runtime": "java"}, 200)
     append(file, "two")
@@ -129,8 +139,8 @@ def test_plugins_are_listed_and_validated(worker, numbers):
     # With a hidden password, the connector's own validation, which may open connections, is skipped.
     for config in [wrong, wrong | {"db.password": "[hidden]"}]:
         result = worker.call("PUT", "/connector-plugins/Numbers/config/validate", config)
-        invalid = {entry["value"]["name"] for entry in result["configs"] if entry["value"]["errors"]}
-        assert (invalid, result["error_count"]) == ({"fault", "exactly.once.support", "martlet.runtime"}, 3)
+        assert invalid_keys(result) == {"fault", "exactly.once.support", "martlet.runtime"}
+        assert result["error_count"] == 3
     assert "Invalid value odd" in put(worker, wrong, 400)["message"]
     assert "plugin.path" in put(worker, numbers() | {"connector.class": "example.Missing"}, 400)["message"]
 
@@ -209,10 +219,21 @@ def test_a_secret_of_a_java_provider_is_hidden_and_renewed(worker, server, numbe
     wait_for_values(server, config, ["second-3"])
 
 
+def test_secrets_are_hidden_in_the_log_and_the_trace(worker, numbers, tmp_path):
+    replace(tmp_path / "secret", "opensesame")
+    variable = f"${{vault:{tmp_path}/secret:value}}"
+    config = numbers(fault="leak", prefix=f"user:{variable}:host") | {"db.password": "swordfish"}
+    put(worker, config)
+    wait_for_states(worker, config, "RUNNING", "FAILED")
+    assert f"cannot use {variable}" in status(worker, config)["tasks"][0]["trace"]
+    wait_for(lambda: "db.password=[hidden]" in worker.output.read_text(), "logged config", TIMEOUT, 0.1)
+    assert [secret for secret in ["opensesame", "swordfish"] if secret in worker.output.read_text()] == []
+
+
 def test_faulty_plugins_stop_no_other_connector_and_never_run_twice(worker, server, numbers, new_topic, tmp_path):
     topic, file = new_topic(), tmp_path / "lines"
     file.write_text("before\n")
-    native, healthy, hanging = source(topic, topic, file), numbers(), numbers(fault="hang")
+    native, healthy, hanging = source(topic, topic, file), numbers(fault="spawn"), numbers(fault="hang")
     for config in [native, healthy, hanging]:
         put(worker, config)
     wait_for_values(server, healthy, ["2"])
@@ -236,9 +257,11 @@ def test_faulty_plugins_stop_no_other_connector_and_never_run_twice(worker, serv
         wait_for_values(server, config, "01234")
     assert (starts(greedy), values(server, topic)) == (1, ["before", "after"])
 
-    third = jvm(worker)
+    third, spawned = jvm(worker), int((tmp_path / f"{healthy['name']}.pid").read_text())
+    assert not has_ended(spawned)
     worker.kill()
     wait_for(lambda: has_ended(third), "exit of the killed worker's JVM", TIMEOUT)
+    wait_for(lambda: has_ended(spawned), "exit of the plugin's process", TIMEOUT)
 
 
 @pytest.mark.parametrize("fault, remedy", [
@@ -317,3 +340,50 @@ def test_a_connector_is_recreated_while_its_jvm_is_frozen(worker, server, number
     put(worker, config)
     wait_for_values(server, config, "01234")
     assert starts(config) == 2
+
+
+@pytest.mark.slow
+def test_a_late_sink_commits_no_record_that_it_has_not_written(worker, server, new_topic, tmp_path):
+    topic, marker = new_topic(), tmp_path / "marker"
+    producer = Producer({"bootstrap.servers": server.bootstrap})
+    producer.produce(topic, "unwritten")
+    assert producer.flush(TIMEOUT) == 0
+    put(worker, {"name": topic, "connector.class": "example.Stalled", "topics": topic, "marker": str(marker)})
+    wait_for(marker.exists, "delivery", TIMEOUT, 0.1)
+    worker.call("PUT", f"/connectors/{topic}/stop", status=204)
+    assert worker.get(f"/connectors/{topic}/offsets") == {"offsets": []}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("tolerance", ["none", "all"])
+def test_a_late_source_is_interrupted_unless_it_tolerates_errors(worker, server, numbers, tolerance):
+    config = numbers(fault="sleep") | {"errors.tolerance": tolerance}
+    put(worker, config)
+    wait_for_values(server, config, ["2"])
+    first = jvm(worker)
+    worker.call("DELETE", f"/connectors/{config['name']}", status=204)
+    assert has_ended(first) == (tolerance == "all")
+
+
+@pytest.mark.slow
+def test_validation_uses_the_requested_version(server, installed, numbers, tmp_path):
+    # The older version has the fault "older" in place of "split".
+    with zipfile.ZipFile(installed["plugin.path"] / "numbers/numbers.jar") as jar:
+        files = {name: jar.read(name).replace(b"1.2.3", b"1.0.0").replace(b"split", b"older")
+                 for name in jar.namelist() if "Numbers" in name}
+    java_plugins.write_jar(tmp_path / "plugins/old/numbers.jar", files, {java_plugins.SOURCE: "example.Numbers"})
+    path = f"{installed['plugin.path']},{tmp_path}/plugins"
+    worker = ConnectWorker(tmp_path / "worker", server.bootstrap, **installed | {"plugin.path": path})
+    worker.timeout = TIMEOUT
+    config, key = numbers(fault="older"), "connector.plugin.version"
+    try:
+        worker.start()
+        for hidden in [{}, {"db.password": "[hidden]"}]:
+            for version, invalid in [
+                    ({}, {"fault"}), ({key: "1.0.0"}, set()), ({key: "[1.1,2)"}, {"fault"}),
+                    ({key: "9"}, {"connector.class", key})]:
+                result = worker.call("PUT", "/connector-plugins/Numbers/config/validate", config | hidden | version)
+                assert invalid_keys(result) == invalid, (hidden, version)
+        assert "expected a version" in put(worker, config | {key: "[1"}, 400)["message"]
+    finally:
+        worker.kill()

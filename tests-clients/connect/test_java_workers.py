@@ -19,6 +19,7 @@ from java_plugins import has_ended, jvm, replace
 from martlet_server import children, free_port, wait_for
 from playwright.sync_api import expect
 from postgres_server import PASSWORD, PostgresServer
+from secured_cluster import SecuredCluster
 from suites import ROOT
 
 pytestmark = pytest.mark.slow
@@ -235,7 +236,7 @@ def test_an_exactly_once_source_survives_a_kill_and_a_frozen_worker(server, new_
     replace(tmp_path / "limit", 100_000)
     workers[0].call("PUT", "/connectors/numbers/config", {
         "connector.class": "Numbers", "topic": topic, "folder": str(tmp_path), "exactly.once.support": "required",
-        "offsets.storage.topic": f"{topic}-offsets"}, 201)
+        "offsets.storage.topic": f"{topic}-offsets", "fault": "spawn"}, 201)
     follower = Follower(server, topic, int)
     follower.wait_for(1, workers)
     os.kill(jvm(owner(workers, "numbers")), signal.SIGKILL)
@@ -243,8 +244,10 @@ def test_an_exactly_once_source_survives_a_kill_and_a_frozen_worker(server, new_
 
     frozen = owner(workers, "numbers")
     pid, (other,) = jvm(frozen), set(workers) - {frozen}
+    spawned = int((tmp_path / "numbers.pid").read_text())
     frozen.process.send_signal(signal.SIGSTOP)
     wait_for(lambda: has_ended(pid), "exit of the frozen worker's JVM", TIMEOUT)
+    wait_for(lambda: has_ended(spawned), "exit of the plugin's process", TIMEOUT)
     replace(tmp_path / "limit", 110_000)
     follower.wait_for(110_000, workers)
     assert follower.seen == list(range(110_000))
@@ -318,3 +321,51 @@ def test_a_broken_plugin_is_named(server, installed, tmp_path):
         wait_for(lambda: "JVM: Failed to discover" in worker.output.read_text(), f"log:\n{worker.tail()}")
     finally:
         worker.kill()
+
+
+def test_a_worker_without_java_names_the_missing_key(server, new_workers, new_topic, tmp_path):
+    (worker,) = new_workers(server, 1)
+    replace(tmp_path / "limit", 0)
+    worker.call("PUT", "/connectors/numbers/config", {
+        "connector.class": "Numbers", "topic": new_topic(), "folder": str(tmp_path)}, 201)
+    owner([worker], "numbers")
+    worker.stop()
+    del worker.properties["martlet.connect.java.libs"]
+    worker.start()
+    wait_for(lambda: worker.states("numbers") == ["FAILED", "FAILED"], "failure", TIMEOUT, 0.2)
+    status = worker.get("/connectors/numbers/status")
+    for part in [status["connector"], *status["tasks"]]:
+        assert "does not set martlet.connect.java.libs" in part["trace"]
+
+
+@pytest.mark.parametrize("store", ["PEM", "PKCS12"])
+def test_java_clients_use_the_tls_and_scram_settings_of_the_worker(store, new_workers, tmp_path):
+    """The source, the sink and the dead letter queue use a producer, a consumer and an admin client."""
+    cluster = SecuredCluster(tmp_path / "cluster", 1, default_replication_factor=1, min_insync_replicas=1)
+    path = cluster.authority.path
+    security = dict(setting.split("=", 1) for setting in cluster.java_settings)
+    if store == "PKCS12":
+        subprocess.run(
+            ["keytool", "-importcert", "-noprompt", "-file", path("ca.pem"), "-keystore", path("trust.p12"),
+             "-storetype", "PKCS12", "-storepass", "sesame"], check=True, capture_output=True)
+        for kind, file in [("keystore", "client.p12"), ("truststore", "trust.p12")]:
+            security |= {
+                f"ssl.{kind}.type": store, f"ssl.{kind}.location": path(file), f"ssl.{kind}.password": "sesame"}
+    copy = tmp_path / "copy"
+    replace(tmp_path / "limit", 3)
+    try:
+        cluster.start(TIMEOUT)
+        (worker,) = new_workers(cluster, 1, **security, exactly_once_source_support="enabled")
+        worker.call("PUT", "/connectors/numbers/config", {
+            "connector.class": "Numbers", "topic": "numbers", "folder": str(tmp_path)}, 201)
+        worker.call("PUT", "/connectors/copy/config", {
+            "connector.class": "FileStreamSink", "martlet.runtime": "java", "topics": "numbers", "file": str(copy),
+            "errors.tolerance": "all", "errors.deadletterqueue.topic.name": "letters",
+            "errors.deadletterqueue.topic.replication.factor": 1}, 201)
+        wait_for(lambda: copy.exists() and copy.read_text().split() == list("012"), "copied numbers", TIMEOUT)
+        assert worker.get("/connectors/numbers/offsets")["offsets"][0]["offset"] == {"next": 3}
+        assert "letters" in cluster.admin("node").list_topics(timeout=TIMEOUT).topics
+        worker.stop()
+        assert [secret for secret in ["sesame", "app-secret"] if secret in worker.output.read_text()] == []
+    finally:
+        cluster.close()

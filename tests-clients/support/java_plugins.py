@@ -1,7 +1,9 @@
 """Apache Kafka's jars and the plugins of tests-clients/java/plugins, laid out as a user installs them."""
 
+import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import zipfile
@@ -13,11 +15,14 @@ from martlet_server import children
 from suites import ROOT
 
 JARS = sorted((ROOT / ".build/java").glob("**/*.jar"), key=lambda jar: jar.name)
+# The directory with the jars of another release of Apache Kafka, to test instead of those in .build/java.
+KAFKA_LIBS = os.environ.get("KAFKA_LIBS")
 RUNTIME = (
     r"connect-|kafka-clients|slf4j|lz4|snappy|zstd|jackson-(core|databind|annotations|module-blackbird)|classgraph"
     r"|maven-artifact|plexus|commons-lang3|jakarta.(ws|servlet)|jetty|jose4j")
 STRING = "org.apache.kafka.connect.storage.StringConverter"
 SOURCE = "org.apache.kafka.connect.source.SourceConnector"
+SINK = "org.apache.kafka.connect.sink.SinkConnector"
 TRANSFORM = "org.apache.kafka.connect.transforms.Transformation"
 PROVIDER = "org.apache.kafka.common.config.provider.ConfigProvider"
 
@@ -41,7 +46,8 @@ def write_jar(path: pathlib.Path, files: dict[str, bytes], services: dict[str, s
 
 def install(folder: pathlib.Path) -> dict[str, Any]:
     """Returns the worker properties for Apache Kafka's jars and the test plugins, which it puts into the folder."""
-    libraries, classes, plugins = link(folder / "libs", RUNTIME), folder / "classes", folder / "plugins"
+    libraries = shutil.copytree(KAFKA_LIBS, folder / "libs") if KAFKA_LIBS else link(folder / "libs", RUNTIME)
+    classes, plugins = folder / "classes", folder / "plugins"
     flags = [f"-J{option}" for option in OPTIONS]
     sources = sorted((ROOT / "tests-clients/java/plugins").glob("*.java"))
     subprocess.run(["javac", *flags, "-proc:none", "-cp", f"{libraries}/*", "-d", classes, *sources], check=True)
@@ -52,8 +58,8 @@ def install(folder: pathlib.Path) -> dict[str, Any]:
             for path in (classes / "example").iterdir() if re.fullmatch(pattern, path.stem)}
 
     write_jar(
-        plugins / "numbers/numbers.jar", compiled("Numbers.*|Vault"),
-        {SOURCE: "example.Numbers", PROVIDER: "example.Vault"})
+        plugins / "numbers/numbers.jar", compiled("Numbers.*|Stalled.*|Vault"),
+        {SOURCE: "example.Numbers", SINK: "example.Stalled", PROVIDER: "example.Vault"})
     for name, version in [("Old", b"library-1"), ("New", b"library-2")]:
         write_jar(
             plugins / name / "tag.jar", compiled(rf"Tag(\$Library|\${name})?", version),

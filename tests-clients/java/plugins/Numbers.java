@@ -29,8 +29,9 @@ public class Numbers extends SourceConnector {
             .define("topic", Type.STRING, Importance.HIGH, "The topic.")
             .define("folder", Type.STRING, Importance.HIGH, "The directory of the locks, the logs and the limit.")
             .define("prefix", Type.STRING, "", Importance.LOW, "The start of each value.")
-            .define("fault", Type.STRING, "none", ValidString.in("none", "hang", "heap", "sleep", "split"),
-                Importance.LOW, "hang: in stop; heap: exhausts it; sleep: in poll; split: requests a second task.");
+            .define("fault", Type.STRING, "none", ValidString.in("none", "hang", "heap", "sleep", "split", "spawn", "leak"),
+                Importance.LOW, "hang: in stop; heap: exhausts it; sleep: in poll; split: requests a second task; "
+                    + "spawn: starts a process, whose id is in NAME.pid; leak: logs its config and fails.");
     }
 
     public void start(Map<String, String> config) { this.config = config; }
@@ -62,8 +63,15 @@ public class Numbers extends SourceConnector {
                 lock = FileChannel.open(folder.resolve(name + ".lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
                 Files.writeString(folder.resolve(name + ".log"), isAlone() ? "start\n" : "overlap\n",
                     StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+                if ("spawn".equals(config.get("fault"))) {
+                    Files.writeString(folder.resolve(name + ".pid"), "" + new ProcessBuilder("sleep", "900").start().pid());
+                }
             } catch (IOException error) {
                 throw new UncheckedIOException(error);
+            }
+            if ("leak".equals(config.get("fault"))) {
+                System.err.println("the config is " + new TreeMap<>(config));
+                throw new IllegalStateException("cannot use " + config.get("prefix").split(":")[1]);
             }
             var offset = context.offsetStorageReader().offset(PARTITION);
             next = offset == null ? 0 : (Long) offset.get("next");
