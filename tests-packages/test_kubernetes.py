@@ -276,7 +276,8 @@ def test_scale_down_waits_for_a_drain(release):
     assert "check-scale-down" in release.helm("rollback", "martlet", "1", code=1)
     assert "martlet-broker-3" in release.ready_pods()
     release.tool("rebalance", "execute", "--drain=3")
-    release.deploy(values(3))
+    # Helm accepts no upgrade until a rollback has succeeded.
+    release.helm("rollback", "martlet", "1")
     release.wait_for(lambda: release.ready_pods() == first, "scale-down")
     assert len(json.loads(release.tool("cluster", "list-endpoints", "--include-fenced-brokers", "--json"))) == 3
     assert release.tool("console-consumer", "--topic=birds", "--from-beginning", "--max-messages=1") == "swift\n"
