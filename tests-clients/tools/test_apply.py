@@ -121,8 +121,10 @@ def check_changes(address):
         "configs:\n    retention.ms: ${env:NO_SUCH_VARIABLE}": "line 5: ${env:NO_SUCH_VARIABLE} has no value",
     }.items():
         assert error in apply(address, orders + lines, code=1)
+    assert "line 1: The file is for the cluster other" in apply(address, "clusterId: other\n" + orders, code=1)
     assert "needs the section" in apply(address, orders, "--prune", "acls", code=1)
-    assert apply(address, orders + "partitions: 4") == (
+    own = "clusterId: " + run(address, "cluster", "cluster-id").split()[-1] + "\n"
+    assert apply(address, own + orders + "partitions: 4") == (
         "+ topic new\n~ topic orders\n    partitions: 3 -> 4\nApplied 2 changes.\n")
 
 
@@ -136,7 +138,11 @@ def check_passwords_and_pruning(address, scram, folder):
     assert "password: (hidden)" in apply(scram, bob, "--command-config", login, secret="changed-1")
     assert apply(scram, bob, "--command-config", login, secret="changed-1") == "No changes.\n"
     nothing = "{topics: [{name: orders}], users: [], acls: [], quotas: []}"
-    apply(scram, nothing, "--command-config", login, "--prune", "topics,configs,users,acls,quotas")
+    prune = ["--command-config", login, "--prune", "topics,configs,users,acls,quotas"]
+    for topic in ("orders", "010"):
+        run(address, "console-producer", "--topic", topic, "--reader-property", "parse.key=true", text="a\tb\n")
+    assert "--allow-data-loss 010,orders\nNothing was changed" in apply(scram, nothing, *prune, code=1)
+    apply(scram, nothing, *prune, "--allow-data-loss", "010,orders")
     left = run(address, "apply", "--export")
     assert all(text in left for text in ("name: orders", "name: alice", "User:alice", "quotas: []"))
     assert not any(text in left for text in ("010", "cleanup.policy", "bob", "eve\n"))

@@ -7,6 +7,9 @@ package struct ClusterPlan: Sendable {
     /// The iteration count of a new credential, unless the file sets one.
     static let defaultIterations: Int32 = 4096
 
+    /// The topic configs whose defaults may delete records that the current values keep.
+    private static let retentionKeys = ["cleanup.policy", "retention.bytes", "retention.ms"]
+
     /// A kind of item that may be deleted if the file omits it.
     package enum Pruning: String, CaseIterable, Sendable {
         case topics, configs, users, acls, quotas
@@ -49,6 +52,16 @@ package struct ClusterPlan: Sendable {
         package let line: Int
         /// One line for each attribute that changes.
         package var details: [String] = []
+
+        /// The topic that may lose records because the file omits it or one of its configs.
+        package var endangeredTopic: String? {
+            switch action {
+            case .deleteTopic(let name): name
+            case .configure(.topic(let name), let configs) where sign == "-":
+                configs.keys.contains(where: ClusterPlan.retentionKeys.contains) ? name : nil
+            default: nil
+            }
+        }
     }
 
     package private(set) var changes: [Change] = []
@@ -175,8 +188,12 @@ package struct ClusterPlan: Sendable {
 
     private mutating func remove(_ keys: [String], of owner: ClusterSpec.Owner, _ line: Int) {
         // The controller sets the cluster's min.insync.replicas, and rejects its removal (KIP-966).
-        let keys = keys.sorted().filter {
+        var keys = keys.sorted().filter {
             !ClusterSpec.isState($0) && (owner != .broker(nil) || $0 != "min.insync.replicas")
+        }
+        for key in Self.retentionKeys.map({ "log." + $0 }) where keys.contains(key) {
+            keys.removeAll { $0 == key }
+            warnings.append("The \(key) of \(owner) applies to all topics, and is not pruned.")
         }
         guard !keys.isEmpty else { return }
         let removals = Dictionary(keys.map { ($0, ClusterSpec.Setting?.none) }) { $1 }

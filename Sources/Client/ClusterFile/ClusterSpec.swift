@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaSecurity
 import KafkaText
 
@@ -77,6 +78,8 @@ package struct ClusterSpec: Sendable {
 
     /// The sections that are present, with their lines.
     package var sections: [Section: Int] = [:]
+    /// The ID of the only cluster to which the file may be applied, if it names one.
+    package var cluster: (id: String, line: Int)?
     package var resources: [Resource] = []
     package var credentials: [Credential] = []
     package var acls: [(acl: ACL, line: Int)] = []
@@ -93,16 +96,15 @@ package struct ClusterSpec: Sendable {
     /// Returns whether Martlet writes a config itself, so that no file may contain it.
     static func isManaged(_ key: String) -> Bool {
         key.hasPrefix("martlet.link.")
-            || [
-                "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
-                "martlet.remote.recovery.step", "martlet.remote.restore",
-                "martlet.repair.accepted.loss", "martlet.scrub.request", "martlet.scrub.status",
-            ].contains(key)
+            || key.hasPrefix("martlet.") && BrokerConfigs.dynamicOnly.contains(key)
+            || ["martlet.remote.recovery.step", "martlet.remote.restore", "martlet.scrub.status"]
+                .contains(key)
     }
 
-    /// Returns whether a config is neither exported nor pruned. Throttles belong to a reassignment.
+    /// Returns whether a config is neither exported nor pruned. Throttles belong to a reassignment,
+    /// and `martlet.read.only` to a migration.
     static func isState(_ key: String) -> Bool {
-        isManaged(key) || key.contains(".replication.throttled.")
+        isManaged(key) || key.contains(".replication.throttled.") || key == "martlet.read.only"
             || key == "replica.alter.log.dirs.io.max.bytes.per.second"
     }
 }

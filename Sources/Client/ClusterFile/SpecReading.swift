@@ -11,8 +11,11 @@ extension ClusterSpec {
     /// - Throws: the first fault.
     package init(yaml: String, resolve: @escaping Resolver) throws(ClusterFileError) {
         let root = try YAMLFields(
-            try YAMLValue.parse(yaml), "The file", Section.allCases.map(\.rawValue))
+            try YAMLValue.parse(yaml), "The file", Section.allCases.map(\.rawValue) + ["clusterId"])
         var reader = SpecReader(resolve: resolve)
+        if let value = root["clusterId"] {
+            reader.spec.cluster = (try root.name("clusterId"), value.line)
+        }
         for section in Section.allCases {
             guard let value = root[section.rawValue] else { continue }
             guard case .list(let items) = value.content else {

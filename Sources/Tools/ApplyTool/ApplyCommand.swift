@@ -22,6 +22,10 @@ enum ApplyCommand: Tool {
                 "--prune", label: "kind[,kind]",
                 help: "Delete the items that the file omits, of these kinds: topics, configs, "
                     + "users, acls, quotas."),
+            .value(
+                "--allow-data-loss", label: "topic[,topic]",
+                help: "The topics that --prune may delete, or whose retention it may reset, "
+                    + "although they hold records."),
             .flag(
                 "--update-secrets",
                 help: "Also set the passwords and sensitive configs that cannot be compared."),
@@ -34,7 +38,8 @@ enum ApplyCommand: Tool {
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
         let options = invocation.options
         let action = try options.exactlyOne(of: ["--file", "--export"], "The command")
-        try options.forbid("--export", with: ["--dry-run", "--prune", "--update-secrets"])
+        try options.forbid(
+            "--export", with: ["--dry-run", "--prune", "--allow-data-loss", "--update-secrets"])
         let wait = try options.integer("--wait", 0...86_400) ?? 0
         let cluster = try ClusterConnection(options)
         defer { cluster.session.close() }
@@ -50,8 +55,10 @@ enum ApplyCommand: Tool {
             settings.pruning = try pruning(options.value("--prune"), wanted, path)
             settings.updatesSecrets = options.has("--update-secrets")
             settings.user = cluster.user
+            let expendable = options.value("--allow-data-loss")?.listParts().map(\.javaTrimmed)
             var run = ApplyRun(
-                path: path, wanted: wanted, options: settings, cluster: cluster, console: console)
+                path: path, wanted: wanted, options: settings, expendable: Set(expendable ?? []),
+                cluster: cluster, console: console)
             return try run.run(waiting: wait, isDry: options.has("--dry-run")) ? 0 : 1
         } catch let error as ClusterFileError {
             throw Failure("\(path), line \(error.line): \(error.message)")

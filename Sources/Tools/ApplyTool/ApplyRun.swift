@@ -11,12 +11,15 @@ struct ApplyRun {
     let path: String
     let wanted: ClusterSpec
     var options: ClusterPlan.Options
+    /// The topics whose records may be lost by pruning.
+    let expendable: Set<String>
     let cluster: ClusterConnection
     let console: Console
 
     /// Returns whether the cluster matches the file, or for a dry run, whether the file is valid.
     mutating func run(waiting seconds: Int, isDry: Bool) throws -> Bool {
         try awaitBrokers(seconds)
+        try checkClusterID()
         let current = try read()
         try comparePasswords(current)
         let plan = ClusterPlan(from: current, to: wanted, options)
@@ -28,7 +31,7 @@ struct ApplyRun {
         for warning in plan.warnings { console.error("Warning: \(warning)") }
         for problem in plan.problems { report(problem.line, problem.message) }
         let invalid = plan.changes.count { $0.action.canBeValidated && !send($0, validates: true) }
-        guard invalid == 0, plan.problems.isEmpty else {
+        guard try keepsRecords(plan), invalid == 0, plan.problems.isEmpty else {
             console.error("Nothing was changed.")
             return false
         }
@@ -59,6 +62,31 @@ struct ApplyRun {
             broker.line,
             "The \(broker.owner) is not running; the live brokers are \(ids). Correct the ID, or "
                 + "add --wait.")
+    }
+
+    private func checkClusterID() throws {
+        guard let (id, line) = wanted.cluster else { return }
+        let found = try cluster.session.call { try await $0.describeCluster() }.clusterID
+        guard found != id else { return }
+        throw ClusterFileError(
+            line,
+            "The file is for the cluster \(id), not \(found). Correct --bootstrap-server or "
+                + "'clusterId'.")
+    }
+
+    /// Returns false, and reports why, if pruning may delete records of a topic that the user has
+    /// not named. An omission is too weak a request: the file may be cut off or have a typo.
+    private func keepsRecords(_ plan: ClusterPlan) throws -> Bool {
+        let names = plan.changes.compactMap(\.endangeredTopic).filter { !expendable.contains($0) }
+        guard !names.isEmpty else { return true }
+        var filled: Set<String> = []
+        try cluster.retrying { filled = try cluster.topicsWithRecords(among: names) }
+        guard !filled.isEmpty else { return true }
+        report(
+            wanted.sections[.topics] ?? 1,
+            "Pruning would delete topics that hold records, or reset their retention. Complete the "
+                + "file, or add --allow-data-loss \(filled.sorted().joined(separator: ","))")
+        return false
     }
 
     private func read() throws -> ClusterSpec {

@@ -122,6 +122,21 @@ struct ClusterConnection {
         return state
     }
 
+    /// Returns the topics that are not empty.
+    func topicsWithRecords(among names: [String]) throws -> Set<String> {
+        let topics = try session.call { try await $0.describeTopics(names) }
+        let partitions = try topics.flatMap { name, result in
+            try result.get().partitions.map { TopicPartition(topic: name, partition: $0.partition) }
+        }
+        func offsets(_ spec: OffsetSpec) throws -> [TopicPartition: Int64] {
+            let specs = Dictionary(partitions.map { ($0, spec) }) { $1 }
+            return try session.call { try await $0.listOffsets(specs) }
+                .compactMapValues { try $0.get().offset?.rawValue }
+        }
+        let (starts, ends) = (try offsets(.earliest), try offsets(.latest))
+        return Set(partitions.filter { ends[$0] == nil || starts[$0] != ends[$0] }.map(\.topic))
+    }
+
     /// Repeats a request while it fails because a broker has outdated metadata or is restarting.
     func retrying(_ body: () throws -> Void) throws {
         let deadline = Deadline(milliseconds: Self.propagationTimeout)

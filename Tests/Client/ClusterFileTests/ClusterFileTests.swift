@@ -83,16 +83,18 @@ private func fault(_ yaml: String) -> String {
     @Test func pruningSparesInternalStateAndTheUser() throws {
         var current = try spec(
             """
-            topics: [{name: a, configs: {segment.ms: 1, leader.replication.throttled.replicas: a}},
+            topics: [{name: a, configs: {segment.ms: 1, leader.replication.throttled.replicas: a,
+              martlet.read.only: true}},
               {name: b}, {name: _schemas}, {name: connect-offsets}, {name: app-store-changelog}]
-            brokers: [{id: default, configs: {min.insync.replicas: 1}}]
+            brokers: [{id: default, configs: {min.insync.replicas: 1, log.retention.ms: -1}}]
             users: [{name: me, mechanisms: SCRAM-SHA-256}, {name: you, mechanisms: SCRAM-SHA-256}]
             acls: [{principal: "User:me", resource: cluster, operations: all},
               {principal: "User:*", resource: group, name: g, operations: read}]
             """)
         current.resources[0].configs["martlet.link.name"] = .init("x")
+        current.resources[5].configs["martlet.links.deleted.topics"] = .init("x")
         current.resources.append(.init(.topic("copy"), configs: ["martlet.link.name": .init("x")]))
-        #expect(!current.yaml.contains("martlet.link") && !current.yaml.contains("throttled"))
+        #expect(!current.yaml.contains("martlet.") && !current.yaml.contains("throttled"))
         let wanted = "{topics: [{name: a}], brokers: [{id: default}], users: [], acls: []}"
         #expect(try plan(current, wanted) { _ in }.changes.isEmpty)
         let pruned = try plan(current, wanted) {
@@ -103,7 +105,8 @@ private func fault(_ yaml: String) -> String {
                 "- configs of topic a; segment.ms", "- topic b; with all its records",
                 "- user you SCRAM-SHA-256", "- acl allow \"User:*\" read on group g",
             ])
-        #expect(pruned.warnings.count == 7)
+        #expect(pruned.warnings.count == 8)
+        #expect(pruned.changes.compactMap(\.endangeredTopic) == ["b"])
     }
 
     @Test func secretsChangeOnlyIfTheyDifferOrOnRequest() throws {
