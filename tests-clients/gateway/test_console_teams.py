@@ -2,8 +2,10 @@
 
 import json
 import urllib.error
+import urllib.request
 
 import pytest
+from confluent_kafka.admin import AdminClient
 from playwright.sync_api import expect
 
 from console_fixtures import ConsoleNode, new_user, shared_browser  # noqa: F401
@@ -36,6 +38,17 @@ def test_every_api_rejects_changes_with_and_without_the_prefix(node):
                 node.call(method, prefix + path, {})
             assert rejection.value.code == 403 and b"read-only" in rejection.value.read()
         assert "orders" in node.call("GET", f"{prefix}/topics")
+
+
+@pytest.mark.slow
+def test_a_reader_does_not_create_its_deleted_topic(node):
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    with urllib.request.urlopen(f"{node.url}/topics/{node.create('followed')}/events", timeout=60) as events:
+        assert events.readline() + events.readline() == b": following\n\n"
+        admin.delete_topics(["followed"])["followed"].result(30)
+        # The reader has requested the topic's metadata again by the time of its next keepalive.
+        assert events.readline().startswith(b":")
+        assert "followed" not in node.call("GET", "/topics")
 
 
 def test_the_console_stays_under_its_prefix_and_previews_payloads(user, node):

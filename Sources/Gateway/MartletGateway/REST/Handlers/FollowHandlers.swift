@@ -44,6 +44,8 @@ extension RESTService {
             $0.partitionMaxBytes = 64 << 10
             // If the requested offset has been deleted, resume at the earliest remaining record.
             $0.offsetReset = .earliest
+            // A reader must not create its topic again after a deletion.
+            $0.network.createsTopics = false
         }
         let (log, fetch) = (log, call.clients.fetch)
         let body = ResponseBody { writer in
