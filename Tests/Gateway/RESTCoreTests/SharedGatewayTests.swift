@@ -11,11 +11,12 @@ import Testing
         #expect(Route.all.allSatisfy { allows("\($0.method) \($0.path)") == ($0.method == "GET") })
         let queries = [
             "POST /subjects/a", "POST /compatibility/subjects/a/versions/latest",
-            "POST /console/api/topics/a/search", "HEAD /topics",
+            "POST /console/api/topics/a/search", "HEAD /topics", "POST /contexts/a/subjects/b",
         ]
         let changes = [
             "POST /subjects/a/versions", "DELETE /subjects/a", "PUT /mode", "POST /console/api/new",
             "POST /console/api/topics/search/records", "POST /console/api/connectors/a/plan",
+            "POST /contexts/a/subjects/b/versions",
         ]
         #expect((queries + changes).filter(allows) == queries)
     }

@@ -12,7 +12,9 @@ package enum ReadOnlyRules {
     /// - Throws: 403 for a request that may change something.
     package static func check(_ method: String, _ path: String) throws(RESTError) {
         if ["GET", "HEAD", "OPTIONS"].contains(method) { return }
-        let parts = path.utf8.split(separator: UInt8(ascii: "/")).map(Substring.init)
+        var parts = path.utf8.split(separator: UInt8(ascii: "/")).map(Substring.init)
+        // A context may precede any path of the schema registry.
+        if parts.first == "contexts" { parts = Array(parts.dropFirst(2)) }
         let isQuery = queries.contains { $0.elementsEqual(parts) { $0 == "*" || $0 == $1 } }
         guard method != "POST" || !isQuery else { return }
         throw RESTError(
