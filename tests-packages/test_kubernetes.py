@@ -123,6 +123,7 @@ def test_identity_survives_upgrades_and_accidents(cluster):
     first = identity()
     release.deploy(SECURED | {"config": {"num.partitions": 2}}, "--no-hooks")
     assert identity() == first
+    assert "would switch off sasl" in release.deploy({"tls": ON}, "--no-hooks", code=1)
     # Argo CD renders without access to the cluster.
     errors = release.apply(release.render(SECURED | five, "--no-hooks"), code=1)
     assert "field is immutable" in errors and "updates to statefulset spec" in errors

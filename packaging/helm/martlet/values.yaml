@@ -57,7 +57,9 @@ rack:
   label: topology.kubernetes.io/zone
 
 # Switching tls or sasl on or off needs an outage, because nodes with different settings cannot
-# connect: upgrade, and delete all pods of the nodes at once.
+# connect: upgrade, and delete all pods of the nodes at once. Switching one off also needs this:
+allowSecurityRemoval: false
+
 tls:
   # Encrypts all Kafka listeners and the console. Without sasl, nodes authenticate to each other with
   # their certificate. They load a renewed one without a restart.

@@ -32,6 +32,15 @@
 {{- end }}
 {{- end }}
 
+{{- /* `helm upgrade --set` without the earlier values returns to the defaults, which protect nothing. */}}
+{{- $running := dig "data" "server.properties" "" (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-broker")) }}
+{{- $protocol := regexFind "(?m)^listener.security.protocol.map=CLIENT:[A-Z_]+" $running }}
+{{- range $key, $mark := dict "sasl" "SASL" "tls" "SSL" }}
+{{- if and (contains $mark $protocol) (not (get $.Values $key).enabled) (not $.Values.allowSecurityRemoval) }}
+{{- fail (printf "The upgrade would switch off %s. Pass the release's values, or set allowSecurityRemoval." $key) }}
+{{- end }}
+{{- end }}
+
 {{- /* Claims outlive the release. Without `lookup`, the API server rejects the StatefulSet instead. */}}
 {{- $claim := printf "data-%s-broker-0" $name }}
 {{- $stored := dig "metadata" "annotations" dict (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
