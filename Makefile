@@ -50,7 +50,8 @@ JOBS ?= $(shell nproc)
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run afterwards: beside
 # thousands of CPU-bound tests they would time out.
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
-    ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore KafkaCoordinators DiskStates FuzzTargets \
+    ClusterFile ClusterLinks ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore \
+    KafkaCoordinators DiskStates FuzzTargets \
     HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
     Layering LogStorage MetadataQuorum MySQLOffsets MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire \
     RESTCore Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \
@@ -298,7 +299,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	    tests-clients/storage/test_compaction_kill.py || exit 1; done
 	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/deployments/test_add_ons.py
 	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/{broker/test_frames,gateway/test_rest}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,tls/test_tls_records,replication/test_cluster_restart}.py
+	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,gateway/test_console_teams,tls/test_tls_records,replication/test_cluster_restart}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/{tls/test_dependent_package,manual/test_first_steps,tools/test_apply}.py
 	$(VENV)/bin/python -m pytest -m slow tests-clients/storage/test_{scrub,full_disk}.py \
 	    tests-clients/replication/test_{damaged_replicas,lost_voters,metadata_faults,network_faults,outage,stalls}.py
