@@ -143,7 +143,8 @@ extension LinkChange {
         case (.syncing, .sealing), (.stopping, .sealing):
             (next.isForced, next.syncedMs) = (state.phase == .stopping, nowMs)
             (next.sharedPartitions, next.startOffsets) = (Int32(topic.partitions.count), [])
-            try raiseEpochs(of: topic, by: TakeoverGaps.epoch)
+            try raiseEpochs(
+                of: topic, by: PlantedBug.linkReusedEpoch.isPlanted ? 1 : TakeoverGaps.epoch)
         case (.sealing, .finishing):
             next.producerIDLimit = link.producerIDLimit
             let shift = TakeoverGaps.producerIDShift

@@ -190,6 +190,7 @@ extension CopiedOffset {
     /// Returns the offset within a log's committed records. Consumers hang on a leader epoch that
     /// the partition has not reached, and the epoch of a moved offset belongs to another record.
     func clamped(to log: PartitionLinkStatus) -> CopiedOffset {
+        if PlantedBug.linkUnclampedOffset.isPlanted { return self }
         var clamped = self
         clamped.offset = min(max(offset, log.logStartOffset), log.highWatermark)
         if clamped.offset != offset || leaderEpoch > log.leaderEpoch { clamped.leaderEpoch = -1 }

@@ -168,7 +168,7 @@ final class CopiedPartition {
         }
         let outageMs = nowMs - max(state.syncedMs, status.syncedMs ?? 0)
         if scan.hasGap, config.compact, outageMs > config.deleteRetentionMs,
-            context.settings.checksTombstones
+            context.settings.checksTombstones, !PlantedBug.linkMissedTombstone.isPlanted
         {
             return stop(
                 LinkFinding(
@@ -225,7 +225,8 @@ final class CopiedPartition {
                     divergingEpoch: bounds.epoch, endOffset: bounds.end),
                 isNew: isNew || end == .zero || end <= startOffset, startOffset: startOffset,
                 sourceStart: bounds.start, sourceEpoch: bounds.epoch, sourceEnd: bounds.end,
-                permission: state.alignment(of: name.partition),
+                permission: PlantedBug.linkTrustedSource.isPlanted
+                    ? .truncate : state.alignment(of: name.partition),
                 isPurged: name.topic.hasSuffix("-repartition") && config.retentionMs < 0
                     && config.retentionBytes < 0 && context.settings.followsRetention)
         }

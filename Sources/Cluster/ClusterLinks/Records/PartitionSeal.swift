@@ -19,7 +19,9 @@ struct PartitionSeal {
             // Followers that have copied more than this leader now find where they diverge.
             log.begin(epoch: epoch)
             guard state.phase == .finishing else { return producers = log.activeProducers() }
+            if PlantedBug.linkOpenTransaction.isPlanted { return }
             aborted = try log.abortOpenTransactions(in: epoch, now: nowMs)
+            if PlantedBug.linkKeptProducers.isPlanted { return }
             try log.resetProducers(below: ProducerID(state.producerIDLimit), in: epoch, now: nowMs)
         }
         for open in aborted.compactMap(transaction) {

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaWire
 import LinkStatus
 
 /// Decides the steps of an orderly promotion. Its topics advance together, because transactions
@@ -43,7 +44,8 @@ struct DrainCheck {
             let steps = zip(topics, sums).filter { $0.0.state.phase == .draining }
             return (steps.map { LinkStep($0, to: .syncing, number: $1) }, nil)
         }
-        guard progress.covers(topics, shards: groupShards, by: \.finalCopy) else {
+        let isCopied = progress.covers(topics, shards: groupShards, by: \.finalCopy)
+        guard isCopied || PlantedBug.linkStaleOffsets.isPlanted else {
             return ([], LinkFinding(.waiting, "", "The groups' offsets are being copied."))
         }
         return (topics.map { LinkStep($0, to: .sealing) }, nil)
@@ -55,6 +57,7 @@ struct DrainCheck {
         guard local.count == ends.count, stable.count == ends.count else {
             throw LinkFinding(.waiting, topic, "The source has another number of partitions.")
         }
+        if PlantedBug.linkHastyPromotion.isPlanted { return }
         for (status, (stable, end)) in zip(local, zip(stable, ends)) {
             let name = "\(status.partition)"
             guard status.highWatermark == end, status.sourceEndOffset == end else {
