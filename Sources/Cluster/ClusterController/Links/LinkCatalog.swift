@@ -60,6 +60,11 @@ extension MetadataImage {
         configs[.topic(topic)][.martletLinkState].flatMap(LinkedTopic.init(json:))
     }
 
+    /// Returns the outcome of a topic's last promotion or alignment.
+    package func linkReport(of topic: String) -> LinkReport? {
+        configs[.topic(topic)][.martletLinkReport].flatMap { JSONFields($0) }.map(LinkReport.init)
+    }
+
     /// Returns whether a link keeps a topic read-only. An unreadable state counts as that.
     package func isLinked(_ topic: String) -> Bool {
         configs[.topic(topic)][.martletLinkState] != nil && linkState(of: topic)?.phase != .promoted

@@ -125,11 +125,19 @@ struct LinkChange {
         set(ConfigKey.martletLinkState.name, to: state?.json, inTopic: topic)
     }
 
+    /// Stores a topic's report.
+    mutating func store(_ report: LinkReport, of topic: String) {
+        set(ConfigKey.martletLinkReport.name, to: "\(report.value)", inTopic: topic)
+    }
+
     /// Stores a topic's state in a new phase and revision.
     mutating func enter(_ phase: LinkedTopic.Phase, _ state: LinkedTopic, of topic: String) {
         var next = state
         (next.phase, next.revision) = (phase, state.revision &+ 1)
         if phase != .aligning { (next.alignment, next.alignedPartitions) = (nil, []) }
+        if phase == .aligning, image.linkState(of: topic)?.phase != .aligning {
+            store(LinkReport(setAside: []), of: topic)
+        }
         if phase != .syncing { next.drainedEnds = nil }
         store(next, of: topic)
     }

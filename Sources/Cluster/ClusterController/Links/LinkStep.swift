@@ -27,6 +27,8 @@ package struct LinkStep: Equatable, Sendable {
         case raise
         /// Stores `number` as `LinkedTopic.syncedMs`.
         case synced
+        /// Adds the offsets that `report` lists as set aside to the topic's report.
+        case setAside
         /// Enters `phase`. `number` is the sum of the source's end offsets for `syncing`, and the
         /// highest producer ID in the logs for `finishing`.
         case advance

@@ -17,7 +17,7 @@ extension LinkChange {
         case .create: try create(step, try newState(step, link), link)
         case .adopt: try adopt(step, try newState(step, link), link)
         case .addACL, .removeACL: try alterACL(step, link)
-        case .update, .raise, .synced, .advance, .release:
+        case .update, .raise, .synced, .setAside, .advance, .release:
             guard let topic = image.topics[step.topicID],
                 let state = image.linkState(of: topic.name), state.linkID == link.id,
                 state.revision == step.revision,
@@ -102,8 +102,10 @@ extension LinkChange {
             var next = state
             next.syncedMs = max(state.syncedMs, step.number ?? 0)
             store(next, of: topic.name)
+        case .setAside where state.phase == .aligning: addSetAside(step.report, to: topic.name)
         case .release where state.alignment == .requireEmpty:
             store(nil, of: topic.name)
+            set(ConfigKey.martletLinkReport.name, to: nil, inTopic: topic.name)
             try raiseEpochs(of: topic, by: 1)
         case .advance: try advance(topic, state, step, link)
         default: throw Self.outdated
@@ -157,10 +159,27 @@ extension LinkChange {
             }
         default: throw Self.outdated
         }
-        if let report = step.report {
-            set(ConfigKey.martletLinkReport.name, to: "\(report.value)", inTopic: topic.name)
+        if state.phase == .aligning {
+            addSetAside(step.report, to: topic.name)
+        } else if let report = step.report {
+            store(report, of: topic.name)
         }
         enter(phase, next, of: topic.name)
+    }
+
+    /// Extends a topic's report, which keeps one range for each partition and broker.
+    private mutating func addSetAside(_ report: LinkReport?, to topic: String) {
+        guard let report else { return }
+        var ranges = image.linkReport(of: topic)?.setAside ?? []
+        for var range in report.setAside {
+            for old in ranges where (old.partition, old.broker) == (range.partition, range.broker) {
+                (range.start, range.end) = (min(range.start, old.start), max(range.end, old.end))
+            }
+            ranges.removeAll { ($0.partition, $0.broker) == (range.partition, range.broker) }
+            ranges.append(range)
+        }
+        ranges.sort { ($0.partition, $0.broker) < ($1.partition, $1.broker) }
+        store(report.omitted > 0 ? report : LinkReport(setAside: ranges), of: topic)
     }
 
     // MARK: ACLs

@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
@@ -241,11 +242,40 @@ final class CopiedPartition {
             if !isAligned, !isNew { suspend(nil) }
         case .cut(let cut):
             isComparing = true
+            if let step = announcement(of: cut, in: alignment.local) {
+                return context.submit([step]) { [self, generation] failures in
+                    guard generation == self.generation else { return then() }
+                    isComparing = false
+                    suspend(failures.first)
+                    then()
+                }
+            }
             context.host.cut(leader, cut) { [self, generation] in
                 if generation == self.generation { finish(cut, of: alignment.local) }
                 then()
             }
         }
+    }
+
+    /// Returns the step that must report a cut first, because no later leader could reconstruct it.
+    private func announcement(of cut: LogCut, in local: Range<Offset>) -> LinkStep? {
+        var start = local.lowerBound
+        if case .truncate(let offset) = cut { start = offset }
+        if case .restart(_, setsAside: false) = cut { return nil }
+        let range = LinkReport.Offsets(
+            partition: name.partition, start: start.rawValue, end: local.upperBound.rawValue,
+            broker: context.nodeID)
+        let known = context.image.linkReport(of: name.topic)?.setAside ?? []
+        let isKnown = known.contains {
+            ($0.partition, $0.broker) == (range.partition, range.broker)
+                && $0.start <= range.start && $0.end >= range.end
+        }
+        guard state.phase == .aligning, range.start < range.end, !isKnown,
+            known.count < LinkReport.maxEntries, let topic = context.image.topics[leader.topicID]
+        else { return nil }
+        var step = LinkStep(.setAside, topic, state)
+        step.report = LinkReport(setAside: [range])
+        return step
     }
 
     private func finish(_ cut: LogCut, of before: Range<Offset>) {
