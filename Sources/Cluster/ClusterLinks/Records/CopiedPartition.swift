@@ -229,7 +229,8 @@ final class CopiedPartition {
                 permission: PlantedBug.linkTrustedSource.isPlanted
                     ? .truncate : state.alignment(of: name.partition),
                 isPurged: name.topic.hasSuffix("-repartition") && config.retentionMs < 0
-                    && config.retentionBytes < 0 && context.settings.followsRetention)
+                    && config.retentionBytes < 0 && context.settings.followsRetention,
+                isCompacted: config.compact)
         }
     }
 
@@ -312,12 +313,16 @@ final class CopiedPartition {
             status.problem = PartitionSeal(leader: leader, state: state, context: context).apply(
                 &status)
         }
-        let all = isRecopied
+        // A replica that missed a restart of the log would keep what it has compacted.
+        let (isCut, all) = (state.alignment(of: name.partition) == .truncate, isRecopied)
         guard
             let (start, committed, isAgreed) = host.read(
                 leader,
                 {
-                    ($0.log.logStartOffset, $0.highWatermark, $0.isAgreed(byAll: all))
+                    (
+                        $0.log.logStartOffset, $0.highWatermark,
+                        $0.isAgreed(byAll: all || isCut && $0.log.config.compact)
+                    )
                 })
         else { return nil }
         if case .records = need, min(sourceStart, committed) > start,

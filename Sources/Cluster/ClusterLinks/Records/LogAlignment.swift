@@ -30,6 +30,8 @@ struct LogAlignment {
     var permission: LinkedTopic.Alignment?
     /// Whether the source deletes records only once they are consumed, and the copy does the same.
     var isPurged = false
+    /// Whether compaction may have removed earlier records in favor of those that a cut removes.
+    var isCompacted = false
 
     var action: Action {
         let end = local.upperBound
@@ -49,7 +51,7 @@ struct LogAlignment {
         if permission == .truncate, !local.isEmpty, agreed <= sourceStart { return restart }
         guard agreed < end || hasOtherEpoch else { return .proceed }
         guard permission == .truncate else { return .stop(diverged(at: agreed)) }
-        return agreed <= local.lowerBound ? restart : .cut(.truncate(agreed))
+        return agreed <= local.lowerBound || isCompacted ? restart : .cut(.truncate(agreed))
     }
 
     private var expired: LinkFinding {
