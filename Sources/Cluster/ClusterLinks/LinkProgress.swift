@@ -40,6 +40,14 @@ struct LinkProgress {
         return .success(all)
     }
 
+    /// Returns the topics whose groups' offsets are clamped next. A promotion never waits for an
+    /// alignment, which needs the source, and an alignment never waits for another.
+    func clamped(among topics: [LinkContext.Topic]) -> [LinkContext.Topic] {
+        let finishing = topics.filter { $0.state.phase == .finishing }
+        guard finishing.isEmpty else { return finishing }
+        return topics.filter { $0.state.needsClamp && (try? settled($0).get()) != nil }
+    }
+
     /// Returns whether the coordinators of all `shards` have completed a pass for the topics.
     func covers(
         _ topics: [LinkContext.Topic], shards: Int,
@@ -58,4 +66,9 @@ struct LinkProgress {
         }
         return Int64(sum >> 1)
     }
+}
+
+extension LinkedTopic {
+    /// Whether the offsets beyond the log's end will belong to other records than before.
+    var needsClamp: Bool { phase == .finishing || phase == .aligning && alignment == .truncate }
 }

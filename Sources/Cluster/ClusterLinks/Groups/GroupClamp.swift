@@ -4,9 +4,9 @@ import KafkaCoordinators
 import KafkaWire
 import LinkStatus
 
-/// Maintains the copied offsets of this broker's groups without the source. In `finishing`, it
-/// moves those beyond the end of the copy back, or consumers would skip new records. Before that,
-/// it commits them again before they expire.
+/// Maintains the copied offsets of this broker's groups without the source. In `finishing` and
+/// after a truncation, it moves those beyond the end of the copy back, or consumers would skip new
+/// records. Until a promotion, it commits them again before they expire.
 final class GroupClamp {
     private(set) var finalPass: BrokerLinkStatus.GroupPass?
     private let context: LinkContext
@@ -18,15 +18,18 @@ final class GroupClamp {
         let shards = context.groupShards
         guard !shards.isEmpty else { return }
         renew(shards)
-        let topics = context.topics { $0 == .finishing }
-        let pass = BrokerLinkStatus.GroupPass(
-            fingerprint: LinkProgress.fingerprint(topics), shards: shards)
-        guard !topics.isEmpty, pass != finalPass,
-            clamps.start(context.host.now, pauseMs: RoundSchedule.urgentMs)
-        else { return }
-        context.statuses(of: topics) { [self] progress in
+        let due = context.topics { $0 == .finishing || $0 == .aligning }.filter(\.state.needsClamp)
+        guard !due.isEmpty, clamps.start(context.host.now, pauseMs: RoundSchedule.urgentMs) else {
+            return
+        }
+        context.statuses(of: due) { [self] progress in
+            let topics = progress.clamped(among: due)
+            let pass = BrokerLinkStatus.GroupPass(
+                fingerprint: LinkProgress.fingerprint(topics), shards: shards)
             let found = topics.map { try? progress.settled($0).get() }
-            guard found.allSatisfy({ $0 != nil }) else { return clamps.end(context.host.now) }
+            guard !topics.isEmpty, pass != finalPass, found.allSatisfy({ $0 != nil }) else {
+                return clamps.end(context.host.now)
+            }
             let logs = Dictionary(found.flatMap { $0 ?? [] }.map { ($0.partition, $0) }) { $1 }
             clamp(to: logs, shards) { [self] isComplete in
                 clamps.end(context.host.now)
@@ -41,7 +44,8 @@ final class GroupClamp {
     ) {
         gather(shards) { [context] (shard, done: @escaping (Bool?) -> Void) in
             let states = context.states
-            let names = Set(logs.keys.map(\.topic)).filter { states[$0]?.phase == .finishing }
+            let current = logs.filter { states[$0.key.topic]?.revision == $0.value.revision }
+            let names = Set(current.keys.map(\.topic))
             context.host.withGroups(
                 inShard: shard,
                 { machine, now in

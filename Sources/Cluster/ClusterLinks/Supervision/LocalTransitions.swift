@@ -17,13 +17,15 @@ final class LocalTransitions {
         let topics = context.topics { [.aligning, .stopping, .sealing, .finishing].contains($0) }
         guard !topics.isEmpty else { return findings = [] }
         guard schedule.start(context.host.now, pauseMs: 0) else { return }
-        let finishing = topics.filter { $0.state.phase == .finishing }
+        let needsGroups = topics.contains(where: \.state.needsClamp)
         let awaited = topics.filter { $0.state.phase != .stopping }
-        context.statuses(of: awaited, coordinators: !finishing.isEmpty) { [self] progress in
-            let isClamped = progress.covers(
-                finishing, shards: context.groupShardCount, by: \.finalClamp)
+        context.statuses(of: awaited, coordinators: needsGroups) { [self] progress in
+            let due = progress.clamped(among: topics)
+            let isCovered = progress.covers(due, shards: context.groupShardCount, by: \.finalClamp)
+            let clamped = Set(isCovered ? due.map(\.image.id) : [])
             var (steps, waiting): ([LinkStep], [LinkFinding]) = ([], [])
             for topic in topics {
+                let isClamped = clamped.contains(topic.image.id)
                 do throws(LinkFinding) {
                     steps.append(try Self.step(for: topic, progress, isClamped: isClamped))
                 } catch {
@@ -46,6 +48,12 @@ final class LocalTransitions {
     ) throws(LinkFinding) -> LinkStep {
         if topic.state.phase == .stopping { return LinkStep(topic, to: .sealing) }
         let partitions = try progress.settled(topic).get()
+        guard isClamped || !topic.state.needsClamp else {
+            throw LinkFinding(
+                .waiting, topic.image.name,
+                "The groups' offsets are being clamped. Each partition of __consumer_offsets "
+                    + "needs a leader.")
+        }
         func offsets(_ status: PartitionLinkStatus, _ start: Int64, _ end: Int64)
             -> LinkReport.Offsets
         {
@@ -74,12 +82,7 @@ final class LocalTransitions {
                 uncopied: uncopied, aborted: partitions.flatMap(\.openTransactions))
             let seen = partitions.compactMap(\.maxProducerID).max()
             return LinkStep(topic, to: .finishing, number: seen, report: report)
-        default:
-            if isClamped { return LinkStep(topic, to: .promoted) }
-            throw LinkFinding(
-                .waiting, topic.image.name,
-                "The groups' offsets are being clamped. Each partition of __consumer_offsets "
-                    + "needs a leader.")
+        default: return LinkStep(topic, to: .promoted)
         }
     }
 
