@@ -32,6 +32,11 @@ final class GroupCopier {
             (syncing, self.shards) = (topics.filter { $0.state.phase == .syncing }, shards)
         }
 
+        /// The source's topics whose leaders must be certain. The link may be denied the first.
+        var confirmed: [String] {
+            syncing.isEmpty ? [] : [TopicName.consumerOffsets] + syncing.map(\.image.name)
+        }
+
         func fail(_ finding: LinkFinding?) {
             isComplete = false
             if let finding, !findings.contains(finding) { findings.append(finding) }
@@ -80,17 +85,32 @@ final class GroupCopier {
                 return then()
             }
             round.stored = Dictionary(stored.map { (Key($0), $0) }) { $1 }
-            client.metadata(of: []) { [self] result in
+            client.metadata(of: round.confirmed) { [self] result in
                 switch result {
-                case .success(let cluster):
-                    client.groups(in: cluster) { [self] groups, failures in
-                        failures.forEach(round.fail)
-                        fetch(select(groups, known: stored, round), round, then: then)
-                    }
+                case .success(let cluster): list(in: cluster, known: stored, round, then: then)
                 case .failure(let failure):
                     round.fail(failure)
                     then()
                 }
+            }
+        }
+    }
+
+    /// A final round counts only if the source's coordinators are the same before and after it.
+    private func list(
+        in cluster: SourceCluster, known: [CopiedOffset], _ round: Round, then: @escaping () -> Void
+    ) {
+        func confirm(_ next: @escaping () -> Void) {
+            guard !round.confirmed.isEmpty else { return next() }
+            client.confirmLeaders(of: round.confirmed, in: cluster) { doubt in
+                if doubt != nil { round.fail(doubt) }
+                next()
+            }
+        }
+        confirm { [self] in
+            client.groups(in: cluster) { [self] groups, failures in
+                failures.forEach(round.fail)
+                fetch(select(groups, known: known, round), round) { confirm(then) }
             }
         }
     }

@@ -48,6 +48,34 @@ final class SourceClient {
         }
     }
 
+    /// Checks that all brokers of `cluster` report its leaders for some topics. A deposed leader
+    /// responds with old offsets, and a new one lists no groups until it knows of its election.
+    ///
+    /// - Parameter then: receives the reason why the leaders' responses may be incomplete.
+    func confirmLeaders(
+        of topics: [String], in cluster: SourceCluster, then: @escaping (LinkFinding?) -> Void
+    ) {
+        let request = MetadataRequest(
+            topics: topics.map { .init(name: $0) }, allowAutoTopicCreation: false)
+        gather(cluster.addresses) { [self] address, done in
+            send(
+                request, versions: 9...MetadataRequest.validVersions.upperBound, to: address,
+                then: done)
+        } then: { (results: [Result<MetadataResponse, LinkFinding>]) in
+            for case .failure(let failure) in results { return then(failure) }
+            let views = results.compactMap { try? SourceCluster($0.get()) }
+            let unsettled = topics.first { name in
+                let leaders = cluster.leadership(of: name)
+                return leaders.contains { cluster.brokers[$0[0]] == nil }
+                    || views.contains { $0.leadership(of: name) != leaders }
+            }
+            then(
+                unsettled.map {
+                    LinkFinding(.waiting, $0, "Its leaders at the source are changing.")
+                })
+        }
+    }
+
     private func accept(_ cluster: SourceCluster) -> Result<SourceCluster, LinkFinding> {
         let failure: LinkFinding
         if cluster.id.isEmpty || cluster.brokers.isEmpty {

@@ -37,6 +37,11 @@ struct SourceCluster {
     /// The brokers' addresses, in order of ID.
     var addresses: [HostPort] { brokers.sorted { $0.key < $1.key }.map(\.value) }
 
+    /// Returns the leader and its epoch for each partition of a topic; none after an error.
+    func leadership(of topic: String) -> [[Int32]] {
+        topics[topic]?.partitions.map { [$0.leaderID, $0.leaderEpoch] } ?? []
+    }
+
     /// Returns the topic that a copy was made from.
     func topic(_ name: String, copiedAs state: LinkedTopic?) -> Result<Topic, LinkFinding> {
         let remedy = "Fail the topic over to keep its records, or delete it here."

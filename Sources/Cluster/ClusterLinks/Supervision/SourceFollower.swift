@@ -146,7 +146,14 @@ final class SourceFollower {
                     let (steps, waiting) = drain.check(
                         topics, progress, source: (stable, ends), groupShards: shards,
                         quietMs: settings.quietMs, nowMs: context.host.now.monotonicMs)
-                    submit(steps) { [self] in finish(waiting.map { [$0] } ?? []) }
+                    guard steps.contains(where: { $0.phase == .sealing }) else {
+                        return submit(steps) { [self] in finish(waiting.map { [$0] } ?? []) }
+                    }
+                    client.confirmLeaders(of: names, in: cluster) { [self] doubt in
+                        submit(doubt == nil ? steps : []) { [self] in
+                            finish(doubt.map { [$0] } ?? [])
+                        }
+                    }
                 }
             }
         }
