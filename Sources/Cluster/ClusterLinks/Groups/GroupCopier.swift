@@ -132,8 +132,12 @@ final class GroupCopier {
         // The open transactions of applications that keep running must not delay a promotion.
         let final = Set(round.syncing.map(\.image.name))
         let names = final.isEmpty ? Set(round.topics.keys) : final
+        let stable = round.syncing.map { topic, _ in
+            OffsetFetchRequest.OffsetFetchRequestTopic(
+                name: topic.name, partitionIndexes: topic.partitions.map(\.id))
+        }
         gather(groups) { [client] group, done in
-            client.offsets(of: group, in: names, isStable: !final.isEmpty, then: done)
+            client.offsets(of: group, in: names, stable: final.isEmpty ? nil : stable, then: done)
         } then: { [self] (results: [Result<[CopiedOffset], LinkFinding>]) in
             var changed: [Fetched] = []
             for (group, result) in zip(groups, results) {

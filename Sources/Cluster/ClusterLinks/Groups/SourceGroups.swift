@@ -40,16 +40,18 @@ extension SourceClient {
 
     /// Requests a group's offsets in some topics.
     ///
-    /// - Parameter isStable: whether an open transaction with offsets makes the request fail.
+    /// - Parameter stable: the partitions in which an open transaction with offsets makes the
+    ///   request fail. Unless they are named, a group's first offset there goes unnoticed.
     func offsets(
-        of group: SourceGroup, in topics: Set<String>, isStable: Bool,
+        of group: SourceGroup, in topics: Set<String>,
+        stable: [OffsetFetchRequest.OffsetFetchRequestTopic]?,
         then: @escaping Then<[CopiedOffset]>
     ) {
         guard let coordinator = group.coordinator else {
             return find(group) { [self] in
                 switch $0 {
                 case .success(let found):
-                    offsets(of: found, in: topics, isStable: isStable, then: then)
+                    offsets(of: found, in: topics, stable: stable, then: then)
                 case .failure(let failure): then(.failure(failure))
                 }
             }
@@ -72,7 +74,8 @@ extension SourceClient {
                 finish("DescribeShareGroupOffsets", $0.map { Self.offsets(in: $0, of: group.id) })
             }
         }
-        let request = OffsetFetchRequest(groupID: group.id, topics: nil, requireStable: isStable)
+        let request = OffsetFetchRequest(
+            groupID: group.id, topics: stable, requireStable: stable != nil)
         send(request, versions: 7...7, to: coordinator) {
             finish("OffsetFetch", $0.map { Self.offsets(in: $0, of: group.id) })
         }
