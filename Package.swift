@@ -260,8 +260,8 @@ let swiftTargets: [Target] = [
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "HeapModule",
             "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "RemoteLog", "ShareStatus", "StreamsCore",
-            "TierStatus",
+            "KafkaWire", "LinkStatus", "LogStorage", "MetadataQuorum", "RemoteLog", "ShareStatus",
+            "StreamsCore", "TierStatus",
         ]),
     core(
         "Simulation/FuzzTargets",
