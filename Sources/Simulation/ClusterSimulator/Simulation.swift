@@ -21,6 +21,8 @@ public struct Simulation {
         public var tierCounts: TierCounts
         /// The faults of the damaged node, and their outcomes.
         public var damageCounts: DamageCounts
+        /// The cases of links that occurred.
+        public var linkCounts: LinkCounts
         /// Lines that describe the tiered partitions at the first violation.
         public var details: [String]
         /// How often each instrumented rare code path was taken; empty in builds that do not count
@@ -74,6 +76,7 @@ public struct Simulation {
     ) -> Outcome {
         let world =
             options.backups.map { BackupSimulation(options, $0, print: print).run() }
+            ?? options.links.map { LinkSimulation(options, $0, print: print).run(dump: dump) }
             ?? runScenarios(options, print: print)
         if let dump { LogDump.lines(of: dump, in: world).forEach { print?($0) } }
         defer { world.end() }
@@ -84,7 +87,7 @@ public struct Simulation {
             events: world.scheduler.count, virtualTime: world.scheduler.now, options: options,
             tierCounts: world.tierCounts,
             damageCounts: world.damageChecker?.counts ?? world.healingChecker?.counts ?? .init(),
-            details: world.details)
+            linkCounts: world.linkCounts, details: world.details)
     }
 
     private static func runScenarios(

@@ -22,6 +22,7 @@ import Foundation
 ///     simulate --tiers --damage …       give a node a wrong view of the remote store
 ///     simulate --healing …              inject gray faults, which must heal without an operator
 ///     simulate --backups …              destroy all disks, restore, and let applications continue
+///     simulate --links …                copy a cluster through a link, promote it, and reverse
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken
 ///     simulate --planted unsynced-ack --seeds 1...100 --times 3
 ///                                       run until a planted bug is found 3 times (make planted)
@@ -64,6 +65,7 @@ import Foundation
         printLine(total.summary(seconds: Date().timeIntervalSince(start)))
         if let tiers = total.tierCounts.summary { printLine("tiered storage: \(tiers)") }
         if let damage = total.damageCounts.summary { printLine(damage) }
+        if let links = total.linkCounts.summary { printLine(links) }
         if let lack = total.lack(of: way.shape) {
             printLine("NOT ENOUGH: \(lack)")
             return 1
@@ -166,6 +168,7 @@ private struct Totals {
     var marks = MarkReport()
     var tierCounts = TierCounts()
     var damageCounts = DamageCounts()
+    var linkCounts = LinkCounts()
 
     mutating func add(_ outcome: Simulation.Outcome) {
         seeds += 1
@@ -185,6 +188,7 @@ private struct Totals {
         marks.add(outcome)
         tierCounts.add(outcome.tierCounts)
         damageCounts.add(outcome.damageCounts)
+        linkCounts.add(outcome.linkCounts)
     }
 
     /// Returns an error message if too many `--short` runs had too few operations or faults. One
@@ -276,15 +280,12 @@ private struct Arguments {
             case "--operators": way.hasOperators = true
             case "--swift-clients": way.hasSwiftClients = true
             case "--damage": way.hasDamage = true
-            case "--alone": way.shape = .alone
-            case "--streams": way.shape = .streams
-            case "--shares": way.shape = .shares
-            case "--tiers": way.shape = .tiers
-            case "--healing": way.shape = .healing
-            case "--backups": way.shape = .backups
-            case "--short": way.shape = .short
             case "--jobs": jobs = try count(word, atMost: 256)
-            default: throw UsageError("unknown argument '\(word)'")
+            default:
+                guard let shape = SimulatedShape(option: word) else {
+                    throw UsageError("unknown argument '\(word)'")
+                }
+                way.shape = shape
             }
         }
         guard isBounded else {

@@ -142,6 +142,8 @@ final class ClusterChecker {
     }
 
     private func look() {
+        // `LinkSite` checks the logs, which a link may cut on command.
+        guard world.options.links == nil else { return }
         for topic in topics {
             for partition in topic.partitions { look(at: partition, of: topic) }
         }

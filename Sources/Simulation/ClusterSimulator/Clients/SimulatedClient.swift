@@ -38,7 +38,8 @@ final class SimulatedClient {
     /// The time after which a request without a response closes its connection, in ns.
     private var requestTimeout: Int64 {
         let isBrief =
-            world.store != nil || world.options.shape == .healing || world.options.hasDamage
+            world.store != nil || [.healing, .links].contains(world.options.shape)
+            || world.options.hasDamage
         return (isBrief ? 2 : world.options.shares != nil ? 3 : 10) * 1_000_000_000
     }
 

@@ -173,5 +173,6 @@ extension SimulatedWorld {
     /// node from recovering.
     func mayHaveWrongFiles(_ node: Int32) -> Bool {
         isDamaged(node) || healingChecker?.everDamaged.contains(node) == true
+            || damagedNodes.contains(node)
     }
 }

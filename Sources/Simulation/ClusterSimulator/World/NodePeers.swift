@@ -53,9 +53,16 @@ final class NodePeers {
     }
 
     private func connect(_ id: PeerConnectionID, _ endpoint: PeerEndpoint) {
+        let world = node.world
+        let source = endpoint.link == nil ? nil : world.source
+        if let network = source?.network, !world.remoteNetworks.contains(where: { $0 === network })
+        {
+            world.remoteNetworks.append(network)
+        }
         let route = SimulatedConnection.Route(
-            from: node.id, to: NodeProcess.node(of: endpoint.host), port: endpoint.port)
-        connections[id] = node.world.network.connect(
+            from: source == nil ? node.id : node.remoteHost,
+            to: NodeProcess.node(of: endpoint.host), port: endpoint.port)
+        connections[id] = (source ?? world).network.connect(
             route,
             SimulatedConnection.ClientEnd(
                 process: (node, generation),

@@ -66,6 +66,10 @@ final class NodeProcess {
                 var controller = ControllerSettings(
                     nodeID: node.id, clusterID: $0, staticConfigs: options.staticConfigs)
                 if let ms = settings.brokerSessionMs { controller.brokerSessionTimeoutMs = ms }
+                if settings.links?.has(.acls) == true {
+                    controller.authorization = .init()
+                    controller.authorization?.allowsWithoutRules = true
+                }
                 return controller
             },
             environment: environment, seed: node.world.random.next(), clock: node.makeClock())
@@ -338,6 +342,7 @@ final class NodeProcess {
             self.view = view
             world.checker.published(view, by: node.id)
             world.tierChecker?.published(view)
+            world.onPublish?(view)
             tiering?.published(view)
             for index in loops.indices {
                 onLoop(index) { $0.published(view) }

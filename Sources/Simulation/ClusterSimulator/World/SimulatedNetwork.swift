@@ -5,6 +5,8 @@
 final class SimulatedNetwork {
     /// The host of all clients.
     static let clients: Int32 = 0
+    /// The hosts from this one on are nodes of other clusters.
+    static let remoteHosts: Int32 = 100
 
     /// A one-way link from one host to another.
     struct Way: Hashable, Comparable {
@@ -62,7 +64,18 @@ final class SimulatedNetwork {
     }
 
     /// Returns a one-way latency in ns: usually short, occasionally many times longer.
-    func latency(_ way: Way) -> Int64 { world.latency() + (clogs[way] ?? 0) }
+    func latency(_ way: Way) -> Int64 {
+        let isLong =
+            max(way.from, way.to) >= Self.remoteHosts && world.options.links?.has(.longPath) == true
+        return world.latency() + (clogs[way] ?? 0) + (isLong ? 40_000_000 : 0)
+    }
+
+    /// Resets all connections from a host.
+    func reset(from host: Int32) {
+        for number in connections.keys.sorted() where connections[number]?.route.from == host {
+            connections[number]?.reset()
+        }
+    }
 
     /// Resets a random connection in mid-stream, as a middlebox might. Both sides are notified.
     func breakOne() {

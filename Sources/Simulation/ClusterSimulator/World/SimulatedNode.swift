@@ -74,6 +74,10 @@ final class SimulatedNode {
     /// Whether the machine has no power, so that not even its network stack responds.
     var isOff: Bool { !hasPower }
     var name: String { "node \(id)" }
+    /// The machine's host in the networks of other clusters.
+    var remoteHost: Int32 {
+        SimulatedNetwork.remoteHosts * Int32(1 + (world.options.links?.site ?? 0)) + id
+    }
 
     // MARK: Lifecycle
 
@@ -103,7 +107,7 @@ final class SimulatedNode {
     func kill() {
         guard process != nil else { return }
         end("kill", leaving: disk.afterKill())
-        world.network.processEnded(on: id, isSilent: false)
+        closeConnections(isSilent: false)
     }
 
     /// Cuts the power, which leaves some valid subset of the unsynced writes. Whether peers notice
@@ -113,7 +117,14 @@ final class SimulatedNode {
         end("power cut", leaving: disk.afterPowerCut(seed: seed))
         let isSilent = world.chance(50)
         hasPower = !isSilent
+        closeConnections(isSilent: isSilent)
+    }
+
+    private func closeConnections(isSilent: Bool) {
         world.network.processEnded(on: id, isSilent: isSilent)
+        for network in world.remoteNetworks {
+            network.processEnded(on: remoteHost, isSilent: isSilent)
+        }
     }
 
     private func end(_ how: String, leaving left: MemoryFileSystem) {
@@ -171,7 +182,7 @@ final class SimulatedNode {
     func stopped() {
         guard process != nil else { return }
         end("orderly stop", leaving: disk.afterKill())
-        world.network.processEnded(on: id, isSilent: false)
+        closeConnections(isSilent: false)
         whenStopped()
     }
 

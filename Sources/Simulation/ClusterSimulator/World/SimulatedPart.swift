@@ -70,16 +70,7 @@ extension SimulationOptions {
     /// The command-line arguments that reproduce this simulation.
     public var arguments: String {
         var words = "--seed \(seed)"
-        switch shape {
-        case .any: break
-        case .alone: words += " --alone"
-        case .short: words += " --short"
-        case .streams: words += " --streams"
-        case .shares: words += " --shares"
-        case .tiers: words += " --tiers"
-        case .healing: words += " --healing"
-        case .backups: words += " --backups"
-        }
+        if shape != .any { words += " --\(shape.rawValue)" }
         if hasOperators { words += " --operators" }
         if hasSwiftClients { words += " --swift-clients" }
         if hasDamage { words += " --damage" }
@@ -107,13 +98,6 @@ extension SimulationOptions {
         var words = arguments.split(separator: " ").map(String.init)[...]
         while let word = words.popFirst() {
             switch word {
-            case "--short": shape = .short
-            case "--streams": shape = .streams
-            case "--shares": shape = .shares
-            case "--tiers": shape = .tiers
-            case "--healing": shape = .healing
-            case "--backups": shape = .backups
-            case "--alone": shape = .alone
             case "--operators": hasOperators = true
             case "--swift-clients": hasSwiftClients = true
             case "--damage": hasDamage = true
@@ -124,7 +108,9 @@ extension SimulationOptions {
             case "--faults":
                 guard let numbers = words.popFirst().flatMap(Self.faults) else { return nil }
                 faults = numbers
-            default: return nil
+            default:
+                guard let named = SimulatedShape(option: word) else { return nil }
+                shape = named
             }
         }
         guard let seed else { return nil }

@@ -5,7 +5,7 @@ import KafkaWire
 /// One simulation: the machines, the network, the clients, the faults and the observed history.
 final class SimulatedWorld {
     let options: SimulationOptions
-    let scheduler = Scheduler()
+    let scheduler: Scheduler
     var random: SplitMix64
     /// The random stream for administrative actions.
     let operators: Draws
@@ -39,9 +39,20 @@ final class SimulatedWorld {
     var isChangingVoters = false
     /// Receives each event that a node logs.
     var onReport: ((_ node: Int32, NodeEvent) -> Void)?
+    /// Receives each view that a node publishes.
+    var onPublish: ((BrokerView) -> Void)?
+    /// The cluster that responds at the addresses of this cluster's link.
+    weak var source: SimulatedWorld?
+    /// The networks of other clusters to which the nodes have connected.
+    var remoteNetworks: [SimulatedNetwork] = []
+    /// The nodes whose files a `links` simulation has damaged.
+    var damagedNodes: Set<Int32> = []
+    var linkCounts = LinkCounts()
+    /// The number of times that faults have resumed.
+    private var faultPeriod = 0
 
-    init(_ options: SimulationOptions) {
-        self.options = options
+    init(_ options: SimulationOptions, scheduler: Scheduler = Scheduler()) {
+        (self.options, self.scheduler) = (options, scheduler)
         random = SplitMix64(seed: options.seed)
         operators = Draws(seed: options.seed ^ 0x0FE4_A704)
         checker = ClusterChecker()
@@ -51,7 +62,7 @@ final class SimulatedWorld {
         if let plan = options.tiers {
             let store = SimulatedStore(self, plan)
             self.store = store
-            if options.backups == nil { tierChecker = TierChecker(self, plan, store) }
+            if options.shape == .tiers { tierChecker = TierChecker(self, plan, store) }
         }
         damageChecker = options.damage.map { DamageChecker(self, $0) }
         healingChecker = options.healing.map { HealingChecker(self, $0) }
@@ -69,6 +80,14 @@ final class SimulatedWorld {
         history.countOperation(times: lost.history.operations)
         (trace, tierCounts) = (lost.trace, lost.tierCounts)
         (faults, dueFaults) = (lost.faults, lost.dueFaults)
+    }
+
+    /// Adds the totals, the trace and the violations of another cluster of the same simulation.
+    func add(_ other: SimulatedWorld, named name: String) {
+        history.countOperation(times: other.history.operations)
+        trace.mix(other.trace.hash)
+        (faults, dueFaults) = (faults + other.faults, max(dueFaults, other.dueFaults))
+        violations += other.violations.map { "\(name): \($0)" }
     }
 
     /// Returns the node with this id, or `nil` if there is none.
@@ -126,9 +145,9 @@ final class SimulatedWorld {
     // MARK: Lifecycle
 
     /// Formats the machines as a cluster and starts them.
-    func start() {
+    func start(clusterID: String = SimulatedWorld.clusterID) {
         if nodes.count > 1 {
-            for node in nodes { node.format(clusterID: Self.clusterID) }
+            for node in nodes { node.format(clusterID: clusterID) }
             if options.changes.hasDynamicVoters { formatQuorum() }
         }
         for node in nodes {
@@ -206,8 +225,8 @@ final class SimulatedWorld {
     /// Calls `action` at random intervals around `meanMs` until fault injection ends.
     func repeating(_ meanMs: Int64, _ action: @escaping () -> Void) {
         guard meanMs > 0 else { return }
-        scheduler.after(draw(meanMs / 4...meanMs * 2) * 1_000_000) { [self] in
-            guard !isHealed else { return }
+        scheduler.after(draw(meanMs / 4...meanMs * 2) * 1_000_000) { [self, faultPeriod] in
+            guard !isHealed, faultPeriod == self.faultPeriod else { return }
             action()
             repeating(meanMs, action)
         }
@@ -268,8 +287,14 @@ final class SimulatedWorld {
         for node in nodes { node.dropCallbacks() }
         network.dropCallbacks()
         store?.onNextChange = nil
-        onReport = nil
+        (onReport, onPublish, remoteNetworks) = (nil, nil, [])
         scheduler.clear()
+    }
+
+    /// Allows faults again after `heal`. The repeating ones must be started again.
+    func resumeFaults() {
+        (isHealed, faultPeriod) = (false, faultPeriod + 1)
+        store?.outages = [:]
     }
 
     /// Ends all faults. From now on, all work must complete.

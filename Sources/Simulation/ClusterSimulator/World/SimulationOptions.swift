@@ -1,7 +1,7 @@
 import KafkaWire
 
 /// The range of cluster sizes and workloads from which a seed selects its simulation.
-public enum SimulatedShape: Sendable {
+public enum SimulatedShape: String, Sendable {
     /// One to six nodes.
     case any
     /// A single node.
@@ -20,16 +20,25 @@ public enum SimulatedShape: Sendable {
     case healing
     /// One node or three that lose all their disks, and are restored from the remote store.
     case backups
+    /// Two or three small clusters, of which one copies another through a link and is promoted.
+    case links
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
     public static let minFaults = 10
+
+    /// Creates the shape of a command-line option such as `--short`.
+    public init?(option: String) {
+        guard option.hasPrefix("--"), option != "--any" else { return nil }
+        self.init(rawValue: String(option.dropFirst(2)))
+    }
 
     /// Creates the only shape that runs the code with `bug`; `nil` if most shapes run it.
     package init?(exposing bug: PlantedBug) {
         switch bug.rawValue.prefix(while: { $0 != "-" }) {
         case "share": self = .shares
         case "tier": self = .tiers
+        case "link": self = .links
         case _ where bug.healingFault != nil: self = .healing
         default: return nil
         }
@@ -115,6 +124,8 @@ public struct SimulationOptions: Sendable {
     var healing: HealingPlan?
     /// The applications and the disasters of a `backups` simulation.
     var backups: BackupPlan?
+    /// The clusters and the cases of a `links` simulation.
+    var links: LinkPlan?
     /// The controller's session timeout for brokers, in ms; `nil` for the default.
     var brokerSessionMs: Int64?
     /// Node settings by Kafka's keys.
@@ -186,6 +197,7 @@ public struct SimulationOptions: Sendable {
         if let damage { addDamageWorkloads(damage) }
         if let healing { addHealingWorkload(healing) }
         if shape == .backups { addBackupWorkloads() }
+        if shape == .links { addLinkWorkloads() }
         guard damage == nil, [.any, .alone, .short].contains(shape) else { return }
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
@@ -206,6 +218,8 @@ public struct SimulationOptions: Sendable {
         case .any, .alone, .healing: nil
         case .short:
             [.combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3), apart]
+        // Selects the faults of a cluster. `LinkPlan` has the actual topologies.
+        case .links: [.combined(3)]
         case .streams: [.single, .single, .combined(3)]
         case .shares: [.combined(3), .combined(3, voters: 1)]
         case .backups: [.single, .single, .single, .combined(3), .combined(3, voters: 1)]
@@ -320,7 +334,7 @@ public struct SimulationOptions: Sendable {
 
     private var planSummaries: [String?] {
         [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary, healing?.summary]
-            + [backups?.summary]
+            + [backups?.summary, links?.summary]
     }
 
     private var faultSummary: String {

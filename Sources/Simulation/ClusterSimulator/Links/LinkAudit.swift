@@ -1,0 +1,294 @@
+import ClusterController
+import KafkaProtocol
+import KafkaRecords
+import KafkaReplication
+import KafkaWire
+import LinkStatus
+import LogStorage
+
+/// Checks the copies of a `--links` world against the recorded logs and the producers' results.
+final class LinkAudit {
+    /// The offset by which each copy must start, by cluster and partition; 0 if it is missing.
+    var latestStarts: [String: Int64] = [:]
+    /// The end of `LinkPlan.events` after the last promotion, with the abort markers.
+    private var promotedEnd: Int64 = 0
+    private let admin: LinkOperator
+
+    init(_ admin: LinkOperator) { self.admin = admin }
+
+    private func require(
+        _ condition: Bool, at site: LinkSite, _ failure: @autoclosure () -> String
+    ) throws {
+        if !condition { throw LinkOperator.Violation(text: "\(site.name): \(failure())") }
+    }
+
+    /// Waits for `condition`, and explains a failure with the brokers' statuses.
+    func expect(
+        _ failure: @autoclosure () -> String, at site: LinkSite, unless condition: () -> Bool
+    ) throws {
+        do {
+            try admin.expect("\(site.name): \(failure())", unless: condition)
+        } catch let error as LinkOperator.Violation where !error.text.isEmpty {
+            let status = LinkOperator.describe(try admin.status(at: site))
+            throw LinkOperator.Violation(text: "\(error.text): \(status)")
+        }
+    }
+
+    // MARK: Promotions
+
+    /// Checks a partition that was just promoted, before any producer writes to it.
+    func checkPromotion(
+        of key: PartitionKey, at site: LinkSite, from source: LinkSite, isOrderly: Bool
+    ) throws {
+        let report = site.reports[key.topic]
+        let point = report?.uncopied.first { $0.partition == key.partition }?.start ?? -1
+        try require(point >= 0, at: site, "\(key): the report has no promotion point")
+        try expect("\(key) does not commit the promotion point \(point)", at: site) {
+            let end = site.read(key, on: site.leader(of: key)) { $0.log.logEndOffset.rawValue }
+            return site.end(of: key) >= max(point, end ?? .max) && source.end(of: key) >= point
+        }
+        try compare(key, at: site, with: source, upTo: point, isComplete: isOrderly)
+        let batches = site.logs[key]?.batches ?? []
+        let (copied, own) = (
+            batches.filter { $0.start < point }, batches.filter { $0.start >= point }
+        )
+        try require(own.allSatisfy(\.header.isControl), at: site, "\(key) has grown after \(point)")
+        try require(Self.open(in: batches).isEmpty, at: site, "\(key) has an open transaction")
+        let aborted = report?.aborted.filter { $0.partition == key.partition }.map(\.producerID)
+        try require(
+            Set(aborted ?? []) == Self.open(in: copied) && (aborted == [] || !isOrderly), at: site,
+            "\(key): the report lists \(aborted ?? []), but \(Self.open(in: copied).sorted()) were open"
+        )
+        if aborted != [] { site.counts.count(.abortedTransaction) }
+        let epochs = [site, source].map { $0.partition(key)?.leaderEpoch ?? 0 }
+        try require(epochs[0] > epochs[1], at: site, "\(key) and its source have epochs \(epochs)")
+        for (_, record) in source.acknowledged.filter({ isOrderly && $0.key == key })
+        where source.former[key] == nil {
+            try require(
+                record.offset.rawValue < point, at: site,
+                "\(key): offset \(record.offset) is lost in an orderly promotion at \(point)")
+        }
+    }
+
+    /// Checks that a copy has the source's batches below `end`, apart from compaction.
+    ///
+    /// - Parameter isComplete: whether the source had no later records when they were copied.
+    func compare(
+        _ key: PartitionKey, at site: LinkSite, with source: LinkSite, upTo end: Int64,
+        isComplete: Bool
+    ) throws {
+        let logs = [site, source].map { ($0.logs[key]?.batches ?? []).filter { $0.start < end } }
+        guard key != LinkPlan.keyed else {
+            let originals = Set(logs[1].flatMap(\.records))
+            let foreign = logs[0].flatMap(\.records).first { !originals.contains($0) }
+            try require(foreign == nil, at: site, "\(key): the source lacks \(foreign as Any)")
+            return try require(
+                !isComplete
+                    || DecodedBatch.lastValues(of: logs[0]) == DecodedBatch.lastValues(of: logs[1]),
+                at: site, "\(key): the last values differ from the source's")
+        }
+        let starts = logs.map { $0.first?.start ?? end }
+        let latest = max(
+            starts[1], latestStarts[site.name + "\(key)"] ?? 0, source.deletable[key] ?? 0)
+        try require(
+            starts[0] <= max(latest, site.deletable[key] ?? 0), at: site,
+            "\(key) starts at \(starts[0]) instead of \(latest)")
+        let shared = logs.map { $0.drop { $0.start < max(starts[0], starts[1]) } }
+        let pair = zip(shared[0], shared[1]).first {
+            $0.header != $1.header || $0.records != $1.records
+        }
+        try require(
+            pair == nil && shared[0].count == shared[1].count, at: site,
+            "\(key) differs from its source below \(end), at \(pair?.0.start ?? end)")
+    }
+
+    /// Returns the producers whose last transaction has no marker.
+    private static func open(in batches: [DecodedBatch]) -> Set<Int64> {
+        batches.reduce(into: []) { open, batch in
+            let producer = batch.header.producerID.rawValue
+            if batch.header.isControl {
+                open.remove(producer)
+            } else if batch.header.isTransactional, !batch.records.isEmpty {
+                open.insert(producer)
+            }
+        }
+    }
+
+    /// Checks that no offset is ahead of the log, and that final ones are the source's.
+    func checkOffsets(at site: LinkSite, from source: LinkSite, areFinal: Bool) throws {
+        let key = LinkPlan.events
+        promotedEnd = site.end(of: key)
+        for (group, possible) in source.commits.sorted(by: { $0.key < $1.key }) {
+            let found = try admin.offset(of: group, at: site)
+            let (offset, end) = (found.committedOffset, site.end(of: key))
+            try require(
+                offset <= end
+                    && found.committedLeaderEpoch <= site.partition(key)?.leaderEpoch ?? 0,
+                at: site, "\(group) is at \(found), but the log ends at \(end)")
+            let isCopied = found.metadata == "at \(offset)"
+            if offset >= 0, !isCopied { site.counts.count(.clampedOffset) }
+            guard areFinal else { continue }
+            // An offset below the log's start moves up to it.
+            let start = max(site.logs[key]?.start ?? 0, source.deletable[key] ?? 0)
+            let isExpected = possible.contains { expected in
+                expected < 0
+                    ? offset < 0
+                    : found.metadata == "at \(expected)"
+                        && (expected...max(expected, start)) ~= offset
+            }
+            try require(isExpected, at: site, "\(group) is at \(found) instead of \(possible)")
+        }
+    }
+
+    /// Checks that a reversed link kept the shared records, and left no offset ahead of the log.
+    ///
+    /// - Parameter commits: the offsets of the old source's groups before the reversal.
+    func checkReversal(at site: LinkSite, from source: LinkSite, commits: [String: [Int64]]) throws
+    {
+        let key = LinkPlan.events
+        // A transaction or a late retry may still commit an offset.
+        for group in commits.keys.sorted() where group.hasPrefix("group-") {
+            try admin.expect("\(site.name): \(group) stays beyond the cut", everyMs: 500) {
+                try site.commits[group] != commits[group] || commits[group]?.count != 1
+                    || admin.offset(of: group, at: site).committedOffset <= promotedEnd
+            }
+        }
+        let point = source.reports[key.topic]?.uncopied.first { $0.partition == 0 }?.start ?? 0
+        let starts = [site.deletable[key], source.deletable[key], source.logs[key]?.start]
+        guard starts.allSatisfy({ $0 ?? 0 < point }), site.world.store == nil else { return }
+        let first = site.setAside[key]?.map(\.lowerBound).min() ?? point
+        try require(first >= point, at: site, "\(key) is cut at \(first) instead of \(point)")
+    }
+
+    // MARK: Final checks
+
+    /// Waits until a cluster has recovered, and its transactions have ended.
+    func awaitRest(at site: LinkSite) throws {
+        var obstacle: String?
+        try expect("the cluster does not come to rest: \(obstacle ?? "")", at: site) {
+            let busy = site.partitions.first { key in
+                site.read(key, on: site.leader(of: key)) {
+                    $0.isAgreed(byAll: true)
+                        && $0.visibleEnd(readCommitted: true) == $0.highWatermark
+                        && site.end(of: key) == $0.highWatermark.rawValue
+                } != true
+            }
+            obstacle = busy.map { "\($0) is not stable" } ?? site.world.checker.obstacle
+            return obstacle == nil
+        }
+    }
+
+    /// Reads a cluster as a consumer, and accounts for all records that it ever committed.
+    func checkFinalState(at site: LinkSite) throws {
+        try awaitRest(at: site)
+        site.world.checker.compareReplicas()
+        for key in site.partitions {
+            let committed = site.logs[key]?.batches ?? []
+            let (start, batches, visible) = try consume(key, at: site)
+            let expected = Self.visible(in: committed).filter { $0.offset.rawValue >= start }
+            if key == LinkPlan.keyed {
+                try checkLastValues(DecodedBatch.lastValues(of: committed), at: site)
+                try require(
+                    Set(visible).isSubset(of: expected), at: site, "\(key) has other records")
+            } else {
+                try require(
+                    batches.map(\.header)
+                        == committed.map(\.header).filter { $0.nextOffset.rawValue > start }
+                        && visible == expected, at: site,
+                    "\(key): a consumer reads other records than those that were committed")
+            }
+            try account(for: key, at: site)
+        }
+    }
+
+    private func checkLastValues(_ expected: [[UInt8]: [UInt8]], at site: LinkSite) throws {
+        for node in site.brokers {
+            let batches = site.read(LinkPlan.keyed, on: node) {
+                LinkSite.batches(of: $0.log, upTo: $0.log.logEndOffset) ?? []
+            }
+            try require(
+                batches.map(DecodedBatch.lastValues) ?? expected == expected, at: site,
+                "\(LinkPlan.keyed) on \(node.name) has lost a value, or kept a deleted one")
+        }
+    }
+
+    /// Returns a partition's start offset, its batches, and the records that `read_committed` shows.
+    private func consume(_ key: PartitionKey, at site: LinkSite) throws
+        -> (start: Int64, batches: [DecodedBatch], visible: [Record])
+    {
+        let start = site.read(key, on: site.leader(of: key)) { $0.log.logStartOffset.rawValue } ?? 0
+        var (position, batches, visible) = (start, [DecodedBatch](), [Record]())
+        try admin.expect("\(site.name): \(key) cannot be read from \(position)", everyMs: 1) {
+            guard position < site.end(of: key) else { return true }
+            let part = FetchRequest.FetchPartition(
+                partition: key.partition, fetchOffset: position, partitionMaxBytes: 1 << 20)
+            let request = FetchRequest(
+                maxWaitMs: 500, minBytes: 1, maxBytes: 1 << 20, isolationLevel: 1,
+                topics: [.init(topic: key.topic, partitions: [part])])
+            let response = try admin.call(request, version: 12, at: site, to: .leader(key)) {
+                $0.responses.first?.partitions.first?.errorCode
+            }
+            let data = response.message.responses[0].partitions[0]
+            guard case .inFrame(let range) = data.records else { return false }
+            batches += try DecodedBatch.all(in: Array(response.body[range]))
+            let (records, next) = site.client.committedRecords(data, of: response, from: position)
+            (visible, position) = (visible + records, next)
+            return false
+        }
+        return (start, batches, visible)
+    }
+
+    /// Returns the records that are not in a transaction, or in one with a commit marker.
+    private static func visible(in batches: [DecodedBatch]) -> [Record] {
+        var (records, commits) = ([Record](), [ProducerID: Bool]())
+        for batch in batches.reversed() {
+            let header = batch.header
+            if header.isControl {
+                let marker = batch.records.first.flatMap { try? TransactionMarker($0) }
+                commits[header.producerID] = marker?.isCommit
+            } else if !header.isTransactional || commits[header.producerID] == true {
+                records += batch.records.reversed()
+            }
+        }
+        return records.reversed()
+    }
+
+    /// Checks that each record that was ever acknowledged or committed is in the log, or was set
+    /// aside and reported, unless it may be deleted.
+    private func account(for key: PartitionKey, at site: LinkSite) throws {
+        let (batches, former) = (site.logs[key]?.batches ?? [], site.former[key] ?? [])
+        let acknowledged = site.acknowledged.filter { $0.key == key }.map(\.record)
+        // A failover may abort a transaction whose marker it has not copied.
+        let kept = Set(former.isEmpty ? Self.visible(in: batches) : batches.flatMap(\.records))
+        var aside: Set<Record> = []
+        for node in site.brokers {
+            for path in try node.disk.files(in: "/data/\(key)", recursively: true)
+            where path.hasSuffix(".log") && path.split(separator: "/").count > 3 {
+                let found = DecodedBatch.intact(in: try node.disk.contents(of: path))
+                aside.formUnion(found.flatMap(\.records))
+            }
+        }
+        let earlier = acknowledged + Self.visible(in: former)
+        for record in earlier where !kept.contains(record) {
+            let offset = record.offset.rawValue
+            let isReported = site.setAside[key]?.contains { $0 ~= offset } == true
+            let isCompacted =
+                key == LinkPlan.keyed
+                && (record.value == nil
+                    || (Array(kept) + aside + earlier).contains {
+                        $0.key == record.key && $0.offset > record.offset
+                    })
+            try require(
+                isReported && aside.contains(record) || isCompacted
+                    || offset < site.deletable[key] ?? 0,
+                at: site,
+                "\(key): offset \(offset) is not in the log, "
+                    + (aside.contains(record) ? "and no report lists it" : "and not set aside"))
+        }
+    }
+}
+
+extension DecodedBatch {
+    /// The offset of the first record before any compaction.
+    fileprivate var start: Int64 { header.baseOffset.rawValue }
+}

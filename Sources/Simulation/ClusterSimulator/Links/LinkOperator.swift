@@ -1,0 +1,276 @@
+import KafkaProtocol
+import KafkaRecords
+import KafkaWire
+import LinkStatus
+
+/// Runs the clusters of a `--links` world, and sends an operator's requests. Each method returns
+/// when its work is complete, so that a scenario reads as a sequence of steps.
+final class LinkOperator {
+    /// A broken expectation, which ends the run.
+    struct Violation: Error { let text: String }
+
+    let scheduler = Scheduler()
+    let draws: Draws
+    var sites: [LinkSite] = []
+    /// Restores the faults that must outlast a healing.
+    var afterHealing: () -> Void = {}
+    private var nextWriter: UInt16 = 0
+
+    /// The time within which clusters without faults must complete any step.
+    private static let timeoutMs: Int64 = 60_000
+    private static let sampleMs: Int64 = 20
+
+    init(seed: UInt64) { draws = Draws(seed: seed ^ 0x11A4_0905) }
+
+    // MARK: Time and faults
+
+    /// Runs all clusters for a random time.
+    func run(ms: ClosedRange<Int64>) throws {
+        let end = scheduler.now + draws.draw(ms) * 1_000_000
+        while scheduler.now < end {
+            let next = min(end, scheduler.now + Self.sampleMs * 1_000_000)
+            while scheduler.runNext(upTo: next) {}
+            for site in sites { site.sample() }
+            guard sites.allSatisfy(\.world.violations.isEmpty) else { throw Violation(text: "") }
+        }
+    }
+
+    /// Runs until `condition` holds. If that takes long, the faults pause until it does.
+    func expect(
+        _ failure: @autoclosure () -> String, everyMs: Int64 = sampleMs,
+        unless condition: () throws -> Bool
+    ) throws {
+        var deadline = scheduler.now + draws.draw(1500...5000) * 1_000_000
+        var healed: [LinkSite]?
+        while try !condition() {
+            if scheduler.now >= deadline {
+                guard healed == nil else { throw Violation(text: failure()) }
+                (healed, deadline) = (heal(), scheduler.now + Self.timeoutMs * 1_000_000)
+            }
+            try run(ms: everyMs...everyMs)
+        }
+        healed?.forEach(startFaults)
+    }
+
+    /// Ends the faults, and returns the clusters that had some.
+    @discardableResult func heal() -> [LinkSite] {
+        let faulty = sites.filter { $0.hasFaults && !$0.world.isHealed }
+        for site in faulty { site.world.heal() }
+        if !faulty.isEmpty { afterHealing() }
+        return faulty
+    }
+
+    /// Starts or resumes a cluster's faults.
+    func startFaults(at site: LinkSite) {
+        let world = site.world
+        site.hasFaults = true
+        world.resumeFaults()
+        Faults(world).start()
+        world.repeatingFault(world.options.partitionMs / 2) { [self] in
+            guard let other = draws.pick(sites.filter { $0.world.source === world }) else { return }
+            let ways = cut(draws.pick(2, of: other.brokers), from: site)
+            scheduler.after(draws.draw(50...4000) * 1_000_000) { world.network.unblock(ways) }
+        }
+    }
+
+    /// Blocks the paths between some nodes and their link's source, and returns them.
+    @discardableResult
+    func cut(_ nodes: [SimulatedNode], from source: LinkSite) -> [SimulatedNetwork.Way] {
+        let ways = nodes.flatMap { node in
+            source.brokers.flatMap {
+                [
+                    SimulatedNetwork.Way(from: node.remoteHost, to: $0.id),
+                    .init(from: $0.id, to: node.remoteHost),
+                ]
+            }
+        }
+        source.world.fault("network cuts off the hosts \(nodes.map(\.remoteHost))")
+        source.world.network.block(ways)
+        source.counts.count(.cut)
+        return ways
+    }
+
+    /// Kills a node or cuts its power, and starts it again before or after it is fenced.
+    func crash(_ node: SimulatedNode?) {
+        guard let node, node.isUp else { return }
+        node.world.fault("crash of \(node.name)")
+        if draws.chance(30) { node.kill() } else { node.world.crash(node) }
+        let ms = draws.draw(draws.chance(60) ? 1...300 : 1500...2500)
+        scheduler.after(ms * 1_000_000) { node.start() }
+    }
+
+    /// Traces a step of the scenario.
+    func note(_ text: String, at site: LinkSite) {
+        site.world.trace.record(scheduler.now, "operator: \(text)")
+    }
+
+    // MARK: Requests
+
+    /// Repeats a request until its error is one of `accepted`, and returns the response.
+    @discardableResult func call<Request: KafkaRequest>(
+        _ request: Request, version: Int16, at site: LinkSite,
+        to destination: SimulatedClient.Destination = .anyone, accepted: [KafkaError] = [.none],
+        errorCode: @escaping (Request.Response) -> Int16?
+    ) throws -> SimulatedClient.Answer<Request.Response> {
+        var result: SimulatedClient.Answer<Request.Response>?
+        var last: Request.Response?
+        site.client.repeatCall(request, version: version, to: destination) { response in
+            last = response.message
+            if accepted.contains(KafkaError(code: errorCode(response.message) ?? -1)) {
+                result = response
+            }
+            return result != nil
+        }
+        while true {
+            if let result { return result }
+            try expect("\(site.name) rejects \(request) with \(last.map { "\($0)" } ?? "silence")")
+            {
+                result != nil
+            }
+        }
+    }
+
+    /// Sets configs of a topic, or with `nil` those of the cluster's link.
+    func alter(_ topic: String?, _ configs: [(String, String)], at site: LinkSite) throws {
+        note("sets \(configs) for \(topic ?? "the link")", at: site)
+        let prefix = topic == nil ? "martlet.link.link." : ""
+        let resource = IncrementalAlterConfigsRequest.AlterConfigsResource(
+            resourceType: topic == nil ? 4 : 2, resourceName: topic ?? "",
+            configs: configs.map { .init(name: prefix + $0.0, configOperation: 0, value: $0.1) })
+        try call(IncrementalAlterConfigsRequest(resources: [resource]), version: 1, at: site) {
+            $0.responses.first?.errorCode
+        }
+    }
+
+    func command(_ action: LinkCommand.Action, _ topics: [String] = [], at site: LinkSite) throws {
+        try alter(nil, [(LinkCommand.key, LinkCommand(action, topics: topics).json)], at: site)
+    }
+
+    /// Creates a topic, whose replicas are in the order of `brokers` if that is given.
+    func create(
+        _ name: String, partitions: Int32 = 1, brokers: [Int32]? = nil,
+        configs: [(String, String)] = [], at site: LinkSite
+    ) throws {
+        let topic = CreateTopicsRequest.CreatableTopic(
+            name: name, numPartitions: brokers == nil ? partitions : -1, replicationFactor: -1,
+            assignments: brokers.map { [.init(brokerIDs: $0)] } ?? [],
+            configs: configs.map { .init(name: $0.0, value: $0.1) })
+        try call(
+            CreateTopicsRequest(topics: [topic], timeoutMs: 1500), version: 7, at: site,
+            accepted: [.none, .topicAlreadyExists]
+        ) { $0.topics.first?.errorCode }
+    }
+
+    /// Writes one batch, whose values are `nil` for a tombstone, and returns its offset.
+    @discardableResult func write(
+        _ values: [[UInt8]?], key: String = "", to partition: PartitionKey, at site: LinkSite,
+        accepted: [KafkaError] = [.none]
+    ) throws -> Int64 {
+        var builder = RecordBatchBuilder(.init())
+        for value in values {
+            builder.append(timestamp: site.world.wallMs, key: Array(key.utf8), value: value)
+        }
+        let request = site.client.produceRequest([], key: "", to: partition, builder: builder)
+        return try send(request, to: partition, at: site, accepted: accepted)
+    }
+
+    /// Sends a batch, and returns its offset.
+    func send(
+        _ request: ProduceRequest, to partition: PartitionKey, at site: LinkSite,
+        accepted: [KafkaError] = [.none]
+    ) throws -> Int64 {
+        try call(request, version: 12, at: site, to: .leader(partition), accepted: accepted) {
+            $0.responses.first?.partitionResponses.first?.errorCode
+        }.message.responses[0].partitionResponses[0].baseOffset
+    }
+
+    /// Returns a group's offset in `LinkPlan.events`.
+    func offset(of group: String, at site: LinkSite) throws
+        -> OffsetFetchResponse.OffsetFetchResponsePartition
+    {
+        let request = OffsetFetchRequest(
+            groupID: group, topics: [.init(name: LinkPlan.events.topic, partitionIndexes: [0])])
+        return try call(request, version: 7, at: site, to: .group(group)) {
+            $0.errorCode != 0 ? $0.errorCode : $0.topics.first?.partitions.first?.errorCode
+        }.message.topics[0].partitions[0]
+    }
+
+    /// Queries all brokers until their statuses meet `condition`.
+    func awaitStatus(
+        at site: LinkSite, _ failure: String, unless condition: ([BrokerLinkStatus]) throws -> Bool
+    ) throws {
+        var statuses: [BrokerLinkStatus] = []
+        try expect("\(site.name): \(failure): \(Self.describe(statuses))", everyMs: 200) {
+            statuses = try status(at: site)
+            return try condition(statuses)
+        }
+    }
+
+    /// Waits until a broker reports a finding.
+    func awaitFinding(_ kind: LinkFinding.Kind, at site: LinkSite) throws {
+        try awaitStatus(at: site, "no broker reports \(kind)") { statuses in
+            statuses.flatMap { $0.findings + $0.partitions.compactMap(\.problem) }
+                .contains { $0.kind == kind }
+        }
+    }
+
+    /// Returns the statuses of the brokers that respond.
+    func status(at site: LinkSite) throws -> [BrokerLinkStatus] {
+        var (statuses, waiting) = ([BrokerLinkStatus](), site.brokers.count)
+        for broker in site.brokers {
+            let request = DescribeConfigsRequest(resources: [
+                .init(
+                    resourceType: 4, resourceName: "\(broker.id)",
+                    configurationKeys: BrokerLinkStatus.keys())
+            ])
+            site.client.call(request, version: 4, to: .node(broker.id)) { response in
+                let entries = response?.message.results.first?.configs ?? []
+                statuses += BrokerLinkStatus.parse(entries.compactMap(\.value))
+                waiting -= 1
+            }
+        }
+        while waiting > 0 { try run(ms: 10...10) }
+        return statuses
+    }
+
+    /// Describes statuses, for failure reports.
+    static func describe(_ statuses: [BrokerLinkStatus]) -> String {
+        statuses.flatMap { status in
+            status.findings.map { "\($0)" }
+                + status.partitions.map {
+                    "\($0.partition) \($0.phase) \($0.logStartOffset)..<\($0.highWatermark) "
+                        + "\($0.isSettled ? "settled" : "unsettled") \($0.problem?.message ?? "")"
+                }
+        }.joined(separator: "; ")
+    }
+
+    // MARK: Producers
+
+    /// Creates the producers of a cluster, which have yet to write.
+    func addWriters(at site: LinkSite) {
+        let kinds = draws.pick(3, of: [LinkWriter.Kind.plain, .idempotent, .version1, .version2])
+        site.writers = (kinds.contains(.plain) ? kinds : [.plain] + kinds.dropLast()).map { kind in
+            nextWriter += 1
+            return LinkWriter(site, kind, number: nextWriter)
+        }
+    }
+
+    func startWriters(at site: LinkSite) {
+        if site.writers.isEmpty { addWriters(at: site) }
+        for writer in site.writers { writer.isWriting = true }
+    }
+
+    /// Lets the producers complete their writes and transactions.
+    func stopWriters(at site: LinkSite) throws {
+        for writer in site.writers { writer.isWriting = false }
+        try expect("the producers of \(site.name) do not finish") {
+            site.writers.allSatisfy(\.isIdle)
+        }
+    }
+
+    /// Ends the producers, whatever they are doing.
+    func abandonWriters(at site: LinkSite) {
+        for writer in site.writers { writer.abandon() }
+        site.writers = []
+    }
+}

@@ -1,0 +1,169 @@
+import BrokerCore
+import ClusterController
+import KafkaRecords
+import KafkaReplication
+import KafkaWire
+import LinkStatus
+import LogStorage
+
+/// The batches that the leaders of one partition have committed, before any compaction or deletion.
+struct CommittedLog {
+    let topicID: KafkaUUID
+    var batches: [DecodedBatch] = []
+    /// The highest high watermark.
+    var end: Int64 = 0
+
+    /// The offset of the first batch, or else of the next one.
+    var start: Int64 { batches.first?.header.baseOffset.rawValue ?? end }
+}
+
+/// One cluster of a `--links` world, and the history of its metadata and logs.
+final class LinkSite {
+    let world: SimulatedWorld
+    let name: String
+    let client: SimulatedClient
+    /// The newest metadata that any node has had, and its offset.
+    private(set) var image = MetadataImage.empty
+    private var imageOffset = Offset(-1)
+    private(set) var states: [String: LinkedTopic] = [:]
+    /// The last report of each topic, and all offsets that any report listed as set aside.
+    private(set) var reports: [String: LinkReport] = [:]
+    private(set) var setAside: [PartitionKey: Set<Range<Int64>>] = [:]
+    var logs: [PartitionKey: CommittedLog] = [:]
+    /// The committed batches from before each alignment.
+    private(set) var former: [PartitionKey: [DecodedBatch]] = [:]
+    /// The offsets below which the operator has allowed records to be deleted.
+    var deletable: [PartitionKey: Int64] = [:]
+    /// The records that were acknowledged, or whose transaction's commit was.
+    var acknowledged: [(key: PartitionKey, record: Record)] = []
+    /// The offsets that each group may have: the acknowledged one last, after any late retries.
+    var commits: [String: [Int64]] = [:]
+    var writers: [LinkWriter] = []
+    var counts = LinkCounts()
+    /// Whether faults have started.
+    var hasFaults = false
+    /// Called when a topic of a link has entered a phase.
+    var onStep: (LinkedTopic.Phase) -> Void = { _ in }
+
+    /// The topics whose logs are recorded.
+    private static let topics = ["events", "keyed", "brief", "_schemas"]
+
+    init(_ options: SimulationOptions, _ scheduler: Scheduler, print: ((String) -> Void)?) {
+        world = SimulatedWorld(options, scheduler: scheduler)
+        name = ["A", "B", "C"][options.links?.site ?? 0]
+        client = SimulatedClient(world, "operator")
+        world.trace.print = print.map { [name] print in { print("\(name) \($0)") } }
+        world.onPublish = { [unowned self] in published($0) }
+    }
+
+    var brokers: [SimulatedNode] { world.options.topology.brokers.compactMap(world.node) }
+
+    /// The recorded partitions in the newest metadata, in order.
+    var partitions: [PartitionKey] {
+        Self.topics.flatMap { name in
+            (image.topics[name]?.partitions ?? []).map { .init(topic: name, partition: $0.id) }
+        }
+    }
+
+    func partition(_ key: PartitionKey) -> PartitionImage? {
+        image.topics[key.topic]?[key.partition]
+    }
+
+    func leader(of key: PartitionKey) -> SimulatedNode? { world.node(partition(key)?.leader ?? -1) }
+
+    func end(of key: PartitionKey) -> Int64 { logs[key]?.end ?? 0 }
+
+    /// Reads a running node's replica.
+    func read<Value>(
+        _ key: PartitionKey, on node: SimulatedNode?, _ body: (PartitionReplica) -> Value
+    ) -> Value? {
+        guard let id = image.topics[key.topic]?.id else { return nil }
+        let cell = node?.process?.view.topic(id: id, name: key.topic, version: 13)?[key.partition]
+        return cell?.locked { $0.currentEpoch == nil ? nil : body($0) }
+    }
+
+    /// Returns the local batches of a log between two offsets; `nil` if they cannot be read.
+    static func batches(of log: PartitionLog, from start: Int64 = 0, upTo end: Offset)
+        -> [DecodedBatch]?
+    {
+        ClusterChecker.bytes(log, max(Offset(start), log.localStartOffset), end)
+            .flatMap { try? DecodedBatch.all(in: $0) }
+    }
+
+    // MARK: Metadata
+
+    private func published(_ view: BrokerView) {
+        guard view.imageOffset > imageOffset else { return }
+        let before = image
+        (image, imageOffset) = (view.image, view.imageOffset)
+        for topic in Self.topics where image.configs[.topic(topic)] != before.configs[.topic(topic)]
+        {
+            configsChanged(of: topic)
+        }
+        let key = LinkPlan.events
+        guard states[key.topic]?.phase.isCopy == true,
+            before.topics[key.topic]?[0]?.leader != partition(key)?.leader,
+            let end = read(key, on: leader(of: key), { $0.log.logEndOffset }),
+            brokers.contains(where: { read(key, on: $0) { $0.log.logEndOffset > end } == true })
+        else { return }
+        counts.count(.followerAhead)
+    }
+
+    private func configsChanged(of topic: String) {
+        let (old, state) = (states[topic], image.linkState(of: topic))
+        states[topic] = state
+        let json = image.configs[.topic(topic)]["martlet.link.report"]
+        reports[topic] = json.flatMap { JSONFields($0) }.map(LinkReport.init)
+        for range in reports[topic]?.setAside ?? [] {
+            let key = PartitionKey(topic: topic, partition: range.partition)
+            if setAside[key, default: []].insert(range.start..<range.end).inserted {
+                counts.count(.setAside)
+            }
+        }
+        guard let state, state.revision != old?.revision else { return }
+        world.trace.log(
+            world.scheduler.now, "\(topic) is \(state.phase), report \(json ?? "missing")")
+        for key in partitions where key.topic == topic && state.phase == .aligning {
+            former[key, default: []] += logs.removeValue(forKey: key)?.batches ?? []
+        }
+        onStep(state.phase)
+    }
+
+    // MARK: Logs
+
+    /// Records the newly committed batches, and checks that the leaders still have the others.
+    func sample() {
+        for key in partitions where states[key.topic]?.phase != .aligning {
+            guard let id = image.topics[key.topic]?.id, let state = partition(key) else { continue }
+            if logs[key]?.topicID != id { logs[key] = CommittedLog(topicID: id) }
+            read(key, on: world.node(state.leader)) { replica in
+                if replica.leaderEpoch?.rawValue == state.leaderEpoch { sample(key, replica) }
+            }
+        }
+    }
+
+    private func sample(_ key: PartitionKey, _ replica: PartitionReplica) {
+        let (log, next) = (replica.log, logs[key]?.batches.last?.header.nextOffset ?? .zero)
+        if let first = logs[key]?.batches.first?.header,
+            log.logEndOffset < next
+                || log.logStartOffset > max(first.lastOffset, Offset(deletable[key] ?? 0))
+        {
+            return world.violation(
+                "\(key): the leader has the offsets \(log.logStartOffset) to \(log.logEndOffset), "
+                    + "but \(first.baseOffset) to \(next) were committed")
+        }
+        let committed = replica.highWatermark
+        guard committed > next, committed > log.localStartOffset,
+            let found = Self.batches(of: log, from: next.rawValue, upTo: committed)
+        else {
+            logs[key]?.end = max(next, min(committed, log.localStartOffset)).rawValue
+            return
+        }
+        logs[key]?.batches += found
+        logs[key]?.end = committed.rawValue
+        if let epoch = found.last?.header.partitionLeaderEpoch, epoch > replica.leaderEpoch ?? epoch
+        {
+            world.violation("\(key): the log has epoch \(epoch), which is above its leader's")
+        }
+    }
+}
