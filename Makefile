@@ -280,6 +280,7 @@ simulate-seeds: build-tests
 	$(call seeds,20,--backups)
 	$(call seeds,48,--damage)
 	$(call seeds,48,--healing)
+	$(call seeds,30,--links)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
@@ -311,6 +312,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	.build/release/simulate --healing --jobs $(JOBS) --seeds 1...20000
 	.build/release/simulate --tiers --damage --jobs $(JOBS) --seeds 1...10000
 	.build/release/simulate --backups --jobs $(JOBS) --seeds 1...10000
+	.build/release/simulate --links --jobs $(JOBS) --seeds 1...20000
 	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/clients/test_streams.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{clients/test_streams_runtime,tls/test_tls_stores,deployments/test_deployments}.py
