@@ -182,6 +182,8 @@ final class LinkAudit {
     func checkFinalState(at site: LinkSite) throws {
         try awaitRest(at: site)
         site.world.checker.compareReplicas()
+        let replicas = site.partition(LinkPlan.events)?.replicas.count ?? site.brokers.count
+        try require(replicas == site.brokers.count, at: site, "a broker has no replica")
         for key in site.partitions {
             let committed = site.logs[key]?.batches ?? []
             let (start, batches, visible) = try consume(key, at: site)

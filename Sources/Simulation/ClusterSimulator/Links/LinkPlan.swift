@@ -152,7 +152,6 @@ extension SimulationOptions {
         let minInSync = factor < 3 ? "1" : configs["min.insync.replicas"] ?? "2"
         options.configs = [
             "min.insync.replicas": minInSync, "transaction.state.log.min.isr": minInSync,
-            "default.replication.factor": "\(factor)",
             "offsets.topic.replication.factor": "\(factor)",
             "transaction.state.log.replication.factor": "\(factor)",
             "offsets.topic.num.partitions": factor > 1 ? "2" : "1",

@@ -66,6 +66,12 @@ final class LinkSimulation {
         let isChainEarly = draws.chance(60)
         if plan.has(.chain), isChainEarly { try link(third(), to: b) }
         try admin.run(ms: 0...1200)
+        if plan.has(.reverse), let store = a.world.options.tiers {
+            // A link cannot cut records that are only in the remote store.
+            try admin.alter("events", [(store.localRetention.0, "-2")], at: a)
+            try admin.run(ms: 500...500)
+            try catchUp(b, with: a)
+        }
         if plan.has(.failover) { try failOver(b, from: a) } else { try promote(b, from: a) }
         admin.startWriters(at: b)
         if plan.has(.chain), !isChainEarly { try link(third(), to: b) }
@@ -107,7 +113,10 @@ final class LinkSimulation {
 
     /// Returns the configs that make a topic's segments small, and tiered in a world with a store.
     private func storage(of topic: String, at site: LinkSite) -> [(String, String)] {
-        let tiering = topic == "events" ? site.world.options.tiers?.topicConfigs : nil
+        var tiering = topic == "events" ? site.world.options.tiers?.topicConfigs : nil
+        if site === b, plan.has(.diverged) || plan.has(.expired) && plan.has(.ownRetention) {
+            tiering?.removeAll { $0.0.hasPrefix("local.retention") }
+        }
         return [("internal.segment.bytes", "600"), ("file.delete.delay.ms", "300")]
             + (tiering ?? [])
     }

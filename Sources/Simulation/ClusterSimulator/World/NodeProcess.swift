@@ -66,6 +66,9 @@ final class NodeProcess {
                 var controller = ControllerSettings(
                     nodeID: node.id, clusterID: $0, staticConfigs: options.staticConfigs)
                 if let ms = settings.brokerSessionMs { controller.brokerSessionTimeoutMs = ms }
+                if settings.links != nil {
+                    controller.defaultReplicationFactor = settings.topology.replicationFactor
+                }
                 if settings.links?.has(.acls) == true {
                     controller.authorization = .init()
                     controller.authorization?.allowsWithoutRules = true
