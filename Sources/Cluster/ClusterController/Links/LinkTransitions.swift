@@ -144,7 +144,7 @@ extension LinkChange {
         case (.syncing, .draining), (.finishing, .promoted): break
         case (.syncing, .sealing), (.stopping, .sealing):
             (next.isForced, next.syncedMs) = (state.phase == .stopping, nowMs)
-            (next.sharedPartitions, next.startOffsets) = (Int32(topic.partitions.count), [])
+            next.sharedPartitions = Int32(topic.partitions.count)
             try raiseEpochs(
                 of: topic, by: PlantedBug.linkReusedEpoch.isPlanted ? 1 : TakeoverGaps.epoch)
         case (.sealing, .finishing):

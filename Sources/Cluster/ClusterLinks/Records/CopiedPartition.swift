@@ -325,7 +325,9 @@ final class CopiedPartition {
                     )
                 })
         else { return nil }
-        if case .records = need, min(sourceStart, committed) > start,
+        // A source that started as a late copy of this log has not deleted the earlier records.
+        let hasDeleted = !context.settings.isReverse || sourceStart > startOffset
+        if case .records = need, min(sourceStart, committed) > start, hasDeleted,
             context.settings.followsRetention
         {
             host.raiseLogStart(of: leader, to: min(sourceStart, committed))

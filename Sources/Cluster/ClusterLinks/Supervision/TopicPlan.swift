@@ -101,6 +101,7 @@ struct TopicPlan {
             }
             step.state?.alignment = .truncate
             step.state?.syncedMs = promoted.syncedMs
+            step.state?.startOffsets = promoted.startOffsets
             step.state?.sharedPartitions = promoted.sharedPartitions
         } else if local.name == TopicName.schemas, old == nil, !occupied.contains(local.id) {
             step.state?.alignment = .requireEmpty
