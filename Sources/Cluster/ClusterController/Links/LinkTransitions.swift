@@ -93,7 +93,7 @@ extension LinkChange {
     ) throws(DecisionFailure) {
         switch step.action {
         case .update where state.phase.copies: try update(topic, state, step)
-        case .raise where state.phase.copies:
+        case .raise where state.phase.copies || state.phase == .aligning:
             for pair in step.epochs {
                 guard let partition = topic[Int32(clamping: pair[0])] else { throw Self.outdated }
                 try raise(partition, of: topic, to: pair[1])

@@ -81,8 +81,8 @@ final class CopiedPartition {
         guard state.phase.copies || state.phase == .aligning, !isStopped, !isComparing, !isAligned
         else { return .nothing }
         guard let source else { return .route }
-        if needsComparison { return .comparison(source) }
-        return source.epoch > leader.epoch.rawValue ? .epoch(source.epoch) : .records(source)
+        if source.epoch > leader.epoch.rawValue { return .epoch(source.epoch) }
+        return needsComparison ? .comparison(source) : .records(source)
     }
 
     /// Applies the source's metadata.
