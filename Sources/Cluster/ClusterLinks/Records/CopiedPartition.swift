@@ -295,7 +295,8 @@ final class CopiedPartition {
                 LinkFinding(
                     .diverged, "\(name)",
                     "The log cannot be truncated, because the offset is only in the remote store "
-                        + "or the disk has failed. Recopy the topic."))
+                        + "or the disk has failed. Consume the records that you need, and recopy the topic, "
+                        + "which sets aside only local records."))
         }
         guard !removed.isEmpty else { return }
         let last = max(removed.upperBound.rawValue, status.setAside?.upperBound ?? 0)
