@@ -172,6 +172,9 @@ final class LinkSimulation {
         if gap > 500 { site.counts.count(.farEpoch) }
         try admin.alter(nil, settings + more, at: site)
         try awaitPhase(.copying, of: topics, at: site)
+        try audit.expect("the link does not find all topics", at: site) {
+            site.image.configs[.allBrokers]["martlet.link.link.discovered"] == "true"
+        }
         for key in source.partitions where site !== a {
             let isLate = site === b && plan.has(.lateStart)
             audit.latestStarts[site.name + "\(key)"] = isLate ? .max : source.deletable[key]

@@ -135,9 +135,17 @@ final class LinkSite {
     func sample() {
         for key in partitions where states[key.topic]?.phase != .aligning {
             guard let id = image.topics[key.topic]?.id, let state = partition(key) else { continue }
-            if logs[key]?.topicID != id { logs[key] = CommittedLog(topicID: id) }
             read(key, on: world.node(state.leader)) { replica in
-                if replica.leaderEpoch?.rawValue == state.leaderEpoch { sample(key, replica) }
+                guard replica.leaderEpoch?.rawValue == state.leaderEpoch else { return }
+                if logs[key]?.topicID != id {
+                    // The final read checks the batches that an alignment left in the remote store.
+                    let (start, end) = (replica.log.logStartOffset, replica.log.localStartOffset)
+                    let remote = former[key]?.filter {
+                        $0.header.lastOffset >= start && $0.header.lastOffset < end
+                    }
+                    logs[key] = CommittedLog(topicID: id, batches: remote ?? [])
+                }
+                sample(key, replica)
             }
         }
     }
