@@ -186,6 +186,35 @@ groups:
           description: >-
             The store is down, or an object is missing or corrupt. The node's log names the object, and
             martlet remote-storage verify checks all of them.
+  - name: martlet-links
+    rules:
+      - alert: KafkaLinkStopped
+        expr: sum by (job, link, topic) (martlet_link_stopped_partitions) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Link {{ $labels.link }} no longer copies {{ $value }} partitions of {{ $labels.topic }}"
+          description: "martlet link describe shows the cause and the remedy."
+      - alert: KafkaLinkLagging
+        expr: max by (job, link) (martlet_link_lag_seconds) >= 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} is {{ $value | humanizeDuration }} behind its source"
+          description: "A failover would lose these records. Check the source, and whether the link is paused or throttled."
+      - alert: KafkaLinkFailing
+        expr: sum by (job, link, kind) (martlet_link_findings{kind=~"unavailable|denied|conflict"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} cannot copy everything: {{ $labels.kind }}"
+          description: "martlet link describe lists the problems. Delete a promoted link whose source is gone."
+      - alert: KafkaLinkSourceWritten
+        expr: sum by (job, link) (martlet_link_findings{kind="source-written"}) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "The source of link {{ $labels.link }} accepts records for topics that were promoted"
+          description: "Both clusters are being written. Move the source's producers to this cluster."
   - name: martlet-self-healing
     rules:
       - alert: KafkaDiskFull

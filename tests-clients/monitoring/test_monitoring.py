@@ -264,6 +264,25 @@ def test_only_an_overdue_recovery_point_alerts(tmp_path):
     subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
 
 
+@pytest.mark.prometheus
+def test_each_link_alert_fires_only_for_its_link(tmp_path):
+    cases = {
+        "Stopped": ("stopped_partitions", "", 0, 1), "Lagging": ("lag_seconds", "", 299, 300),
+        "Failing": ("findings", "denied", 0, 1), "SourceWritten": ("findings", "source-written", 0, 1)}
+    series = [
+        {"series": f'martlet_link_{metric}{{link="{link}",kind="{kind}"}}', "values": f"{value}+0x20"}
+        for alert, (metric, kind, good, bad) in cases.items() for link, value in (("healthy", good), (alert, bad))]
+    series.append({"series": 'martlet_link_findings{link="healthy",kind="unsupported"}', "values": "1+0x20"})
+    firing = {
+        "expr": 'count by (alertname, link) (ALERTS{alertstate="firing", alertname=~"KafkaLink.*"})',
+        "eval_time": "20m",
+        "exp_samples": [{"labels": f'{{alertname="KafkaLink{one}",link="{one}"}}', "value": 1} for one in cases]}
+    (tmp_path / "test.yml").write_text(json.dumps({
+        "rule_files": [str(MONITORING / "alerts.yml")],
+        "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [firing]}]}))
+    subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
+
+
 def test_a_healthy_node_reports_zero_for_each_self_healing_alert(watched):
     rules = (MONITORING / "alerts.yml").read_text().split("name: martlet-self-healing")[1]
     names = set(re.findall(r"martlet_\w+", rules))

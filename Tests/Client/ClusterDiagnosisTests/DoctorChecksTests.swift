@@ -206,7 +206,7 @@ import Testing
     ]
     static let plants =
         replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
-        + TierChecksTests.plants + GaugeChecksTests.plants
+        + TierChecksTests.plants + GaugeChecksTests.plants + LinkChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

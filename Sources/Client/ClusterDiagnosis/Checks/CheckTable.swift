@@ -65,6 +65,20 @@ extension Check {
             needs: .settings
         ) { $0.unusableStores() },
         Check(
+            "link-stopped", "a linked partition that is not copied until an operator acts",
+            needs: .settings
+        ) { $0.stoppedLinks() },
+        Check(
+            "link-lag", "a linked topic that is five minutes or more behind its source",
+            needs: .settings
+        ) { $0.laggingLinks() },
+        Check(
+            "link-failing",
+            "a link that cannot reach or copy something, or whose source accepts records after a "
+                + "promotion",
+            needs: .settings
+        ) { $0.failingLinks() },
+        Check(
             "shared-disk", "two log directories on one disk", needs: .metrics
         ) { $0.sharedDisks() },
         Check(

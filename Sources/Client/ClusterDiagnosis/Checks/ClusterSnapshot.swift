@@ -1,4 +1,5 @@
 import KafkaWire
+import LinkInspection
 import TierStatus
 
 /// A snapshot of a cluster as seen by a client, and the only input of the checks. Times are
@@ -16,6 +17,7 @@ struct ClusterSnapshot {
     var tiers: [TopicPartition: PartitionTierStatus] = [:]
     /// The state of the recovery points; `nil` if no broker reports it.
     var recoveryPoint: RecoveryPointStatus?
+    var links: [LinkOverview] = []
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
     /// The configured controller addresses that do not accept connections from this machine. They

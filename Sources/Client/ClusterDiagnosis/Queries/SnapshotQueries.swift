@@ -1,4 +1,6 @@
 import BlockingAdmin
+import KafkaConfig
+import LinkInspection
 import MartletClient
 import TierQueries
 import TierStatus
@@ -38,6 +40,7 @@ struct SnapshotQueries {
         }
         snapshot.ages = ages(snapshot)
         addTiers(to: &snapshot)
+        snapshot.links = links(snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
@@ -150,6 +153,13 @@ struct SnapshotQueries {
         let responsive = ids.filter { found.errors[$0] == nil }
         let point = session.call(.settings) { await $0.recoveryPoint(of: responsive) }
         snapshot.recoveryPoint = point ?? nil
+    }
+
+    /// Returns the links. A cluster without any receives no request for them.
+    private func links(_ snapshot: ClusterSnapshot) -> [LinkOverview] {
+        let keys = snapshot.reachableBrokers.lazy.flatMap(\.settings.keys)
+        guard keys.contains(where: { LinkConfigs.split($0) != nil }) else { return [] }
+        return session.call(.settings, "links") { try await $0.links() } ?? []
     }
 
     // MARK: Transactions and metrics
