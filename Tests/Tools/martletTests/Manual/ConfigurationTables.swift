@@ -9,7 +9,8 @@ enum ConfigurationTables {
         let security = ClientKeys.security.filter {
             $0.keyClass != BrokerConfigs.definition($0.name)?.keyClass
         }
-        for (name, definitions) in clientTables + [("client-security", security)] {
+        let others = [("client-security", security), ("link", LinkConfigs.copying)]
+        for (name, definitions) in clientTables + others {
             tables[name] = table(definitions, showsChanges: false)
         }
         return tables
