@@ -226,6 +226,7 @@ ifndef ONLY
 	$(VENV)/bin/python bench/change_capture.py
 	$(VENV)/bin/python bench/java_connector.py
 	$(VENV)/bin/python bench/healing.py
+	$(VENV)/bin/python bench/links.py
 	$(MAKE) .build/minio
 	$(VENV)/bin/python bench/tiered_storage.py
 	$(PYTEST) -s -m timing
@@ -323,6 +324,7 @@ soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py \
 	    tests-clients/tiering/test_{backup_faults,lost_partitions,restore_drill,topic_restore}.py
 	$(VENV)/bin/python -m pytest -s -m slow tests-clients/connect/test_java_{plugins,workers}.py
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/links
 	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
 	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
 	    tests-clients/databases/test_{mysql{,_differential,_kills,_operations},avro_upgrade}.py

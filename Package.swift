@@ -124,10 +124,16 @@ let swiftTargets: [Target] = [
         "Client/ClusterDiagnosis",
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix", "NIOSSL", "ShareStatus",
-            "TierQueries", "TierStatus",
+            "LinkInspection", "LinkStatus", "MartletClient", "MartletHTTPClient", "NIOCore",
+            "NIOPosix", "NIOSSL", "ShareStatus", "TierQueries", "TierStatus",
         ]),
     core("Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "Yams"]),
+    shell(
+        "Client/LinkInspection",
+        [
+            "BlockingAdmin", "KafkaConfig", "KafkaText", "KafkaWire", "LinkStatus", "MartletClient",
+            "TierQueries",
+        ]),
     shell(
         "Client/MartletClient",
         [
@@ -232,10 +238,10 @@ let swiftTargets: [Target] = [
         "Gateway/MartletConsole",
         [
             "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
-            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore", "RESTCore",
-            "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages", "ShareStatus",
-            "SharedFetching", "TierQueries", "TierStatus",
+            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "LinkInspection",
+            "Logging", "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore",
+            "RESTCore", "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages",
+            "ShareStatus", "SharedFetching", "TierQueries", "TierStatus",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -297,6 +303,12 @@ let swiftTargets: [Target] = [
             "FileTools", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage", "PosixFiles",
             "ToolSupport",
         ]),
+    shell(
+        "Tools/LinkTool",
+        [
+            "KafkaConfig", "KafkaText", "LinkInspection", "LinkStatus", "MartletClient",
+            "ToolSupport",
+        ]),
     shell("Tools/MartletDoctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
     shell(
         "Tools/FileTools",
@@ -326,12 +338,12 @@ let swiftTargets: [Target] = [
         "Tools/martlet",
         [
             "AdminTools", "ApplyTool", "BrokerCore", "CProcessCalls", "ClientCore",
-            "ContainerImages",
-            "ElasticsearchConnector", "FileTools", "HTTPConnector", "JMSConnector", "KafkaConfig",
-            "KafkaTLS", "KafkaText", "Logging", "MQTTConnector", "MartletConnect", "MartletDoctor",
-            "MartletGateway", "MartletHTTPServer", "MartletServer", "MartletSignals",
-            "MySQLConnector", "PosixFiles", "PostgresConnector", "RESTCore", "RecordTools",
-            "S3Connector", "ServerTLS", "Supervision", "ToolSupport",
+            "ContainerImages", "ElasticsearchConnector", "FileTools", "HTTPConnector",
+            "JMSConnector", "KafkaConfig", "KafkaTLS", "KafkaText", "LinkTool", "Logging",
+            "MQTTConnector", "MartletConnect", "MartletDoctor", "MartletGateway",
+            "MartletHTTPServer", "MartletServer", "MartletSignals", "MySQLConnector", "PosixFiles",
+            "PostgresConnector", "RESTCore", "RecordTools", "S3Connector", "ServerTLS",
+            "Supervision", "ToolSupport",
         ]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
@@ -484,8 +496,8 @@ let testTargets: [Target] = [
     tests(
         "Client/ClusterDiagnosis",
         [
-            "BlockingAdmin", "ClusterDiagnosis", "KafkaProtocol", "KafkaWire", "MartletClient",
-            "ShareStatus", "TierStatus", "ToolTestSupport",
+            "BlockingAdmin", "ClusterDiagnosis", "KafkaProtocol", "KafkaWire", "LinkInspection",
+            "LinkStatus", "MartletClient", "ShareStatus", "TierStatus", "ToolTestSupport",
         ]),
     tests(
         "Client/MartletClient",

@@ -1,6 +1,7 @@
 import AdminTools
 import ApplyTool
 import FileTools
+import LinkTool
 import MartletDoctor
 import PosixFiles
 import RecordTools
@@ -18,7 +19,7 @@ import ToolSupport
 @main struct Martlet {
     /// The command table.
     static let tools = ToolList(
-        [services, .admin, .provisioning, .diagnosis, .records, .files],
+        [services, .admin, .provisioning, .links, .diagnosis, .records, .files],
         hidden: [
             GatewayAddOn.command: { GatewayAddOn.runInChild($0) },
             ConnectAddOn.command: { ConnectAddOn.runInChild($0) },
