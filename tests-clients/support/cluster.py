@@ -120,7 +120,7 @@ class Node(Server):
     def format(self, *flags):
         if self.cluster.dynamic and not flags:
             flags = ["--no-initial-controllers"]
-        command = [*self.software.storage_tool(), "format", "--cluster-id", CLUSTER_ID]
+        command = [*self.software.storage_tool(), "format", "--cluster-id", self.cluster.id]
         subprocess.run(
             [*command, "--config", self.config, *flags, *self.format_flags()],
             check=True, capture_output=True, text=True)
@@ -177,8 +177,8 @@ class Cluster:
 
     def __init__(
             self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), gray=False,
-            **settings):
-        self.dynamic, self.gray = dynamic, gray
+            cluster_id=CLUSTER_ID, **settings):
+        self.dynamic, self.gray, self.id = dynamic, gray, cluster_id
         self.apache = apache
         self.quorum_key = f"controller.quorum.{'bootstrap.servers' if dynamic else 'voters'}"
         self.roles = roles or ["broker,controller"] * size
