@@ -96,7 +96,8 @@ package final class DryRun {
     }
 
     private func checkUsers() {
-        client.send(DescribeUserScramCredentialsRequest(users: nil)) { [self] result in
+        // An empty list also selects all users. Apache Kafka sends no response if it denies `nil`.
+        client.send(DescribeUserScramCredentialsRequest(users: [])) { [self] result in
             switch result {
             case .failure(let failure): findings.append(failure)
             case .success(let response) where response.errorCode != 0:
