@@ -74,6 +74,9 @@ static const struct {
     {"layout.js", (const unsigned char[]){
 #embed "Page/layout.js" suffix(, 0)
     }},
+    {"links.js", (const unsigned char[]){
+#embed "Page/links.js" suffix(, 0)
+    }},
     {"list.js", (const unsigned char[]){
 #embed "Page/list.js" suffix(, 0)
     }},

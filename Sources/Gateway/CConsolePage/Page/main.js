@@ -13,6 +13,7 @@ import { groups, group } from './groups.js';
 import { brokers, broker } from './brokers.js';
 import { access } from './access.js';
 import { connectors, connector } from './connectors.js';
+import { links } from './links.js';
 
 /** Each page with its address; a part that begins with a colon is any text. */
 const routes = [
@@ -35,13 +36,15 @@ const routes = [
     ['/console/access/:part', access],
     ['/console/connectors', connectors],
     ['/console/connectors/:name', connector],
+    ['/console/links', links],
 ];
-const links = [
+const sections = [
     ['overview', 'Overview'],
     ['topics', 'Topics'],
     ['groups', 'Groups'],
     ['schemas', 'Schemas'],
     ['connectors', 'Connectors'],
+    ['links', 'Links'],
     ['brokers', 'Brokers'],
     ['access', 'Access'],
 ];
@@ -98,7 +101,7 @@ async function watchCluster() {
 
 fill(
     document.getElementById('nav'),
-    links.map(([name, text]) =>
+    sections.map(([name, text]) =>
         h('a', { href: at(name), 'data-section': name }, icon(name), text),
     ),
 );

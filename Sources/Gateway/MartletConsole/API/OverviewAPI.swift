@@ -1,13 +1,17 @@
 import ConsoleCore
 import Hummingbird
 import KafkaText
+import LinkInspection
 import MartletClient
 
-/// Routes for the charts and for the findings of `martlet doctor`.
+/// Routes for the charts, the findings of `martlet doctor`, and links to other clusters.
 extension ConsoleAPI {
     func addOverviewRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "history") { try await history($0) }
         api.json(.get, "findings") { try await doctor.report(isFresh: $0.query["fresh"] == "true") }
+        api.json(.get, "links") { _ in
+            ["links": .array(try await admin.links().map { $0.json(withPartitions: false) })]
+        }
     }
 
     /// Returns the history of the cluster, or of the `topic` or `group` in the query. It covers
