@@ -202,9 +202,9 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     // Links
     /// A promotion continues with the next leader epoch, which the source may also have used.
     case linkReusedEpoch = "link-reused-epoch"
-    /// A failover leaves the source's transactions open.
+    /// A failover leaves all the source's transactions open.
     case linkOpenTransaction = "link-open-transaction"
-    /// A promoted log keeps the state of copied producers whose IDs this cluster has also allocated.
+    /// A promoted log keeps the state of copied producers whose IDs this cluster also allocated.
     case linkKeptProducers = "link-kept-producers"
     /// A group's offset is copied although it is beyond the end of the copy.
     case linkUnclampedOffset = "link-unclamped-offset"
