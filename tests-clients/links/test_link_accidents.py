@@ -7,24 +7,16 @@ import urllib.error
 
 import confluent_kafka
 import pytest
-from confluent_kafka.admin import (
-    AclBinding,
-    AclOperation,
-    AclPermissionType,
-    AdminClient,
-    NewPartitions,
-    ResourcePatternType,
-    ResourceType,
-)
+from confluent_kafka.admin import AclOperation, AdminClient, NewPartitions, ResourceType
 
 import tiered
 import wire
 from certificates import Authority
 from console_fixtures import ConsoleNode
-from linking import ALONE, OTHER_CLUSTER_ID, Link, client, create_topic, provider, read, set_aside, write
+from linking import ALONE, Link, allow, client, create_topic, provider, read, secured, set_aside, write
 from martlet_server import free_port, wait_for
 from prometheus import get
-from secured_cluster import MECHANISM, SecuredCluster, jaas_config
+from secured_cluster import SecuredCluster, jaas_config
 from share_queues import martlet
 
 pytestmark = pytest.mark.slow
@@ -276,14 +268,8 @@ def test_the_registry_serves_copied_schemas_and_accepts_new_ones_after_the_promo
             node.stop()
 
 
-def allow(cluster, kind, name, operation):
-    acl = AclBinding(kind, name, ResourcePatternType.LITERAL, "User:guest", "*", operation, AclPermissionType.ALLOW)
-    admin = cluster.admin("node")
-    admin.create_acls([acl])[acl].result(60)
-
-
 def test_credentials_and_rights(new_cluster, tmp_path):
-    source = SecuredCluster(tmp_path / "source", 1, cluster_id=OTHER_CLUSTER_ID, **ALONE)
+    source = SecuredCluster(tmp_path / "source", 1, cluster_id="c2VjdXJlZC1jbHVzdGVyMQ", **ALONE)
     try:
         source.start()
         check_credentials(source, new_cluster(2, **ALONE), tmp_path)
@@ -295,7 +281,7 @@ def check_credentials(source, destination, tmp_path):
     create_topic(source, "orders", 2)
     assert not write(source, "orders", VALUES) + write(source, "orders", VALUES, 1)
     files = source.authority.folder
-    (files / "secrets").write_text(f"guest={jaas_config('guest')}\nwrong={jaas_config('guest').replace('-', '_')}\n")
+    (files / "secrets").write_text(f"wrong={jaas_config('guest').replace('-', '_')}\n")
     shutil.copy(Authority(tmp_path / "stranger").path("ca.pem"), files / "stranger.pem")
     authorizer = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -306,14 +292,11 @@ def check_credentials(source, destination, tmp_path):
         node.write_config(authorizer | provider(directory))
     destination.start()
     link = Link(destination)
-    settings = {
-        "security.protocol": "SASL_SSL", "sasl.mechanism": MECHANISM,
-        "sasl.jaas.config": f"${{file:{files}/secrets:guest}}",
-        "ssl.truststore.location": files / "ca.pem", "ssl.keystore.location": files / "client.store.pem"}
+    settings = secured(source, "guest")
     for mistake, cause in [
         ({"sasl.jaas.config": f"${{file:{files}/secrets:wrong}}"}, "wrong user name or password"),
         ({"sasl.jaas.config": f"${{file:{files}/absent:guest}}"}, "absent"),
-        ({"ssl.truststore.location": files / "stranger.pem"}, "not trusted"),
+        ({"ssl.truststore.location": files / "stranger.pem"}, "not signed by an authority"),
         ({"security.protocol": "PLAINTEXT"}, "failed at the source"),
         ({}, "broker 2: "),
     ]:
@@ -322,12 +305,12 @@ def check_credentials(source, destination, tmp_path):
 
     link.create(source.bootstrap, "--force", settings=settings)
     link.finding("denied", "DescribeAcls")
-    allow(source, ResourceType.TOPIC, "orders", AclOperation.DESCRIBE)
+    allow(source, "guest", ResourceType.TOPIC, "orders", AclOperation.DESCRIBE)
     link.finding("denied", "DescribeConfigs")
-    allow(source, ResourceType.TOPIC, "orders", AclOperation.DESCRIBE_CONFIGS)
+    allow(source, "guest", ResourceType.TOPIC, "orders", AclOperation.DESCRIBE_CONFIGS)
     link.finding("denied", "Fetch")
-    allow(source, ResourceType.TOPIC, "orders", AclOperation.READ)
-    allow(source, ResourceType.BROKER, "kafka-cluster", AclOperation.DESCRIBE)
+    allow(source, "guest", ResourceType.TOPIC, "orders", AclOperation.READ)
+    allow(source, "guest", ResourceType.BROKER, "kafka-cluster", AclOperation.DESCRIBE)
     assert link.finding("unavailable", "allowed.paths")["subject"] == "broker 2"
     node = destination.node(2)
     node.stop()

@@ -11,13 +11,14 @@ import threading
 
 import confluent_kafka
 import pytest
+from confluent_kafka.admin import AclOperation, AdminClient, ResourceType
 
 import wire
 from cluster import KAFKA_HOME, Apache
 from java_programs import OPTIONS
-from linking import ALONE, OTHER_CLUSTER_ID, Link, batches, client, create_topic, provider, read, write
+from linking import ALONE, OTHER_CLUSTER_ID, Link, allow, batches, client, create_topic, provider, read, secured, write
 from martlet_server import wait_for
-from secured_cluster import MECHANISM, SecuredCluster, jaas_config
+from secured_cluster import SecuredCluster
 from share_queues import martlet
 
 pytestmark = pytest.mark.slow
@@ -79,9 +80,8 @@ def apache(tmp_path):
 
 @needs_kafka
 def test_applications_move_from_a_secured_apache_kafka(apache, new_cluster, tmp_path):
-    secrets = apache.authority.folder
-    (secrets / "link.properties").write_text(f"jaas={jaas_config('app')}\n")
-    new = new_cluster(3, **provider(secrets))
+    allow(apache, "app", ResourceType.BROKER, "kafka-cluster", AclOperation.DESCRIBE)
+    new = new_cluster(3, **provider(apache.authority.folder))
     new.start()
     # Both clusters now have producers with the same IDs, whose state the promotion must clear.
     create_topic(new, "own")
@@ -102,10 +102,8 @@ def test_applications_move_from_a_secured_apache_kafka(apache, new_cluster, tmp_
     link = Link(new)
     with counter(apache, tmp_path, "before"):
         add(apache, "none")
-        link.create(apache.bootstrap, settings={
-            "security.protocol": "SASL_SSL", "sasl.mechanism": MECHANISM, "acls": "none", "sync.interval.ms": 1000,
-            "sasl.jaas.config": f"${{file:{secrets}/link.properties:jaas}}",
-            "ssl.truststore.location": secrets / "ca.pem", "ssl.keystore.location": secrets / "client.store.pem"})
+        settings = secured(apache, "app") | {"acls": "none", "sync.interval.ms": 1000}
+        assert "[user] guest" in link.create(apache.bootstrap, settings=settings)
         await_counts(apache)
         for codec, victim in zip(CODECS[1:], [new.node(1), apache.node(2), new.node(2), new.node(3)], strict=True):
             add(apache, codec)
@@ -158,6 +156,21 @@ def test_applications_move_from_a_secured_apache_kafka(apache, new_cluster, tmp_
     assert sorted(read(new, "events", 2)) == sorted(events)
 
 
+@needs_kafka
+def test_a_dry_run_names_the_rights_that_apache_kafka_denies(new_server, tmp_path):
+    old = SecuredCluster(tmp_path / "apache", 1, apache=(1,), **ALONE)
+    try:
+        old.start(SLOW_START)
+        create_topic(old, "events")
+        new = new_server(**ALONE | provider(old.authority.folder))
+        new.start()
+        output = Link(new).create(old.bootstrap, "--dry-run", settings=secured(old, "app"))
+        for api in ("DescribeAcls", "DescribeUserScramCredentials"):
+            assert f"[denied] The source rejected {api}" in output, output
+    finally:
+        old.close()
+
+
 # The highest version of each request that clients and links send to Apache Kafka 2.8.
 KAFKA_2_8 = {
     0: 9, 1: 12, 2: 6, 3: 11, 8: 8, 9: 7, 10: 3, 11: 7, 12: 4, 13: 4, 14: 5, 15: 5, 16: 4, 17: 1, 18: 3, 19: 7,
@@ -206,7 +219,7 @@ def test_a_source_with_the_request_versions_of_kafka_2_8(new_cluster, new_server
         values = list(map(str, range(100)))
         assert not write(old, "events", values)
         assert consume(old, "events", "classic", 40) == values[:40]
-        admin = confluent_kafka.admin.AdminClient(client(old))
+        admin = AdminClient(client(old))
         for result in admin.delete_records([confluent_kafka.TopicPartition("events", 0, 10)]).values():
             result.result(60)
         proxy.seen.clear()

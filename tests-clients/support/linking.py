@@ -8,10 +8,11 @@ from collections.abc import Iterable
 from typing import Any
 
 import confluent_kafka
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AclBinding, AclPermissionType, AdminClient, NewTopic, ResourcePatternType
 
 import readers
 from martlet_server import BINARY, wait_for
+from secured_cluster import MECHANISM, jaas_config
 
 OTHER_CLUSTER_ID = "bWFydGxldC1jbHVzdGVyMg"
 # A cluster of one node.
@@ -28,6 +29,22 @@ def provider(directory: pathlib.Path) -> dict[str, object]:
     return {
         "config.providers": "file", "config.providers.file.param.allowed.paths": directory,
         "config.providers.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider"}
+
+
+def secured(source: Any, user: str) -> dict[str, Any]:
+    """Returns the settings of a link from a `SecuredCluster`. Its files are beside the certificates."""
+    files = source.authority.folder
+    (files / f"{user}.properties").write_text(f"jaas={jaas_config(user)}\n")
+    return {
+        "security.protocol": "SASL_SSL", "sasl.mechanism": MECHANISM,
+        "sasl.jaas.config": f"${{file:{files}/{user}.properties:jaas}}",
+        "ssl.truststore.location": files / "ca.pem", "ssl.keystore.location": files / "client.store.pem"}
+
+
+def allow(cluster: Any, user: str, kind: Any, name: str, operation: Any) -> None:
+    acl = AclBinding(kind, name, ResourcePatternType.LITERAL, f"User:{user}", "*", operation, AclPermissionType.ALLOW)
+    admin = cluster.admin("node")
+    admin.create_acls([acl])[acl].result(60)
 
 
 def flags(settings: dict[str, Any]) -> list[str]:
