@@ -128,12 +128,8 @@ struct LinkText {
         ]
     }
 
-    /// The outcome of an alignment. Only a leader that did the work can report it.
-    var alignment: [String] {
-        let caution =
-            "If a leader changed meanwhile, only martlet set-aside list shows all that was removed."
-        return (setAside.isEmpty ? ["The leaders set no records aside."] : setAside) + [caution]
-    }
+    /// The outcome of an alignment.
+    var alignment: [String] { setAside.isEmpty ? ["No records were set aside."] : setAside }
 
     private static func omissions(_ topics: [LinkOverview.Topic]) -> String {
         let names = topics.filter { $0.report?.omitted ?? 0 > 0 }.map(\.name)
