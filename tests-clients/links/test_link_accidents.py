@@ -133,6 +133,21 @@ def test_new_topics_and_partitions_follow_and_are_promoted_separately(link, sour
     assert [error.name() for error in errors] == ["POLICY_VIOLATION"]
 
 
+def test_a_link_that_starts_at_the_end_moves_groups_into_the_copy(source, destination):
+    reset = ["--reset-offsets", "--topic", "orders", "--execute"]
+    martlet(source, "consumer-groups", "--group", "behind", "--to-offset", 2, *reset)
+    link = Link(destination)
+    link.create(source.bootstrap, settings={"start": "latest"})
+    assert not write(source, "orders", ["a"])
+    martlet(source, "share-groups", "--group", "queue", "--to-latest", *reset)
+    assert not write(source, "orders", ["b"])
+    link.run("promote")
+    assert read(destination, "orders") == ["a", "b"]
+    for tool, group, values in [("console-consumer", "behind", "ab"), ("console-share-consumer", "queue", "b")]:
+        done = martlet(destination, tool, "--topic", "orders", "--group", group, "--max-messages", len(values))
+        assert done.stdout.split() == list(values)
+
+
 def test_a_local_topic_of_the_same_name_is_kept(source, destination):
     create_topic(source, "stock")
     create_topic(destination, "orders")
