@@ -189,7 +189,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--megabytes", type=int, default=600, help="the size of the partition for the throughput")
     parser.add_argument("--seconds", type=float, default=20, help="the duration of the steady load")
-    parser.add_argument("--records", type=int, default=1_000_000, help="the compressed records of each turn")
+    parser.add_argument("--records", type=int, default=500_000, help="the compressed records of each turn")
     parser.add_argument("--turns", type=int, default=3)
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
