@@ -79,7 +79,8 @@ import ToolTestSupport
                         results: [.init(user: user, errorCode: code.rawValue)]))
             case .describeUserScramCredentials:
                 let asked = try request.decoded(DescribeUserScramCredentialsRequest.self)
-                return try request.respond(Self.credentials(of: asked.users?.map(\.name)))
+                let names = try #require(asked.users).map(\.name)
+                return try request.respond(Self.credentials(of: names.isEmpty ? nil : names))
             case .describeClientQuotas:
                 return try request.respond(DescribeClientQuotasResponse(entries: []))
             default: return nil

@@ -118,8 +118,9 @@ extension Admin {
     public func describeScramCredentials(
         exactUsers users: [String]?
     ) async throws(ClientError) -> UTF8Dictionary<Result<[ScramMechanism: Int32], ClientError>> {
+        // An empty list also selects all users. Apache Kafka sends no response if it denies `nil`.
         let request = DescribeUserScramCredentialsRequest(
-            users: users.map { $0.map { .init(name: $0) } })
+            users: (users ?? []).map { .init(name: $0) })
         return try await call(.any, request) { response throws(ClientError) in
             try ClientError.check(code: response.errorCode, response.errorMessage)
             return UTF8Dictionary(
