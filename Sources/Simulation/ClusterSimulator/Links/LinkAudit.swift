@@ -219,9 +219,11 @@ final class LinkAudit {
         -> (start: Int64, batches: [DecodedBatch], visible: [Record])
     {
         let start = site.read(key, on: site.leader(of: key)) { $0.log.logStartOffset.rawValue } ?? 0
+        // A coordinator may still write the marker of a transaction whose records were set aside.
+        let end = site.end(of: key)
         var (position, batches, visible) = (start, [DecodedBatch](), [Record]())
         try admin.expect("\(site.name): \(key) cannot be read from \(position)", everyMs: 1) {
-            guard position < site.end(of: key) else { return true }
+            guard position < end else { return true }
             let part = FetchRequest.FetchPartition(
                 partition: key.partition, fetchOffset: position, partitionMaxBytes: 1 << 20)
             let request = FetchRequest(
@@ -237,7 +239,7 @@ final class LinkAudit {
             (visible, position) = (visible + records, next)
             return false
         }
-        return (start, batches, visible)
+        return (start, batches.filter { $0.start < end }, visible)
     }
 
     /// Returns the records that are not in a transaction, or in one with a commit marker.
