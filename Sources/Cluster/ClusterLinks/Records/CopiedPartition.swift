@@ -295,8 +295,8 @@ final class CopiedPartition {
                 LinkFinding(
                     .diverged, "\(name)",
                     "The log cannot be truncated, because the offset is only in the remote store "
-                        + "or the disk has failed. Consume the records that you need, and recopy the topic, "
-                        + "which sets aside only local records."))
+                        + "or the disk has failed. Consume the records that you need, and recopy "
+                        + "the topic, which sets aside only local records."))
         }
         guard !removed.isEmpty else { return }
         let last = max(removed.upperBound.rawValue, status.setAside?.upperBound ?? 0)
@@ -314,7 +314,7 @@ final class CopiedPartition {
             status.problem = PartitionSeal(leader: leader, state: state, context: context).apply(
                 &status)
         }
-        // A replica that missed a restart of the log would keep what it has compacted.
+        // A replica that missed a restart of the log would keep its compacted segments.
         let (isCut, all) = (state.alignment(of: name.partition) == .truncate, isRecopied)
         guard
             let (start, committed, isAgreed) = host.read(

@@ -57,7 +57,7 @@ final class LinkAudit {
         let aborted = report?.aborted.filter { $0.partition == key.partition }.map(\.producerID)
         try require(
             Set(aborted ?? []) == Self.open(in: copied) && (aborted == [] || !isOrderly), at: site,
-            "\(key): the report lists \(aborted ?? []), but \(Self.open(in: copied).sorted()) were open"
+            "\(key): the report lists \(aborted ?? []), not \(Self.open(in: copied).sorted())"
         )
         if aborted != [] { site.counts.count(.abortedTransaction) }
         let epochs = [site, source].map { $0.partition(key)?.leaderEpoch ?? 0 }
@@ -165,7 +165,7 @@ final class LinkAudit {
     /// Waits until a cluster has recovered, and its transactions have ended.
     func awaitRest(at site: LinkSite) throws {
         var obstacle: String?
-        try expect("the cluster does not come to rest: \(obstacle ?? "")", at: site) {
+        try expect("the cluster does not settle: \(obstacle ?? "")", at: site) {
             let busy = site.partitions.first { key in
                 site.read(key, on: site.leader(of: key)) {
                     $0.isAgreed(byAll: true)
@@ -214,7 +214,7 @@ final class LinkAudit {
         }
     }
 
-    /// Returns a partition's start offset, its batches, and the records that `read_committed` shows.
+    /// Returns a partition's start offset, its batches, and its `read_committed` records.
     private func consume(_ key: PartitionKey, at site: LinkSite) throws
         -> (start: Int64, batches: [DecodedBatch], visible: [Record])
     {
