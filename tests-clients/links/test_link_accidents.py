@@ -336,3 +336,26 @@ def check_credentials(source, destination, tmp_path):
     findings = json.loads(link.run("promote", "--dry-run", "--json"))["findings"]
     assert {one["subject"] for one in findings if one["kind"] == "user"} == {"app", "guest", "node"}
     assert not any(b"guest-secret" in path.read_bytes() for path in node.folder.rglob("*") if path.is_file())
+
+
+def test_the_status_omits_topics_that_the_user_may_not_describe(source, tmp_path):
+    destination = SecuredCluster(tmp_path / "secured", 1, cluster_id="c2VjdXJlZC1jbHVzdGVyMQ", **ALONE)
+
+    def link_of(user):
+        path = tmp_path / f"{user}.properties"
+        path.write_text("\n".join([*destination.java_settings, f"sasl.jaas.config={jaas_config(user)}"]))
+        return Link(destination, "east", "--command-config", path)
+
+    try:
+        destination.start()
+        owner, guest = link_of("node"), link_of("guest")
+        create_topic(destination, "orders")
+        owner.create(source.bootstrap, "--force")
+        owner.finding("conflict", "orders")
+        allow(destination, "guest", ResourceType.BROKER, "kafka-cluster", AclOperation.DESCRIBE_CONFIGS)
+        wait_for(lambda: wire.acl_count(destination.node(1).port) == 4, "the guest's ACL")
+        assert "orders" not in json.dumps(guest.finding("conflict", "need ALTER"))
+        allow(destination, "guest", ResourceType.TOPIC, "orders", AclOperation.DESCRIBE)
+        guest.finding("conflict", "orders")
+    finally:
+        destination.close()

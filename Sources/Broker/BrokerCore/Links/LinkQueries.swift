@@ -18,9 +18,12 @@ struct LinkQueries {
         else { return false }
         let (link, rest) = (keys.dropFirst().first, Array(keys.dropFirst(2)))
         if keys.first == BrokerLinkStatus.configKey {
-            let isAllowed =
-                allows(.clusterAction, context, audits: false) || allows(.describeConfigs, context)
-            let statuses = loop.view.linkStatuses(link: link, topics: rest)
+            let isNode = allows(.clusterAction, context, audits: false)
+            var statuses = loop.view.linkStatuses(link: link, topics: rest)
+            if !isNode, !allows(.alter, context, audits: false) {
+                statuses = statuses.map { visible($0, to: context) }
+            }
+            let isAllowed = isNode || allows(.describeConfigs, context)
             let result: Outcome = isAllowed ? .success(statuses) : Self.denied
             loop.respond(Self.response(to: resource, result), to: context)
         } else if allows(.alterConfigs, context), allows(.alter, context) {
@@ -38,6 +41,22 @@ struct LinkQueries {
         -> Bool
     {
         loop.allows(operation, .cluster, ACLResource.clusterName, context, auditsDenial: audits)
+    }
+
+    /// Omits what concerns topics that the requester may not describe.
+    private func visible(
+        _ status: BrokerLinkStatus, to context: RequestContext
+    ) -> BrokerLinkStatus {
+        func knows(_ topic: String) -> Bool {
+            loop.allows(.describe, .topic, topic, context, auditsDenial: false)
+        }
+        var status = status
+        status.partitions = status.partitions.filter { knows($0.partition.topic) }
+        status.findings = status.findings.map {
+            $0.subject.isEmpty || knows($0.subject)
+                ? $0 : LinkFinding($0.kind, "", "The details need ALTER on the cluster.")
+        }
+        return status
     }
 
     private func dryRun(
