@@ -112,6 +112,55 @@ import Testing
             broker.report?.setAside.map { [$0.start, $0.end] } == [[cause == .diverged ? 3 : 0, 5]])
     }
 
+    /// The log has the offsets 0 to 9, of which those below 4 are only in the remote store.
+    @Test(arguments: [(Int64(0), Int64(4), true), (0, 3, false), (12, 12, false)])
+    func cutsOnlyLocalRecords(sourceStart: Int64, sourceEnd: Int64, isCut: Bool) {
+        let alignment = LogAlignment(
+            partition: .init(topic: "orders", partition: 0), local: .zero..<Offset(10),
+            sharedEnd: Offset(10), sourceStart: Offset(sourceStart), sourceEnd: Offset(sourceEnd),
+            permission: .truncate, localStart: Offset(4))
+        guard case .stop(let cause) = alignment.action else {
+            return #expect(isCut && alignment.action == .cut(.truncate(Offset(4))))
+        }
+        #expect(!isCut && cause.message.contains("to 3 are only in the remote store"))
+    }
+
+    @Test func doesNotRecopyATieredTopic() throws {
+        let broker = try copied()
+        try broker.controller.image.replay([
+            .configRecord(ConfigRecord(.topic("orders"), "remote.storage.enable", "true"))
+        ])
+        #expect(broker.command(.recopy, topics: ["orders"]) == .invalidRequest)
+        #expect(broker.state?.phase == .copying)
+    }
+
+    @Test func anImmediateFailoverPassesTheSourcesEpoch() throws {
+        let broker = try LinkedBroker()
+        broker.source.epoch = 5000
+        for _ in 0..<3000 where broker.state == nil { broker.run(ms: 1) }
+        broker.source.isDown = true
+        #expect(broker.command(.failover) == .none)
+        broker.run(ms: 5000)
+        #expect(broker.state?.phase == .promoted)
+        #expect(broker.controller.image.topics["orders"]?[0]?.leaderEpoch == 6000)
+    }
+
+    @Test func aReversalReportsOpenTransactions() throws {
+        let broker = try copied()
+        try broker.source.append(1, producer: 9)
+        broker.run(ms: 1000)
+        var state = try #require(broker.state)
+        state.sharedPartitions = 1
+        try broker.controller.image.replay([
+            .configRecord(ConfigRecord(.topic("orders"), "martlet.link.state", state.json))
+        ])
+        broker.source.truncate(to: 5)
+        #expect(broker.command(.truncate, topics: ["orders"]) == .none)
+        broker.run(ms: 8000)
+        #expect(broker.state?.phase == .copying && broker.report?.setAside.map(\.start) == [5])
+        #expect(broker.report?.aborted == [.init(partition: 0, producerID: 9, firstOffset: 5)])
+    }
+
     @Test func rejectsSecretsStaleStepsAndOtherWriters() throws {
         let broker = try copied()
         let controller = broker.controller

@@ -150,7 +150,12 @@ struct FollowerTruncation: Sendable {
         let replica = cell.enter()
         defer { cell.leave() }
         guard hasRole(replica) else { return }
-        if replica.leaderEpoch != nil { effects.wakes += replica.prepareLeaderTruncation() }
+        if replica.leaderEpoch != nil {
+            // Local retention may have run since the link decided. No other copy may be left.
+            let dropsRemote = target.hasDiverged && replica.log.hasRemoteHead
+            if dropsRemote || target.needsRebuild(of: replica) { return }
+            effects.wakes += replica.prepareLeaderTruncation()
+        }
         if let planned, let records = try replica.truncate(planned) {
             view.damage?.setAside(records, of: cell.topicPartition, leader: leader)
         }

@@ -154,14 +154,17 @@ struct LinkChange {
         _ partition: PartitionImage, of topic: TopicImage, to epoch: Int64
     ) throws(DecisionFailure) {
         guard epoch > partition.leaderEpoch else { return }
-        guard epoch < Int32.max - TakeoverGaps.epoch else {
-            throw .init(
-                .invalidRequest,
-                "The leader epoch of \(topic.name)-\(partition.id) cannot rise to \(epoch).")
-        }
+        try Self.check(epoch: epoch, of: "\(topic.name)-\(partition.id)")
         var record = partition.record(of: topic.id, options: image.recordOptions)
         (record.leaderEpoch, record.partitionEpoch) = (Int32(epoch), record.partitionEpoch &+ 1)
         records.append(.partitionRecord(record))
+    }
+
+    /// Rejects a leader epoch that leaves no room for a promotion.
+    static func check(epoch: Int64, of subject: String) throws(DecisionFailure) {
+        guard epoch < Int32.max - TakeoverGaps.epoch else {
+            throw .init(.invalidRequest, "The leader epoch of \(subject) cannot rise to \(epoch).")
+        }
     }
 
     /// Moves the allocator of producer IDs to a new range above `seen`.

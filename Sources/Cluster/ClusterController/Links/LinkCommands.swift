@@ -152,6 +152,14 @@ extension LinkChange {
         }
         var next = state
         if command.action == .recopy {
+            guard !controller.topicConfigs(of: topic.name).flag(.remoteStorageEnable) else {
+                throw .init(
+                    .invalidRequest,
+                    "Topic \(topic.name) cannot be recopied, because it has "
+                        + "remote.storage.enable=true, and remote records cannot be set aside. "
+                        + "Fail it over to keep it. Or consume the records that you need and "
+                        + "delete it here, and the link copies it again.")
+            }
             (next.alignment, next.alignedPartitions, next.startOffsets) = (.recopy, [], [])
         } else if state.phase != .aligning {
             (next.alignment, next.alignedPartitions) = (.truncate, Set(command.partitions).sorted())

@@ -54,6 +54,8 @@ package struct LinkStep: Equatable, Sendable {
     package var leadership: Int64?
     package var report: LinkReport?
     package var number: Int64?
+    /// The lowest leader epoch of the partitions that are created or adopted.
+    package var firstEpoch: Int32?
     package var text = ""
     package var acl: CreateAclsRequest.AclCreation?
 
@@ -89,7 +91,7 @@ package struct LinkStep: Equatable, Sendable {
             "epochs": .rows(epochs), "phase": phase.map { .string($0.rawValue) },
             "leadership": leadership.map { .integer($0) }, "report": report?.value,
             "number": number.map { .integer($0) }, "text": .string(text),
-            "acl": acl.map(Self.value),
+            "firstEpoch": firstEpoch.map { .integer($0) }, "acl": acl.map(Self.value),
         ]).description
     }
 
@@ -106,7 +108,7 @@ package struct LinkStep: Equatable, Sendable {
         (epochs, phase) = (fields.rows("epochs", width: 2), fields.choice("phase"))
         (leadership, number) = (fields.number("leadership"), fields.number("number"))
         report = JSONFields(value: fields["report"]).map(LinkReport.init)
-        text = fields.text("text") ?? ""
+        (text, firstEpoch) = (fields.text("text") ?? "", fields.number("firstEpoch"))
         acl = JSONFields(value: fields["acl"]).map { rule in
             .init(
                 resourceType: rule.number("type") ?? 0, resourceName: rule.text("name") ?? "",
@@ -130,4 +132,16 @@ package struct LinkStep: Equatable, Sendable {
 extension TopicImage {
     /// A number that grows with each leader epoch and with each new partition.
     package var leadership: Int64 { partitions.reduce(0) { $0 + Int64($1.leaderEpoch) + 1 } }
+}
+
+extension LinkReport {
+    /// Creates the report of an alignment. Its `aborted` lists the transactions that were `open`.
+    package init(setAside: [Offsets], open: [OpenLinkTransaction], omitted: Int = 0) {
+        let (cut, ended) = (LinkReport(setAside: setAside), LinkReport(uncopied: [], aborted: open))
+        let value = JSONValue.members([
+            "setAside": cut.value.object?["setAside"], "aborted": ended.value.object?["aborted"],
+            "omitted": .integer(omitted + cut.omitted + ended.omitted),
+        ])
+        self = JSONFields(value: value).map(LinkReport.init) ?? cut
+    }
 }

@@ -61,7 +61,8 @@ extension LinkChange {
         let decision = controller.createTopics(
             CreateTopicsRequest(topics: [topic]), context: .node, using: &random)
         for result in decision.response.topics { try check(result.errorCode, result.errorMessage) }
-        append(isUnused ? decision.records.map { $0.with(step.topicID) } : decision.records)
+        let records = isUnused ? decision.records.map { $0.with(step.topicID) } : decision.records
+        try append(new: records, of: step)
         var state = state
         state.syncedMs = nowMs
         enter(link.mode == .promote ? .draining : .copying, state, of: step.topic)
@@ -83,7 +84,24 @@ extension LinkChange {
         if state.alignment == .truncate {
             set(ConfigKey.martletReadOnly.name, to: nil, inTopic: topic.name)
         }
-        try raiseEpochs(of: topic, by: 1)
+        for partition in topic.partitions {
+            let epoch = max(Int64(partition.leaderEpoch) + 1, Int64(step.firstEpoch ?? 0))
+            try raise(partition, of: topic, to: epoch)
+        }
+    }
+
+    /// Adds the records of new partitions, which start in the step's leader epoch.
+    private mutating func append(
+        new records: [MetadataRecord], of step: LinkStep
+    ) throws(DecisionFailure) {
+        guard let epoch = step.firstEpoch else { return append(records) }
+        try Self.check(epoch: Int64(epoch), of: step.topic)
+        append(
+            records.map {
+                guard case .partitionRecord(var record) = $0 else { return $0 }
+                record.leaderEpoch = epoch
+                return .partitionRecord(record)
+            })
     }
 
     // MARK: Linked topics
@@ -116,7 +134,9 @@ extension LinkChange {
         _ topic: TopicImage, _ state: LinkedTopic, _ step: LinkStep
     ) throws(DecisionFailure) {
         if step.partitions > topic.partitions.count {
-            append(try controller.addPartitions(to: topic, upTo: step.partitions, using: &random))
+            let added = try controller.addPartitions(
+                to: topic, upTo: step.partitions, using: &random)
+            try append(new: added, of: step)
             if state.phase == .syncing { enter(.draining, state, of: topic.name) }
         }
         guard !step.configs.isEmpty else { return }
@@ -170,7 +190,9 @@ extension LinkChange {
     /// Extends a topic's report, which keeps one range for each partition and broker.
     private mutating func addSetAside(_ report: LinkReport?, to topic: String) {
         guard let report else { return }
-        var ranges = image.linkReport(of: topic)?.setAside ?? []
+        let known = image.linkReport(of: topic)
+        var (ranges, open) = (known?.setAside ?? [], known?.aborted ?? [])
+        open += report.aborted.filter { !open.contains($0) }
         for var range in report.setAside {
             for old in ranges where (old.partition, old.broker) == (range.partition, range.broker) {
                 (range.start, range.end) = (min(range.start, old.start), max(range.end, old.end))
@@ -179,7 +201,11 @@ extension LinkChange {
             ranges.append(range)
         }
         ranges.sort { ($0.partition, $0.broker) < ($1.partition, $1.broker) }
-        store(report.omitted > 0 ? report : LinkReport(setAside: ranges), of: topic)
+        let isFull = report.omitted > 0 && report.setAside.count == LinkReport.maxEntries
+        let omitted = isFull ? report.omitted : report.omitted + (known?.omitted ?? 0)
+        store(
+            LinkReport(setAside: isFull ? report.setAside : ranges, open: open, omitted: omitted),
+            of: topic)
     }
 
     // MARK: ACLs

@@ -230,7 +230,7 @@ final class CopiedPartition {
                     ? .truncate : state.alignment(of: name.partition),
                 isPurged: name.topic.hasSuffix("-repartition") && config.retentionMs < 0
                     && config.retentionBytes < 0 && context.settings.followsRetention,
-                isCompacted: config.compact)
+                isCompacted: config.compact, localStart: log.localStartOffset)
         }
     }
 
@@ -260,9 +260,7 @@ final class CopiedPartition {
 
     /// Returns the step that must report a cut first, because no later leader could reconstruct it.
     private func announcement(of cut: LogCut, in local: Range<Offset>) -> LinkStep? {
-        var start = local.lowerBound
-        if case .truncate(let offset) = cut { start = offset }
-        if case .restart(_, setsAside: false) = cut { return nil }
+        guard let start = cut.setAsideStart(in: local) else { return nil }
         let range = LinkReport.Offsets(
             partition: name.partition, start: start.rawValue, end: local.upperBound.rawValue,
             broker: context.nodeID)
@@ -275,7 +273,10 @@ final class CopiedPartition {
             known.count < LinkReport.maxEntries, let topic = context.image.topics[leader.topicID]
         else { return nil }
         var step = LinkStep(.setAside, topic, state)
-        step.report = LinkReport(setAside: [range])
+        // A reversal ends this cluster's own transactions, whose coordinators may still commit.
+        let producers = context.host.read(leader) { $0.log.activeProducers() } ?? []
+        let open = producers.compactMap { $0.openTransaction(in: name.partition) }
+        step.report = LinkReport(setAside: [range], open: state.sharedPartitions == nil ? [] : open)
         return step
     }
 
@@ -294,9 +295,9 @@ final class CopiedPartition {
             return stop(
                 LinkFinding(
                     .diverged, "\(name)",
-                    "The log cannot be truncated, because the offset is only in the remote store "
-                        + "or the disk has failed. Consume the records that you need, and recopy "
-                        + "the topic, which sets aside only local records."))
+                    "The log was not truncated, because its records have moved to the remote "
+                        + "store or the disk has failed. Fail the topic over to keep it, or "
+                        + "elect another leader."))
         }
         guard !removed.isEmpty else { return }
         let last = max(removed.upperBound.rawValue, status.setAside?.upperBound ?? 0)

@@ -32,8 +32,18 @@ struct LogAlignment {
     var isPurged = false
     /// Whether compaction may have removed earlier records in favor of those that a cut removes.
     var isCompacted = false
+    /// The records below this offset are only in the remote store, and cannot be set aside.
+    var localStart = Offset.zero
 
     var action: Action {
+        let wanted = wanted
+        guard case .cut(let cut) = wanted, let start = cut.setAsideStart(in: local),
+            start < localStart
+        else { return wanted }
+        return .stop(remote(from: start))
+    }
+
+    private var wanted: Action {
         let end = local.upperBound
         let first = max(sourceStart, startOffset)
         if local.isEmpty, permission == .recopy ? end != first : isNew && end < first {
@@ -54,6 +64,15 @@ struct LogAlignment {
         return agreed <= local.lowerBound || isCompacted ? restart : .cut(.truncate(agreed))
     }
 
+    private func remote(from offset: Offset) -> LinkFinding {
+        LinkFinding(
+            .diverged, "\(partition)",
+            "Offsets \(offset) to \(localStart - 1) are only in the remote store and cannot be "
+                + "set aside, so the log is not truncated. Fail the topic over to keep it. Or "
+                + "consume the records that you need and delete the topic here, and the link "
+                + "copies it again.")
+    }
+
     private var expired: LinkFinding {
         LinkFinding(
             .expired, "\(partition)",
@@ -68,5 +87,15 @@ struct LogAlignment {
             "The source lacks the copied offsets \(offset) to \(local.upperBound - 1), as after "
                 + "an unclean election. Fail the topic over, or truncate the partition, which "
                 + "sets them aside.")
+    }
+}
+
+extension LogCut {
+    /// Returns the first offset of a log that the cut sets aside; `nil` if it sets none aside.
+    func setAsideStart(in log: Range<Offset>) -> Offset? {
+        switch self {
+        case .truncate(let offset): offset
+        case .restart(_, let setsAside): setsAside ? log.lowerBound : nil
+        }
     }
 }

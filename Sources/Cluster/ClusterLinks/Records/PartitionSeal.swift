@@ -24,23 +24,25 @@ struct PartitionSeal {
             if PlantedBug.linkKeptProducers.isPlanted { return }
             try log.resetProducers(below: ProducerID(state.producerIDLimit), in: epoch, now: nowMs)
         }
-        for open in aborted.compactMap(transaction) {
+        for open in aborted.compactMap({ $0.openTransaction(in: name.partition) }) {
             context.log(
                 .warning,
                 "aborted the transaction of producer \(open.producerID) in \(name), which starts "
                     + "at offset \(open.firstOffset)")
         }
         status.maxProducerID = producers.last?.producerID.rawValue
-        status.openTransactions = Array(
-            producers.compactMap(transaction).prefix(LinkReport.maxEntries))
+        let open = producers.compactMap { $0.openTransaction(in: name.partition) }
+        status.openTransactions = Array(open.prefix(LinkReport.maxEntries))
         return failure.map { LinkFinding(.unavailable, "\(name)", "Cannot end the copy: \($0).") }
     }
+}
 
-    private func transaction(of producer: ProducerState) -> OpenLinkTransaction? {
-        producer.currentTxnFirstOffset.map {
+extension ProducerState {
+    /// Returns the report's entry for the producer's open transaction, if it has one.
+    func openTransaction(in partition: Int32) -> OpenLinkTransaction? {
+        currentTxnFirstOffset.map {
             OpenLinkTransaction(
-                partition: leader.partition.partition, producerID: producer.producerID.rawValue,
-                firstOffset: $0.rawValue)
+                partition: partition, producerID: producerID.rawValue, firstOffset: $0.rawValue)
         }
     }
 }

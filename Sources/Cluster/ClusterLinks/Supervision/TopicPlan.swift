@@ -67,6 +67,7 @@ struct TopicPlan {
         findings += changes.findings
         var step = local.map { LinkStep(.update, $0, own) } ?? LinkStep(.create)
         (step.partitions, step.configs) = (Int32(source.partitions.count), changes.configs)
+        step.firstEpoch = Self.firstEpoch(after: source)
         if let local {
             if step.configs.isEmpty, step.partitions <= local.partitions.count { return }
         } else {
@@ -76,6 +77,13 @@ struct TopicPlan {
             )
         }
         steps.append(step)
+    }
+
+    /// Returns the leader epoch for new copies of a source that is far ahead. A failover may come
+    /// before their leaders reach the source, and its gap covers only a small lead.
+    private static func firstEpoch(after source: SourceCluster.Topic) -> Int32? {
+        let highest = source.partitions.map(\.leaderEpoch).max() ?? 0
+        return highest > TakeoverGaps.epoch / 10 ? highest : nil
     }
 
     /// - Parameter promoted: the state of the source's topic, if it was copied from this cluster.
@@ -92,7 +100,7 @@ struct TopicPlan {
             throw conflict("A local topic has this name, and more partitions than the source's.")
         }
         var step = LinkStep(.adopt, local, old)
-        step.state = state
+        (step.state, step.firstEpoch) = (state, Self.firstEpoch(after: source))
         if let promoted, promoted.sourceTopicID == local.id,
             promoted.generation > old?.generation ?? 0
         {

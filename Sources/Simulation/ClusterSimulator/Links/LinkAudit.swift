@@ -24,7 +24,8 @@ final class LinkAudit {
 
     /// Waits for `condition`, and explains a failure with the brokers' statuses.
     func expect(
-        _ failure: @autoclosure () -> String, at site: LinkSite, unless condition: () -> Bool
+        _ failure: @autoclosure () -> String, at site: LinkSite,
+        unless condition: () throws -> Bool
     ) throws {
         do {
             try admin.expect("\(site.name): \(failure())", unless: condition)

@@ -55,7 +55,7 @@ extension LinkSimulation {
     ) throws {
         try admin.awaitFinding(kind, at: b)
         try admin.command(action, [topic], at: b)
-        try awaitPhase(.copying, of: [topic], at: b)
+        try awaitCopying([topic], at: b)
         try catchUp(b, with: a)
     }
 

@@ -42,6 +42,7 @@ enum LinkCase: String, CaseIterable, Sendable {
     case clampedOffset = "clamped offsets"
     case sourceWritten = "writes to an old source"
     case setAside = "set-aside ranges"
+    case refusedCut = "refused cuts of remote records"
 
     /// The incidents, in the order in which they happen.
     static let incidents = allCases.drop { $0 != .diverged }.prefix { $0 != .promotion }

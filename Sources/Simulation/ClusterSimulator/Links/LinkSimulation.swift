@@ -19,6 +19,9 @@ final class LinkSimulation {
     private let print: ((String) -> Void)?
     let audit: LinkAudit
 
+    /// Ends a seed early, after its final checks.
+    private struct RefusedCut: Error {}
+
     var draws: Draws { admin.draws }
 
     init(_ options: SimulationOptions, _ plan: LinkPlan, print: ((String) -> Void)?) {
@@ -34,6 +37,8 @@ final class LinkSimulation {
     func run(dump: String?) -> SimulatedWorld {
         do {
             try runSteps()
+        } catch is RefusedCut {
+            admin.note("ends after a refused cut", at: a)
         } catch {
             let text = (error as? LinkOperator.Violation)?.text ?? "\(error)"
             if !text.isEmpty { a.world.violation(text) }
@@ -171,7 +176,7 @@ final class LinkSimulation {
             - (site.partition(LinkPlan.events)?.leaderEpoch ?? 0)
         if gap > 500 { site.counts.count(.farEpoch) }
         try admin.alter(nil, settings + more, at: site)
-        try awaitPhase(.copying, of: topics, at: site)
+        try awaitCopying(topics, at: site)
         try audit.expect("the link does not find all topics", at: site) {
             site.image.configs[.allBrokers]["martlet.link.link.discovered"] == "true"
         }
@@ -189,6 +194,34 @@ final class LinkSimulation {
         try audit.expect("\(topics) do not reach \(phase)", at: site) {
             topics.allSatisfy { site.states[$0]?.phase == phase }
         }
+    }
+
+    /// Waits for the end of an alignment. If a leader refuses to cut remote records, the seed ends
+    /// with a failover, which must keep them.
+    func awaitCopying(_ topics: [String], at site: LinkSite) throws {
+        var refused: TopicPartition?
+        try audit.expect("\(topics) do not reach copying", at: site) {
+            if topics.allSatisfy({ site.states[$0]?.phase == .copying }) { return true }
+            guard site.states["events"]?.phase == .aligning, site.world.store != nil else {
+                return false
+            }
+            let statuses = try admin.status(at: site).flatMap(\.partitions)
+            refused =
+                statuses.first { $0.problem?.message.contains("remote store") == true }?.partition
+            return refused != nil
+        }
+        guard let refused else { return }
+        let key = PartitionKey(topic: refused.topic, partition: refused.partition)
+        admin.heal()
+        admin.sites.forEach(admin.abandonWriters)
+        try audit.expect("\(key) is not cut, but has no remote records", at: site) {
+            site.brokers.contains { site.read(key, on: $0) { $0.log.hasRemoteHead } == true }
+        }
+        try admin.command(.failover, at: site)
+        try awaitPhase(.promoted, of: topics, at: site)
+        try audit.checkFinalState(at: site)
+        site.counts.count(.refusedCut)
+        throw RefusedCut()
     }
 
     /// Waits until a copy has the records that its source has committed by now.
