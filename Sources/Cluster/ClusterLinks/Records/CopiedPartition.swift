@@ -88,6 +88,8 @@ final class CopiedPartition {
     /// Applies the source's metadata.
     func route(to found: Result<SourceCluster.Leader, LinkFinding>) {
         guard !isStopped, state.phase.isCopy else { return }
+        // An aligned partition requests no more metadata, which could withdraw a problem.
+        if isAligned { return suspend(nil) }
         switch found {
         case .failure(let problem): suspend(problem)
         case .success(let found) where found.epoch < lastEpoch.rawValue && !isRecopied:

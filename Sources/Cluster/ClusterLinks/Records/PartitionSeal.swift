@@ -1,3 +1,5 @@
+import KafkaProtocol
+import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LinkStatus
@@ -23,6 +25,9 @@ struct PartitionSeal {
             aborted = try log.abortOpenTransactions(in: epoch, now: nowMs)
             if PlantedBug.linkKeptProducers.isPlanted { return }
             try log.resetProducers(below: ProducerID(state.producerIDLimit), in: epoch, now: nowMs)
+            if state.isForced, replica.lastRecordEpoch != epoch, !replica.isAgreed(byAll: true) {
+                try markEnd(of: log, nowMs: nowMs)
+            }
         }
         for open in aborted.compactMap({ $0.openTransaction(in: name.partition) }) {
             context.log(
@@ -34,6 +39,23 @@ struct PartitionSeal {
         let open = producers.compactMap { $0.openTransaction(in: name.partition) }
         status.openTransactions = Array(open.prefix(LinkReport.maxEntries))
         return failure.map { LinkFinding(.unavailable, "\(name)", "Cannot end the copy: \($0).") }
+    }
+
+    /// Appends a marker without effect in the leader's epoch. An absent replica may have copied
+    /// more, and would otherwise win a comparison of the logs, with transactions that nobody ends.
+    private func markEnd(of log: PartitionLog, nowMs: Int64) throws(AppendError) {
+        var unused: Int64 = 0
+        while log.producer(ProducerID(unused)) != nil { unused += 1 }
+        let batch: [UInt8]
+        do {
+            batch = try TransactionMarker(isCommit: false, coordinatorEpoch: -1).batch(
+                producerID: ProducerID(unused), producerEpoch: -1, timestamp: nowMs,
+                baseOffset: log.logEndOffset, partitionLeaderEpoch: leader.epoch)
+        } catch {
+            throw .kafka(.unknownServerError, "an abort marker cannot be built: \(error)")
+        }
+        // Bytes have no padding.
+        _ = try unsafe log.appendReplicated(batch.span.bytes)
     }
 }
 
