@@ -80,7 +80,10 @@ final class LinkAudit {
     ) throws {
         let logs = [site, source].map { ($0.logs[key]?.batches ?? []).filter { $0.start < end } }
         guard key != LinkPlan.keyed else {
-            let originals = Set(logs[1].flatMap(\.records))
+            // An old source keeps its shared records, even those compacted before they were copied.
+            let shared = source.reports[key.topic]?.uncopied.first?.start ?? 0
+            let own = (site.former[key] ?? []).filter { $0.start < shared }
+            let originals = Set((logs[1] + (site.name == "A" ? own : [])).flatMap(\.records))
             let foreign = logs[0].flatMap(\.records).first { !originals.contains($0) }
             try require(foreign == nil, at: site, "\(key): the source lacks \(foreign as Any)")
             return try require(

@@ -16,8 +16,9 @@ final class LinkOperator {
     var afterHealing: () -> Void = {}
     private var nextWriter: UInt16 = 0
 
-    /// The time within which clusters without faults must complete any step.
-    private static let timeoutMs: Int64 = 60_000
+    /// The time within which clusters without faults must complete any step. A fetch from a
+    /// source that has lost power takes 60 s to time out.
+    private static let timeoutMs: Int64 = 75_000
     private static let sampleMs: Int64 = 20
 
     init(seed: UInt64) { draws = Draws(seed: seed ^ 0x11A4_0905) }
