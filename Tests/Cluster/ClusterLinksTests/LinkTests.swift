@@ -145,6 +145,32 @@ import Testing
         #expect(broker.controller.image.topics["orders"]?[0]?.leaderEpoch == 6000)
     }
 
+    @Test(arguments: [Int32(1), 2])
+    func aFailoverMarksItsEndIfAReplicaIsAbsent(replicas: Int32) throws {
+        let broker = try copied()
+        broker.replicas = (1...replicas).map { BrokerID($0) }
+        #expect(broker.command(.failover) == .none)
+        broker.run(ms: 5000)
+        let replica = try #require(broker.replica)
+        #expect(broker.state?.phase == .promoted && broker.report?.uncopied.map(\.start) == [5])
+        #expect(replica.log.logEndOffset == Offset(replicas == 1 ? 5 : 6))
+        #expect(replica.lastRecordEpoch == LeaderEpoch(replicas == 1 ? 40 : 1140))
+    }
+
+    @Test func anAlignedPartitionIgnoresALateRoutingProblem() throws {
+        let broker = try copied()
+        var state = try #require(broker.state)
+        (state.phase, state.alignment, state.alignedPartitions) = (.aligning, .truncate, [1])
+        let leader = LocalLeader(
+            partition: .init(topic: "orders", partition: 0), topicID: broker.source.topicID,
+            epoch: LeaderEpoch(140))
+        let context = LinkContext(try #require(broker.catalog.links["east"]), host: broker)
+        let partition = CopiedPartition(leader, state, context)
+        partition.route(to: .failure(LinkFinding(.unavailable, "", "It has no leader.")))
+        let status = try #require(partition.maintain())
+        #expect(status.isSettled && status.problem == nil)
+    }
+
     @Test func aReversalReportsOpenTransactions() throws {
         let broker = try copied()
         try broker.source.append(1, producer: 9)

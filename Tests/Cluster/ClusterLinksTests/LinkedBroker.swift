@@ -16,6 +16,8 @@ final class LinkedBroker: LinkHost {
     var controller = Controller(image: .empty, settings: .init(nodeID: 1, clusterID: "here"))
     var catalog: LinkCatalog { LinkCatalog(controller.image) }
     var source = ScriptedSource()
+    /// Any but the first are absent.
+    var replicas = [BrokerID(1)]
     private(set) var replica: PartitionReplica?
     private(set) var published = BrokerLinkStatus(link: "")
     private var agent: LinkAgent?
@@ -100,7 +102,7 @@ final class LinkedBroker: LinkHost {
         replica?.log.config.compact = source.isCompacted
         let assignment = PartitionAssignment(
             leader: BrokerID(1), leaderEpoch: LeaderEpoch(image.leaderEpoch),
-            partitionEpoch: image.partitionEpoch, replicas: [BrokerID(1)], isr: [BrokerID(1)])
+            partitionEpoch: image.partitionEpoch, replicas: replicas, isr: [BrokerID(1)])
         _ = replica?.adopt(assignment, as: BrokerID(1), durability: .replicated)
     }
 
