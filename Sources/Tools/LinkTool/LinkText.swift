@@ -72,12 +72,7 @@ struct LinkText {
     var promotion: [String] {
         let promoted = link.topics.filter { $0.state.phase == .promoted }
         let forced = promoted.filter(\.state.isForced)
-        let aborted = promoted.flatMap { topic in
-            (topic.report?.aborted ?? []).map {
-                "\(topic.name)-\($0.partition): producer \($0.producerID), from offset "
-                    + "\($0.firstOffset)"
-            }
-        }
+        let aborted = Self.transactions(promoted)
         let complete = promoted.filter { !$0.state.isForced }.map(\.name)
         let ends = "Copied to the source's end: \(Formatting.list(complete))."
         let caution =
@@ -88,6 +83,15 @@ struct LinkText {
                 ? Self.section("Aborted transactions", aborted) : "No transaction was aborted.",
             forced.isEmpty ? "" : caution, Self.omissions(forced),
         ]
+    }
+
+    private static func transactions(_ topics: [LinkOverview.Topic]) -> [String] {
+        topics.flatMap { topic in
+            (topic.report?.aborted ?? []).map {
+                "\(topic.name)-\($0.partition): producer \($0.producerID), from offset "
+                    + "\($0.firstOffset)"
+            }
+        }
     }
 
     private static func loss(_ topics: [LinkOverview.Topic]) -> [String] {
@@ -121,8 +125,11 @@ struct LinkText {
         return [
             "Set aside, and no longer served:\n"
                 + Self.table(["PARTITION", "OFFSETS", "BROKER"], rows),
+            Self.section(
+                "Open transactions, whose commit does not bring these records back",
+                Self.transactions(topics.filter(\.state.phase.isCopy))),
             Self.omissions(topics),
-            "They are in the partitions' set-aside directories. On each of these brokers, run:\n"
+            "The records are in the partitions' set-aside directories. On each of these brokers, run:\n"
                 + "  martlet set-aside list --config server.properties\n"
                 + "  martlet set-aside export DIRECTORY",
         ]
