@@ -1,4 +1,4 @@
-"""Avro and JSON Schema pipelines continue with subjects that earlier releases registered."""
+"""Pipelines continue with subjects that earlier releases registered."""
 # ruff: noqa: F811  # Tests name the imported fixtures as parameters.
 
 import json
@@ -119,3 +119,26 @@ def test_json_schema_with_required_enum_elements(new_worker, new_topics, postgre
     client.register_schema("holes.public.t-value", Schema(renamed, "JSON"))
     start("holes", "false", "1")
     assert "field moods: null is not allowed. Register the new schema" in failure(worker, "holes")
+
+
+def test_protobuf_with_unwrapped_enum_elements(new_worker, new_topics, postgres, registry):
+    """Release aa34933 registered such schemas."""
+    postgres.sql("postgres", "CREATE DATABASE unwrapped")
+    postgres.sql("unwrapped", "CREATE TYPE mood AS ENUM ('calm'); CREATE TABLE t (id int PRIMARY KEY, moods mood[]);"
+                              "INSERT INTO t VALUES (1, '{calm}')")
+    client, worker = SchemaRegistryClient({"url": registry}), new_worker().start()
+
+    def first_record(prefix):
+        worker.call("PUT", f"/connectors/{prefix}/config", source(postgres, "unwrapped", prefix, name=prefix) | {
+            "value.converter": "io.confluent.connect.protobuf.ProtobufConverter", "snapshot.mode": "initial_only",
+            "value.converter.schema.registry.url": registry, "value.converter.wrapper.for.nullables": "true"},
+            status=201)
+        return new_topics(prefix).wait(1, worker.tail)[f"{prefix}.public.t"][0].value()
+
+    # Field 2 holds a message with the string in field 1, or the string itself.
+    assert b"\x12\x06\x0a\x04calm" in first_record("wrapped")
+    text = client.get_latest_version("wrapped.public.t-value").schema.schema_str
+    text = text.replace("wrapped.public", "bare.public").replace("google.protobuf.StringValue moods", "string moods")
+    earlier = client.register_schema("bare.public.t-value", Schema(text, "PROTOBUF"))
+    record = first_record("bare")
+    assert int.from_bytes(record[1:5]) == earlier and b"\x12\x04calm" in record

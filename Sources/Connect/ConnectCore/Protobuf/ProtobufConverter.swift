@@ -1,4 +1,5 @@
 import KafkaConfig
+import KafkaText
 import SchemaLanguages
 
 /// The equivalent of Confluent's Protobuf converter. Messages are defined in a `.proto` file stored
@@ -11,11 +12,21 @@ struct ProtobufConverter: Converter {
         let subject: String
     }
 
+    /// A registered schema that is used instead of one that the registry rejected. It differs only
+    /// in that the elements of its enum arrays have no wrappers.
+    private struct Substitute {
+        let id: Int32
+        let form: ProtobufSchemaGenerator.GeneratedSchema
+    }
+
     private let settings: ProtobufSettings
     private var link: RegistryCache
     private var forms: BoundedCache<ConnectSchema, ProtobufSchemaGenerator.GeneratedSchema>
     private var sources = BoundedCache<Int32, RegistryCache.Source>(limit: RegistryCache.limit)
     private var readers = BoundedCache<Message, ProtobufDataReader>(limit: RegistryCache.limit)
+    private var substitutes = BoundedCache<[UTF8Key], Substitute>(limit: RegistryCache.limit)
+    /// The schema of the record that is waiting for its ID.
+    private var waiting: ConnectSchema?
 
     static let keys = RegistryKeys.all + RegistryKeys.latest + ProtobufSettings.keys
 
@@ -36,11 +47,18 @@ struct ProtobufConverter: Converter {
             throw DataError("cannot serialize a value without a schema with ProtobufConverter")
         }
         let settings = settings
-        let form = try forms.value(schema) { schema throws(DataError) in
+        var form = try forms.value(schema) { schema throws(DataError) in
             try ProtobufSchemaGenerator.make(schema, settings)
         }
-        let target = try link.target(
-            of: form.text, under: try link.subject(topic, record: form.name))
+        let subject = try link.subject(topic, record: form.name)
+        let target: RegistryCache.Target
+        if substitutes.last != nil, let found = substitutes[[UTF8Key(subject), UTF8Key(form.text)]]
+        {
+            (target, form) = (RegistryCache.Target(id: found.id), found.form)
+        } else {
+            waiting = schema
+            target = try link.target(of: form.text, under: subject)
+        }
         var indexes = form.indexes
         if case .protobuf(let latest)? = target.latest {
             guard let found = latest.indexes(of: form.name) else {
@@ -96,7 +114,25 @@ struct ProtobufConverter: Converter {
     mutating func applyLookup(_ lookup: SchemaLookup, _ answer: SchemaLookupResult)
         throws(DataError)
     {
+        if case .id(let new) = lookup.query, let (reason, schemas) = answer.rejection {
+            return try substitute(for: new, from: schemas, reason: reason)
+        }
         guard let (id, source) = try link.applyLookup(lookup, answer) else { return }
         sources[id] = source
+    }
+
+    private mutating func substitute(
+        for new: SchemaLookup.NewSchema, from schemas: [SchemaLookupResult], reason: String
+    ) throws(DataError) {
+        guard let waiting else { throw DataError(reason) }
+        var settings = settings
+        settings.requiresEnumElements = true
+        let form = try ProtobufSchemaGenerator.make(waiting, settings)
+        // A registry may lay out the text differently.
+        let wanted = form.text.filter { !$0.isWhitespace }
+        let found = schemas.last { $0.text.filter { !$0.isWhitespace } == wanted }
+        guard let found else { throw DataError("\(reason). \(new.remedy)") }
+        substitutes[[UTF8Key(new.subject), UTF8Key(new.text)]] = Substitute(
+            id: found.id, form: form)
     }
 }

@@ -161,7 +161,9 @@ struct ProtobufSchemaGenerator {
     ) throws(DataError) -> ProtobufPlan.Part {
         let isList = schema.type == .array
         let element = isList ? schema.valueSchema ?? .string : schema
-        let generated = try type(of: element, name, in: &message)
+        let isRequired =
+            isList && settings.requiresEnumElements && element.name == "io.debezium.data.Enum"
+        let generated = try type(of: element, name, in: &message, hasNoNull: isRequired)
         let isOptional = settings.hasOptionals && schema.isOptional && !isInMap
         let label: ProtobufField.Label? =
             isList || schema.type == .map ? .repeated : isOptional ? .optional : nil
@@ -178,7 +180,7 @@ struct ProtobufSchemaGenerator {
 
     private mutating func type(
         of schema: ConnectSchema, _ field: String, in message: inout ProtobufMessage,
-        isMember: Bool = false
+        isMember: Bool = false, hasNoNull: Bool = false
     ) throws(DataError) -> Typed {
         if let logical = schema.logicalType { return logicalType(logical, schema) }
         switch schema.type {
@@ -201,7 +203,7 @@ struct ProtobufSchemaGenerator {
             options = [Self.meta([("connect.type", schema.type.rawValue)])]
         }
         // A oneof tracks presence itself, so its members need no wrappers.
-        if settings.hasWrappers, schema.isOptional,
+        if settings.hasWrappers, schema.isOptional, !hasNoNull,
             !isMember || schema.parameter(ProtobufNames.wrapper) != nil
         {
             let plain = Self.wrappable(scalar)

@@ -29,6 +29,8 @@ struct ProtobufSettings: Sendable {
     let numbersUnions: Bool
     /// `flatten.unions`: the members of a oneof become fields of the enclosing struct.
     let flattensUnions: Bool
+    /// Whether the elements of Debezium's enum arrays have no wrappers, as in an earlier release.
+    var requiresEnumElements = false
 
     static let keys: [PluginKey] =
         RegistryKeys.data + [

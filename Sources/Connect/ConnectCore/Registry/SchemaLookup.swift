@@ -63,8 +63,8 @@ public struct SchemaLookupResult: Sendable {
     public let imports: [(name: String, text: String)]
     /// The schema's version under each subject that contains it.
     public let versions: [String: Int32]
-    /// The registry's error and the subject's schemas, oldest first, if it rejected an Avro or JSON
-    /// schema. The other properties are then empty.
+    /// The registry's error and the subject's schemas, oldest first, if it rejected a schema. The
+    /// other properties are then empty.
     package var rejection: (reason: String, schemas: [SchemaLookupResult])?
 
     public init(

@@ -52,8 +52,8 @@ final class SchemaLookups: Sendable {
         }
     }
 
-    /// Returns the ID of a schema. If the registry does not have or accept an Avro or JSON schema,
-    /// returns the subject's schemas instead, one of which may fit the data.
+    /// Returns the ID of a schema. If the registry does not have or accept it, returns the
+    /// subject's schemas instead, one of which may fit the data.
     private func id(
         of new: SchemaLookup.NewSchema, _ lookup: SchemaLookup, _ requests: SchemaRequests
     ) async throws -> SchemaLookupResult {
@@ -62,9 +62,7 @@ final class SchemaLookups: Sendable {
                 id: try await requests.id(
                     of: new.text, new.language, under: new.subject, registers: new.isRegistered,
                     normalizes: new.isNormalized))
-        } catch let rejection as SchemaRejection
-            where new.language != "PROTOBUF" && rejection.code != 42201
-        {
+        } catch let rejection as SchemaRejection where rejection.code != 42201 {
             var schemas = rejecting.withLock { $0[lookup] } ?? []
             do {
                 if schemas.isEmpty {
