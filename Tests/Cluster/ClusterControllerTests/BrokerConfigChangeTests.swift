@@ -120,10 +120,12 @@ import Testing
             let isNumber = [.int, .short, .long, .double].contains(definition.type)
             let text = definition.defaultValue ?? (isNumber ? "5" : "x")
             let result = try set(&cluster, .broker(1), [key: text])
-            expectError(result.errorCode, nil, is: .invalidRequest)
+            let isOfLinks = key == "martlet.links.deleted.topics"
+            expectError(result.errorCode, nil, is: isOfLinks ? .invalidConfig : .invalidRequest)
             let message = try #require(result.errorMessage)
             let saysWhy = [
                 "restart it: [\(key)]",
+                "\(key) cannot be altered this way. Use martlet link.",
                 "only per-listener using the listener prefix: [\(key)]",
             ].contains { message.hasSuffix($0) }
             #expect(saysWhy, "\(key): \(message)")
