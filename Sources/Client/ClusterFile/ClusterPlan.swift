@@ -77,7 +77,7 @@ package struct ClusterPlan: Sendable {
     package init(from current: ClusterSpec, to wanted: ClusterSpec, _ options: Options) {
         (self.options, sections) = (options, wanted.sections)
         let existing = Dictionary(current.resources.map { ($0.owner, $0) }) { $1 }
-        // Broker configs come first, because they are the defaults of new topics.
+        // Broker configs are applied first, because they are the defaults of new topics.
         for section in [ClusterSpec.Section.brokers, .topics, .quotas] {
             for resource in wanted.resources where resource.owner.section == section {
                 compare(existing[resource.owner], resource)

@@ -25,7 +25,7 @@ struct ClusterConnection {
         session = AdminSession(try Admin(settings))
     }
 
-    /// The name of the connection's user; nil if it comes from a certificate, a ticket or a token.
+    /// The name of the connection's user; nil with a certificate, a ticket or a token.
     var user: String? {
         switch settings.network.sasl {
         case .plain(let name, _)?, .scram(_, let name, _)?: name

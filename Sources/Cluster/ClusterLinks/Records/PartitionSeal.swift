@@ -42,7 +42,7 @@ struct PartitionSeal {
     }
 
     /// Appends a marker without effect in the leader's epoch. An absent replica may have copied
-    /// more, and would otherwise win a comparison of the logs, with transactions that nobody ends.
+    /// more, and would otherwise win a comparison of the logs, with transactions that stay open.
     private func markEnd(of log: PartitionLog, nowMs: Int64) throws(AppendError) {
         var unused: Int64 = 0
         while log.producer(ProducerID(unused)) != nil { unused += 1 }

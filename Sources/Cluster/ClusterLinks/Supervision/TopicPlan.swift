@@ -79,7 +79,7 @@ struct TopicPlan {
         steps.append(step)
     }
 
-    /// Returns the leader epoch for new copies of a source that is far ahead. A failover may come
+    /// Returns the leader epoch for new copies of a source that is far ahead. A failover may start
     /// before their leaders reach the source, and its gap covers only a small lead.
     private static func firstEpoch(after source: SourceCluster.Topic) -> Int32? {
         let highest = source.partitions.map(\.leaderEpoch).max() ?? 0

@@ -196,7 +196,7 @@ final class LinkSimulation {
         }
     }
 
-    /// Waits for the end of an alignment. If a leader refuses to cut remote records, the seed ends
+    /// Waits for the end of an alignment. If a leader cannot cut remote records, the seed ends
     /// with a failover, which must keep them.
     func awaitCopying(_ topics: [String], at site: LinkSite) throws {
         var refused: TopicPartition?
