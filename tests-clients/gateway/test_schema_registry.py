@@ -7,6 +7,7 @@ import urllib.request
 
 import pytest
 from confluent_kafka import Consumer, Producer
+from confluent_kafka.admin import AdminClient
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.error import SchemaRegistryError
@@ -15,6 +16,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext, SerializationError
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, timestamp_pb2
 
+from console_fixtures import ConsoleNode
 from martlet_server import BINARY, free_port, wait_for
 
 
@@ -248,3 +250,20 @@ def test_stores_a_schema_larger_than_a_record_batch(registry_url):
     status, text = exchange(registry_url, "/subjects/large/versions", {"schemaType": "JSON", "schema": schema})
     assert status == 200, text
     assert json.loads(exchange(registry_url, "/subjects/large/versions/1/schema")[1]) == json.loads(schema)
+
+
+@pytest.mark.slow
+def test_a_deleted_topic_is_not_replaced_by_one_without_compaction(tmp_path):
+    node = ConsoleNode(tmp_path)
+    node.start()
+    try:
+        known = node.register("orders-value", '"string"')
+        admin = AdminClient({"bootstrap.servers": node.bootstrap})
+        admin.delete_topics(["_schemas"])["_schemas"].result(30)
+        with pytest.raises(urllib.error.HTTPError) as failure:
+            node.register("stock-value", '"int"')
+        assert b"_schemas" in failure.value.read()
+        assert "_schemas" not in admin.list_topics(timeout=30).topics
+        assert node.call("GET", f"/schemas/ids/{known}")["schema"] == '"string"'
+    finally:
+        node.stop()

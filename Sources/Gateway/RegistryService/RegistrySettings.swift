@@ -18,7 +18,11 @@ package struct RegistrySettings: Sendable {
     /// `schema.compatibility.level`: the level of subjects for which none is configured.
     package var defaultLevel = CompatibilityLevel.backward
 
-    package init(network: NetworkSettings) { self.network = network }
+    package init(network: NetworkSettings) {
+        self.network = network
+        // A broker would replace a deleted topic by one whose retention deletes schemas.
+        self.network.createsTopics = false
+    }
 
     var partition: TopicPartition { TopicPartition(topic: topic, partition: 0) }
     /// The transactional ID that all registries on the topic share. Only the last one to initialize
