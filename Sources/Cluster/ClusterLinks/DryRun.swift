@@ -71,8 +71,14 @@ package final class DryRun {
                 add(.unsupported, "Share groups are disabled in this cluster.", group.id)
             }
             client.send(DescribeClusterRequest(includeClusterAuthorizedOperations: true)) {
-                [self] in
-                if !Self.allows(.describe, (try? $0.get())?.clusterAuthorizedOperations) {
+                [self] result in
+                switch result {
+                case .failure(let failure): findings.append(failure)
+                case .success(let response) where response.errorCode != 0:
+                    let error = KafkaError(code: response.errorCode)
+                    findings.append(LinkFinding(error, "", "DescribeCluster"))
+                case .success(let response):
+                    if Self.allows(.describe, response.clusterAuthorizedOperations) { break }
                     add(
                         .denied,
                         "Without DESCRIBE on the source cluster, groups that the link's principal "

@@ -19,13 +19,15 @@ struct LinkQueries {
         let (link, rest) = (keys.dropFirst().first, Array(keys.dropFirst(2)))
         if keys.first == BrokerLinkStatus.configKey {
             let isNode = allows(.clusterAction, context, audits: false)
+            guard isNode || allows(.describeConfigs, context) else {
+                loop.respond(Self.response(to: resource, Self.denied), to: context)
+                return true
+            }
             var statuses = loop.view.linkStatuses(link: link, topics: rest)
             if !isNode, !allows(.alter, context, audits: false) {
                 statuses = statuses.map { visible($0, to: context) }
             }
-            let isAllowed = isNode || allows(.describeConfigs, context)
-            let result: Outcome = isAllowed ? .success(statuses) : Self.denied
-            loop.respond(Self.response(to: resource, result), to: context)
+            loop.respond(Self.response(to: resource, .success(statuses)), to: context)
         } else if allows(.alterConfigs, context), allows(.alter, context) {
             dryRun(link ?? "", rest, resource, context)
         } else {
