@@ -187,6 +187,19 @@ import Testing
         #expect(broker.report?.aborted == [.init(partition: 0, producerID: 9, firstOffset: 5)])
     }
 
+    @Test func invalidStoredSettingsAreReportedAndCanBeCorrected() throws {
+        let broker = try copied()
+        try broker.controller.image.replay([
+            .configRecord(ConfigRecord(.allBrokers, "martlet.link.east.acls", "newer"))
+        ])
+        #expect(broker.catalog.unreadable["east"]?.message.contains("newer") == true)
+        #expect(broker.command(.create, ["bootstrap.servers": "other:1"]) == .duplicateResource)
+        #expect(broker.command(.delete) == .invalidConfig)
+        #expect(broker.command(.failover, ["acls": "none"]) == .none)
+        broker.run(ms: 5000)
+        #expect(broker.catalog.unreadable.isEmpty && broker.state?.phase == .promoted)
+    }
+
     @Test func rejectsSecretsStaleStepsAndOtherWriters() throws {
         let broker = try copied()
         let controller = broker.controller

@@ -45,8 +45,14 @@ final class LinkBoard: @unchecked Sendable {
 
     /// Returns the statuses of the links that exist, in order of name.
     func statuses(in catalog: LinkCatalog) -> [BrokerLinkStatus] {
-        lock.locked { statuses }.filter { catalog.links[$0.key]?.id == $0.value.id }
-            .map(\.value.status).sorted { $0.link < $1.link }
+        var found = lock.locked { statuses }.filter { catalog.links[$0.key]?.id == $0.value.id }
+            .map(\.value.status)
+        for (name, finding) in catalog.unreadable {
+            var status = BrokerLinkStatus(link: name)
+            status.findings = [finding]
+            found.append(status)
+        }
+        return found.sorted { $0.link < $1.link }
     }
 }
 

@@ -7,6 +7,8 @@ import LinkStatus
 package struct LinkCatalog: Sendable {
     /// The links, by name.
     package private(set) var links: [String: LinkSettings] = [:]
+    /// The links that cannot run because this version rejects their configs, by name.
+    package private(set) var unreadable: [String: LinkFinding] = [:]
     /// The topics of each link ID, by name.
     private var topics: [KafkaUUID: [String: LinkedTopic]] = [:]
 
@@ -22,7 +24,7 @@ package struct LinkCatalog: Sendable {
         var changed = changed
         if changed.contains(.allBrokers) {
             let before = Set(links.values.map(\.id))
-            links = image.links
+            (links, unreadable) = Self.settings(in: image)
             if Set(links.values.map(\.id)) != before {
                 topics = Dictionary(links.values.map { ($0.id, [:]) }) { $1 }
                 if !links.isEmpty { changed = Set(image.configs.resources) }
@@ -37,6 +39,24 @@ package struct LinkCatalog: Sendable {
         }
     }
 
+    /// Parses the configs of all links.
+    static func settings(
+        in image: MetadataImage
+    ) -> (valid: [String: LinkSettings], invalid: [String: LinkFinding]) {
+        var (valid, invalid): ([String: LinkSettings], [String: LinkFinding]) = ([:], [:])
+        for (name, values) in image.linkConfigs {
+            do throws(ConfigError) {
+                valid[name] = try LinkSettings(name: name, values: values)
+            } catch {
+                invalid[name] = LinkFinding(
+                    .unavailable, "",
+                    "The link does not run until its settings are corrected with `martlet link "
+                        + "alter`, or the broker is upgraded: \(error)")
+            }
+        }
+        return (valid, invalid)
+    }
+
     /// Returns a link's topics, including the promoted ones, by name.
     package func topics(of link: LinkSettings) -> [String: LinkedTopic] { topics[link.id] ?? [:] }
 }
@@ -47,12 +67,9 @@ extension MetadataImage {
         configs[.allBrokers].names.contains { LinkConfigs.split($0) != nil }
     }
 
-    /// The links by name. The controller has validated their configs.
-    var links: [String: LinkSettings] {
-        guard hasLinks else { return [:] }
-        return LinkSettings.values(in: configs[.allBrokers].texts).reduce(into: [:]) {
-            $0[$1.key] = try? LinkSettings(name: $1.key, values: $1.value)
-        }
+    /// The stored configs of each link, by name. A later version may have written them.
+    var linkConfigs: [String: [String: String]] {
+        hasLinks ? LinkSettings.values(in: configs[.allBrokers].texts) : [:]
     }
 
     /// Returns the state of a topic that a link copies or has copied.

@@ -19,7 +19,7 @@ extension Controller {
     ) -> Decision<IncrementalAlterConfigsResponse> {
         var decision = Decision(IncrementalAlterConfigsResponse())
         var current = self
-        var links = image.links
+        var links = LinkCatalog.settings(in: image).valid
         for resource in request.resources {
             var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(
                 errorMessage: nil, resourceType: resource.resourceType,
@@ -28,7 +28,7 @@ extension Controller {
                 var change = LinkChange(current, nowMs: context.now, seed: random.next())
                 try change.perform(resource, links, context.allows)
                 current.image = try change.resultingImage()
-                if change.changesSettings { links = current.image.links }
+                if change.changesSettings { links = LinkCatalog.settings(in: current.image).valid }
                 decision.records += change.records
             } catch {
                 result.errorCode = error.error.rawValue
@@ -83,7 +83,7 @@ struct LinkChange {
         for (key, config) in zip(keys, resource.configs) {
             values.updateValue(config.configOperation == 0 ? config.value : nil, forKey: key.key)
         }
-        guard isStep else { return try alter(name, links[name], values) }
+        guard isStep else { return try alter(name, values) }
         guard let fields = resource.configs[0].value.flatMap({ JSONFields($0) }),
             let step = LinkStep(fields)
         else { throw .init(.invalidRequest, "The step of link \(name) is malformed.") }

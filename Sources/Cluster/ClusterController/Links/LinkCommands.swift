@@ -6,9 +6,8 @@ import LinkStatus
 /// The requests of operators. They set the wanted state, which brokers then reach with steps.
 extension LinkChange {
     /// Changes a link's settings, and then runs the command among `values`.
-    mutating func alter(
-        _ name: String, _ link: LinkSettings?, _ values: [String: String?]
-    ) throws(DecisionFailure) {
+    mutating func alter(_ name: String, _ values: [String: String?]) throws(DecisionFailure) {
+        let stored = image.linkConfigs[name]
         var values = values
         var command: LinkCommand?
         if let json = values.removeValue(forKey: LinkCommand.key) {
@@ -18,13 +17,13 @@ extension LinkChange {
         if let key = LinkConfigs.maintained.first(where: { values[$0.name] != nil }) {
             throw .init(.invalidConfig, "\(key.name) of a link is maintained by the controller.")
         }
-        if command?.action == .create { return try create(name, link, values) }
-        guard let link else {
+        if command?.action == .create { return try create(name, stored, values) }
+        guard let stored else {
             if command?.action == .delete { return }
             throw .init(.resourceNotFound, "Link \(name) does not exist.")
         }
-        let settings = try configure(name, from: link.values, values)
-        if let bound = link.sourceClusterID, settings.sourceClusterID != bound {
+        let settings = try configure(name, from: stored, values)
+        if let bound = stored["source.cluster.id"], settings.values["source.cluster.id"] != bound {
             throw .init(
                 .invalidConfig,
                 "source.cluster.id of link \(name) is \(bound), and cannot change. Create another "
@@ -34,10 +33,10 @@ extension LinkChange {
     }
 
     private mutating func create(
-        _ name: String, _ existing: LinkSettings?, _ values: [String: String?]
+        _ name: String, _ existing: [String: String]?, _ values: [String: String?]
     ) throws(DecisionFailure) {
         if let existing {
-            if !values.isEmpty, values.allSatisfy({ existing.values[$0.key] == $0.value }) {
+            if !values.isEmpty, values.allSatisfy({ existing[$0.key] == $0.value }) {
                 return
             }
             throw .init(.duplicateResource, "Link \(name) already exists with other settings.")

@@ -93,7 +93,7 @@ final class ViewBuilder {
         let (table, environment) = (logs.table, context.environment)
         let links = self.links ?? LinkCatalog(metadata.image)
         self.links = links
-        if linkBoard == nil, !links.links.isEmpty {
+        if linkBoard == nil, !links.links.isEmpty || !links.unreadable.isEmpty {
             linkBoard = LinkBoard(lock: environment.makeLock())
         }
         return BrokerView(
