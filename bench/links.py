@@ -162,6 +162,11 @@ def copy_cpu(folder: pathlib.Path, source: Cluster, count: int, mirrors: bool) -
 
 
 def measure(folder: pathlib.Path, source: Cluster, address: str, options: argparse.Namespace) -> None:
+    # First, because deleting the large partition's copies delays the syncs of both nodes.
+    os.sync()
+    found = lags(folder, source, address, options.seconds)
+    median, p99 = found[len(found) // 2], found[len(found) * 99 // 100]
+    print(f"lag at 5 MB/s: median {median:.0f} ms, p99 {p99:.0f} ms (goal: under {3000 * ROUND_TRIP:.0f})", flush=True)
     count = options.megabytes * 100
     fill(source, "bulk", [os.urandom(10_000)], count, "none")
     default = SEND_BUFFER.read_text().split()
@@ -169,9 +174,6 @@ def measure(folder: pathlib.Path, source: Cluster, address: str, options: argpar
         SEND_BUFFER.write_text(f"{default[0]} {default[1]} {limit}")
         rate = throughput(folder, source, address, count)
         print(f"one partition, send buffer of up to {limit >> 20} MiB: {rate:.0f} MB/s (goal: 50)", flush=True)
-    found = lags(folder, source, address, options.seconds)
-    median, p99 = found[len(found) // 2], found[len(found) * 99 // 100]
-    print(f"lag at 5 MB/s: median {median:.0f} ms, p99 {p99:.0f} ms (goal: under {3000 * ROUND_TRIP:.0f})", flush=True)
     chance = random.Random(1)
     orders = [
         {"order": number, "customer": chance.randbytes(8).hex(), "status": chance.choice(["open", "paid", "sent"]),
@@ -188,7 +190,7 @@ def measure(folder: pathlib.Path, source: Cluster, address: str, options: argpar
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--megabytes", type=int, default=600, help="the size of the partition for the throughput")
-    parser.add_argument("--seconds", type=float, default=20, help="the duration of the steady load")
+    parser.add_argument("--seconds", type=float, default=60, help="the duration of the steady load")
     parser.add_argument("--records", type=int, default=500_000, help="the compressed records of each turn")
     parser.add_argument("--turns", type=int, default=3)
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
