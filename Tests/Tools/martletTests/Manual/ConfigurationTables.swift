@@ -26,7 +26,8 @@ enum ConfigurationTables {
     private static let serverTables = [
         ("topic", TopicConfigs.all), ("group", GroupConfigs.all),
         ("client-metrics", ClientMetricsConfigs.all),
-        ("martlet", BrokerConfigs.martlet), ("node", BrokerConfigs.node),
+        ("martlet", (BrokerConfigs.martlet + BrokerConfigs.healing).sorted { $0.name < $1.name }),
+        ("node", BrokerConfigs.node),
         ("network", BrokerConfigs.network), ("log", BrokerConfigs.log),
         ("replication", BrokerConfigs.replication), ("groups", BrokerConfigs.groups),
         ("transactions", BrokerConfigs.transactions), ("quotas", BrokerConfigs.quotas),

@@ -1,4 +1,5 @@
 import Foundation
+import KafkaConfig
 import TestSupport
 import Testing
 
@@ -9,7 +10,11 @@ import Testing
 /// by hand.
 @Suite struct ManualTests {
     @Test func documentsEveryConfigKey() throws {
-        try check("reference/configuration.md", ConfigurationTables.all)
+        let tables = ConfigurationTables.all
+        try check("reference/configuration.md", tables)
+        let rows = tables.values.flatMap { $0.split(separator: "\n") }
+        let listed = Set(rows.map { String($0.dropFirst(3).prefix { $0 != "`" }) })
+        #expect(BrokerConfigs.all.map(\.name).filter { !listed.contains($0) } == [])
     }
 
     @Test func documentsEveryConnectKey() throws {
