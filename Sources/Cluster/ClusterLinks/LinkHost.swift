@@ -83,8 +83,9 @@ package struct SourceRoute: Sendable {
     /// Whether it carries long polls, which must not delay other requests.
     package let isFetch: Bool
 
-    /// The timeout of a request. A large fetch may take long on a slow network.
-    package var timeoutMs: Int64 { isFetch ? 60_000 : 15_000 }
+    /// The time without any part of a response after which a request fails. A fetch has a
+    /// consumer's default, because the source may have to read from its remote tier.
+    package var timeoutMs: Int64 { isFetch ? 30_000 : 15_000 }
 }
 
 /// A local replica in one epoch of its leadership.

@@ -17,7 +17,8 @@ import KafkaWire
 /// or to `idle` otherwise. Once `ready`, requests are sent in order and responses arrive in the
 /// same order. A failed or broken connection immediately fails all requests of the lane; requests
 /// submitted during the backoff wait for the next attempt. A response timeout closes the
-/// connection, because it is stuck and would block later requests.
+/// connection, because it is stuck and would block later requests. A link's path may be slow, so
+/// each part of a response restarts its timeout.
 struct PeerConnectionCore {
     private enum State {
         case idle, connecting, settingUp, ready
@@ -42,6 +43,8 @@ struct PeerConnectionCore {
     private var state = State.idle
     private var attempt: UInt64 = 0
     private var setupDeadline = Int64.max
+    /// No request in flight times out before this instant.
+    private var progressDeadline = Int64.min
     private var failures = 0
     private var dialogue: OutgoingConnection<PeerRequest>
     private var nonces: Nonces
@@ -87,7 +90,7 @@ struct PeerConnectionCore {
         case .idle, .ready: break
         }
         for entry in waiting { next = min(next, entry.deadline) }
-        for entry in dialogue.inFlight { next = min(next, entry.deadline) }
+        for entry in dialogue.inFlight { next = min(next, max(entry.deadline, progressDeadline)) }
         return next == .max ? nil : next
     }
 
@@ -185,6 +188,9 @@ struct PeerConnectionCore {
         }
         if let fault, id == self.id { failConnection(fault.reason, now) }
         guard case .ready = state else { return }
+        if endpoint.link != nil, let request = dialogue.inFlight.first?.purpose {
+            progressDeadline = now.deadline(afterMs: request.timeoutMs)
+        }
         sendWaiting(now)
         if lane == .probe, dialogue.inFlight.isEmpty, waiting.isEmpty, case .ready = state {
             effects.append(.close(id))
@@ -201,7 +207,9 @@ struct PeerConnectionCore {
             waiting.removeAll { $0.deadline <= instant }
             for entry in late { fail(entry.request, .timedOut) }
         }
-        if dialogue.inFlight.contains(where: { $0.deadline <= instant }) {
+        if progressDeadline <= instant,
+            dialogue.inFlight.contains(where: { $0.deadline <= instant })
+        {
             sometimes(.peerAnswersLate)
             return failConnection("a request timed out", now)
         }
@@ -387,7 +395,7 @@ struct PeerConnectionCore {
         state = .backingOff(
             until: now.deadline(afterMs: backoff.pause(after: failures, using: &random)))
         if lane == .probe { state = .idle }
-        setupDeadline = .max
+        (setupDeadline, progressDeadline) = (.max, .min)
         attempt += 1
         let lost = dialogue.inFlight
         let unsent = waiting.map(\.request)
