@@ -34,6 +34,8 @@ final class CopiedPartition {
     private var backlog = Backlog()
     /// The timestamp of the last copied batch, and the last time at the source's end (ms).
     private var (recordMs, caughtUpMs) = (Int64(0), Int64(0))
+    /// When the last fetch was sent (ms). A delayed response shows the source as it was then.
+    private var requestedMs: Int64 = 0
     private var status: PartitionLinkStatus
 
     /// The time without a response after which a complete copy starts to age, in ms.
@@ -124,6 +126,7 @@ final class CopiedPartition {
         guard backlog.admits(end: end, { context.host.read(leader) { $0.highWatermark } }) else {
             return nil
         }
+        requestedMs = context.host.now.wallMs
         return .init(
             partition: name, leader: source, offset: end, lastEpoch: lastEpoch, maxBytes: maxBytes)
     }
@@ -148,7 +151,7 @@ final class CopiedPartition {
     func confirm(_ now: ClockReading) {
         guard source != nil, let sourceEnd = status.sourceEndOffset else { return }
         (status.contactMs, status.problem) = (now.wallMs, nil)
-        if end.rawValue >= sourceEnd { (caughtUpMs, status.syncedMs) = (now.wallMs, now.wallMs) }
+        if end.rawValue >= sourceEnd { (caughtUpMs, status.syncedMs) = (now.wallMs, requestedMs) }
     }
 
     private func append(_ records: RawSpan) {
@@ -161,7 +164,7 @@ final class CopiedPartition {
                     ($0.log.logStartOffset == $0.log.logEndOffset, $0.log.config)
                 })
         else { return suspend(nil) }
-        if isEmpty { status.syncedMs = nowMs }
+        if isEmpty { status.syncedMs = requestedMs }
         if scan.overlaps, !isEmpty {
             return stop(
                 LinkFinding(
