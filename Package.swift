@@ -477,8 +477,8 @@ let testTargets: [Target] = [
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "KafkaConfig",
             "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
-            "MetadataQuorum", "RemoteLog", "ShareStatus", "TierStatus",
+            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus",
+            "LogStorage", "MetadataQuorum", "RemoteLog", "ShareStatus", "TierStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(
