@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaWire
+import LinkStatus
 import Testing
 
 @testable import BrokerCore
@@ -266,6 +267,23 @@ import Testing
             return
         }
         #expect(peer.closes == 1)
+    }
+
+    @Test(arguments: [false, true])
+    func onlyALinkWaitsForASlowResponse(isLink: Bool) throws {
+        var peer = ScriptedPeer()
+        let link = try LinkSettings(name: "east", values: ["bootstrap.servers": "other:9092"])
+        peer.endpoint.link = isLink ? link.connection : nil
+        peer.submit(1, timeoutMs: 100)
+        peer.respondWithVersions(try peer.connect(), [.metadata: 0...13])
+        let frame = ScriptedPeer.frame(try #require(peer.takeSent().first), [1, 2, 3])
+        for byte in frame.dropLast() {
+            peer.receive([byte])
+            peer.advance(ms: 99)
+        }
+        #expect(peer.failures.isEmpty == isLink)
+        peer.advance(ms: 1)
+        #expect(peer.failures == [1: .timedOut] && peer.closes == 1)
     }
 
     @Test func queuedRequestTimesOutWhileConnecting() {

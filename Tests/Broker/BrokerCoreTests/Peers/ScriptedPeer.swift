@@ -26,6 +26,7 @@ struct ScriptedPeer {
     }
 
     var connections: PeerConnections
+    var endpoint = PeerEndpoint(host: "other", port: 9092)
     var nowNs: Int64 = 1_000_000_000
     private(set) var current = PeerConnectionID(slot: 0, attempt: 0)
     private(set) var connects = 0
@@ -67,7 +68,7 @@ struct ScriptedPeer {
     ) {
         connections.submit(
             PeerRequest(
-                id: id, to: PeerEndpoint(host: "other", port: 9092), node: BrokerID(2),
+                id: id, to: endpoint, node: BrokerID(2),
                 lane: lane, message: MetadataRequest(), versions: versions,
                 timeoutMs: timeoutMs), now: now)
         carryOut()
