@@ -150,11 +150,33 @@ import Testing
         let broker = try copied()
         broker.replicas = (1...replicas).map { BrokerID($0) }
         #expect(broker.command(.failover) == .none)
-        broker.run(ms: 5000)
+        for _ in 0..<3000 where broker.report == nil { broker.run(ms: 1) }
         let replica = try #require(broker.replica)
+        #expect(replica.highWatermark == Offset(replicas == 1 ? 5 : 6))
+        broker.run(ms: 5000)
         #expect(broker.state?.phase == .promoted && broker.report?.uncopied.map(\.start) == [5])
         #expect(replica.log.logEndOffset == Offset(replicas == 1 ? 5 : 6))
         #expect(replica.lastRecordEpoch == LeaderEpoch(replicas == 1 ? 40 : 1140))
+    }
+
+    @Test func aCutWaitsForAnAbsentReplica() throws {
+        let broker = try copied()
+        broker.replicas = [BrokerID(1), BrokerID(2)]
+        broker.source.truncate(to: 3)
+        #expect(broker.command(.truncate, topics: ["orders"]) == .none)
+        broker.run(ms: 5000)
+        #expect(broker.state?.phase == .aligning && broker.replica?.highWatermark == Offset(3))
+        #expect(broker.published.findings.contains { $0.message.contains("reassign") })
+    }
+
+    @Test func aDelayedResponseVouchesOnlyForTheTimeOfItsRequest() throws {
+        let broker = try copied()
+        let requestedMs = broker.now.wallMs
+        broker.latencyMs = 10_000
+        broker.run(ms: 10_700)
+        let status = try #require(broker.published.partitions.first)
+        #expect(status.contactMs ?? 0 >= requestedMs + 10_000)
+        #expect(requestedMs...requestedMs + 80 ~= status.syncedMs ?? 0)
     }
 
     @Test func anAlignedPartitionIgnoresALateRoutingProblem() throws {

@@ -16,6 +16,7 @@ final class LinkedBroker: LinkHost {
     var controller = Controller(image: .empty, settings: .init(nodeID: 1, clusterID: "here"))
     var catalog: LinkCatalog { LinkCatalog(controller.image) }
     var source = ScriptedSource()
+    var latencyMs: Int64 = 80
     /// Any but the first are absent.
     var replicas = [BrokerID(1)]
     private(set) var replica: PartitionReplica?
@@ -117,7 +118,7 @@ final class LinkedBroker: LinkHost {
         _ request: Request, versions: ClosedRange<Int16>, to route: SourceRoute,
         then: @escaping (Result<(Request.Response, [UInt8]), LinkFinding>) -> Void
     ) {
-        after(ms: 80) { [self] in
+        after(ms: latencyMs) { [self] in
             let version = min(versions.upperBound, ScriptedSource.versions[Request.apiKey] ?? 0)
             var input = WireWriter()
             var output = WireWriter()

@@ -320,18 +320,7 @@ final class CopiedPartition {
             status.problem = PartitionSeal(leader: leader, state: state, context: context).apply(
                 &status)
         }
-        // A replica that missed a restart of the log would keep its compacted segments.
-        let (isCut, all) = (state.alignment(of: name.partition) == .truncate, isRecopied)
-        guard
-            let (start, committed, isAgreed) = host.read(
-                leader,
-                {
-                    (
-                        $0.log.logStartOffset, $0.highWatermark,
-                        $0.isAgreed(byAll: all || isCut && $0.log.config.compact)
-                    )
-                })
-        else { return nil }
+        guard let (start, committed, isAgreed) = host.read(leader, progress) else { return nil }
         // A source that started as a late copy of this log has not deleted the earlier records.
         let hasDeleted = !context.settings.isReverse || sourceStart > startOffset
         if case .records = need, min(sourceStart, committed) > start, hasDeleted,
@@ -351,5 +340,20 @@ final class CopiedPartition {
             status.lagMs = max(0, nowMs - (known > 0 ? known : state.syncedMs))
         }
         return status
+    }
+
+    /// Returns the committed offsets, and whether enough replicas have the leader's log.
+    ///
+    /// After unclean shutdowns, an absent replica with more records wins the comparison of the
+    /// logs. So a cut needs all replicas, and so does a failover until it has marked its end.
+    private func progress(of replica: PartitionReplica) -> (Offset, Offset, isAgreed: Bool) {
+        var committed = replica.highWatermark
+        var needsAll = state.alignment(of: name.partition) == .truncate || isRecopied
+        if state.phase == .sealing, state.isForced {
+            needsAll = !replica.hasEndMarker
+            // The marker is not part of the copy, whose end is reported.
+            if replica.hasEndMarker { committed = min(committed, replica.log.logEndOffset - 1) }
+        }
+        return (replica.log.logStartOffset, committed, replica.isAgreed(byAll: needsAll))
     }
 }

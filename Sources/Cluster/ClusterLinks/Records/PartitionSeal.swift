@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
@@ -20,14 +21,16 @@ struct PartitionSeal {
             let log = replica.log
             // Followers that have copied more than this leader now find where they diverge.
             log.begin(epoch: epoch)
-            guard state.phase == .finishing else { return producers = log.activeProducers() }
+            guard state.phase == .finishing else {
+                producers = log.activeProducers()
+                let isAnyAbsent = replica.isAgreed() && !replica.isAgreed(byAll: true)
+                guard state.isForced, isAnyAbsent, !replica.hasEndMarker else { return }
+                return try markEnd(of: log, nowMs: nowMs)
+            }
             if PlantedBug.linkOpenTransaction.isPlanted { return }
             aborted = try log.abortOpenTransactions(in: epoch, now: nowMs)
             if PlantedBug.linkKeptProducers.isPlanted { return }
             try log.resetProducers(below: ProducerID(state.producerIDLimit), in: epoch, now: nowMs)
-            if state.isForced, replica.lastRecordEpoch != epoch, !replica.isAgreed(byAll: true) {
-                try markEnd(of: log, nowMs: nowMs)
-            }
         }
         for open in aborted.compactMap({ $0.openTransaction(in: name.partition) }) {
             context.log(
@@ -42,7 +45,7 @@ struct PartitionSeal {
     }
 
     /// Appends a marker without effect in the leader's epoch. An absent replica may have copied
-    /// more, and would otherwise win a comparison of the logs, with transactions that stay open.
+    /// more, and would otherwise win a comparison of the logs after their end was reported.
     private func markEnd(of log: PartitionLog, nowMs: Int64) throws(AppendError) {
         var unused: Int64 = 0
         while log.producer(ProducerID(unused)) != nil { unused += 1 }
@@ -56,6 +59,14 @@ struct PartitionSeal {
         }
         // Bytes have no padding.
         _ = try unsafe log.appendReplicated(batch.span.bytes)
+    }
+}
+
+extension PartitionReplica {
+    /// Whether a log in `sealing` ends with the marker of this or an earlier leader. The epochs of
+    /// all copied batches are at least `TakeoverGaps.epoch` below the leader's.
+    var hasEndMarker: Bool {
+        leaderEpoch.map { lastRecordEpoch.rawValue > $0.rawValue - TakeoverGaps.epoch } ?? false
     }
 }
 
