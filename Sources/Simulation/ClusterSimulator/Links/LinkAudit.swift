@@ -10,6 +10,10 @@ import LogStorage
 final class LinkAudit {
     /// The offset by which each copy must start, by cluster and partition; 0 if it is missing.
     var latestStarts: [String: Int64] = [:]
+    /// The original batches of `LinkPlan.keyed` that A may keep through a reversal. Its history
+    /// starts again with its leader's log, from which compaction may have removed more than from
+    /// the other replicas and from B.
+    var shared: [DecodedBatch] = []
     /// The end of `LinkPlan.events` after the last promotion, with the abort markers.
     private var promotedEnd: Int64 = 0
     private let admin: LinkOperator
@@ -80,10 +84,7 @@ final class LinkAudit {
     ) throws {
         let logs = [site, source].map { ($0.logs[key]?.batches ?? []).filter { $0.start < end } }
         guard key != LinkPlan.keyed else {
-            // An old source keeps its shared records, even those compacted before they were copied.
-            let shared = source.reports[key.topic]?.uncopied.first?.start ?? 0
-            let own = (site.former[key] ?? []).filter { $0.start < shared }
-            let originals = Set((logs[1] + (site.name == "A" ? own : [])).flatMap(\.records))
+            let originals = Set((logs[1] + (site.name == "A" ? shared : [])).flatMap(\.records))
             let foreign = logs[0].flatMap(\.records).first { !originals.contains($0) }
             try require(foreign == nil, at: site, "\(key): the source lacks \(foreign as Any)")
             return try require(
@@ -132,16 +133,31 @@ final class LinkAudit {
             let isCopied = found.metadata == "at \(offset)"
             if offset >= 0, !isCopied { site.counts.count(.clampedOffset) }
             guard areFinal else { continue }
-            // An offset below the log's start moves up to it.
-            let start = max(site.logs[key]?.start ?? 0, source.deletable[key] ?? 0)
             let isExpected = possible.contains { expected in
                 expected < 0
                     ? offset < 0
                     : found.metadata == "at \(expected)"
-                        && (expected...max(expected, start)) ~= offset
+                        && copies(of: expected, at: site, from: source) ~= offset
             }
             try require(isExpected, at: site, "\(group) is at \(found) instead of \(possible)")
         }
+    }
+
+    /// Checks that no share group starts beyond the log, and that final offsets are the source's.
+    func checkShareOffsets(at site: LinkSite, from source: LinkSite, areFinal: Bool) throws {
+        for (group, expected) in source.shareOffsets.sorted(by: { $0.key < $1.key }) {
+            let offset = try admin.shareOffset(of: group, at: site)
+            try require(
+                offset <= site.end(of: LinkPlan.events)
+                    && (!areFinal || copies(of: expected, at: site, from: source) ~= offset),
+                at: site, "the share group \(group) is at \(offset) instead of \(expected)")
+        }
+    }
+
+    /// Returns the possible copies of a group's offset. One below the log's start moves up to it.
+    func copies(of offset: Int64, at site: LinkSite, from source: LinkSite) -> ClosedRange<Int64> {
+        let key = LinkPlan.events
+        return offset...max(offset, site.logs[key]?.start ?? 0, source.deletable[key] ?? 0)
     }
 
     /// Checks that a reversed link kept the shared records, and left no offset ahead of the log.
@@ -194,8 +210,12 @@ final class LinkAudit {
             let expected = Self.visible(in: committed).filter { $0.offset.rawValue >= start }
             if key == LinkPlan.keyed {
                 try checkLastValues(DecodedBatch.lastValues(of: committed), at: site)
+                let kept = site.name == "A" ? shared : []
+                let later = committed.filter { $0.start > kept.last?.start ?? -1 }
+                let other = Set(visible).subtracting(expected + Self.visible(in: kept + later))
                 try require(
-                    Set(visible).isSubset(of: expected), at: site, "\(key) has other records")
+                    other.isEmpty, at: site,
+                    "\(key) has other records at \(other.map(\.offset).sorted())")
             } else {
                 try require(
                     batches.map(\.header)

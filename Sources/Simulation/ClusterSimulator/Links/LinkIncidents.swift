@@ -4,6 +4,7 @@ import KafkaRecords
 import KafkaWire
 import LinkStatus
 import LogStorage
+import RemoteLog
 
 /// The incidents of a `--links` world. Each starts and ends with a link that copies.
 extension LinkSimulation {
@@ -14,6 +15,8 @@ extension LinkSimulation {
         switch incident {
         case .diverged: try electUncleanly()
         case .damage: try damageCopy()
+        case .restored: try restoreCopy()
+        case .reassigned: try reassignReplicas()
         case .expired: try expireUncopiedRecords()
         case .missedTombstone: try missTombstone()
         case .raisedStart: try raiseLogStart()
@@ -22,6 +25,7 @@ extension LinkSimulation {
         case .grown: try growTopic()
         case .rejectedWrites: try writeToCopy()
         case .activeGroup: try joinCopiedGroup()
+        case .shareGroup: try copyShareGroup()
         case .oldOffsets: try outliveOffsetRetention()
         case .acls: try changeACLs()
         case .bothLeaders: try crashLeaders()
@@ -198,7 +202,11 @@ extension LinkSimulation {
         }
         try admin.alter(nil, [("paused", "false")], at: b)
         // A broker that has not seen the pause copies the tombstone in time.
-        if b.end(of: key) <= tombstone { try admin.awaitFinding(.compacted, at: b) }
+        try admin.awaitStatus(at: b, "B neither stops nor copies the tombstone") { statuses in
+            statuses.flatMap(\.partitions).contains { $0.problem?.kind == .compacted }
+                || b.logs[key]?.batches.flatMap(\.records).map(\.offset).contains(Offset(tombstone))
+                    == true
+        }
         try setRetention("86400001")
         try admin.command(.recopy, [key.topic], at: b)
         try awaitPhase(.copying, of: [key.topic], at: b)
@@ -230,7 +238,7 @@ extension LinkSimulation {
     /// Lets a cluster with the same topic respond at A's addresses for a while.
     private func replaceSource() throws {
         guard !plan.has(.chain) else { return }
-        let other = third()
+        let other = try third()
         try admin.create(events.topic, at: other)
         try admin.write(Array(repeating: [9], count: 60), to: events, at: other)
         b.world.source = other.world
@@ -348,6 +356,14 @@ extension LinkSimulation {
         try require(offset == -1, "a group with members has got the offset \(offset)")
     }
 
+    private func copyShareGroup() throws {
+        try admin.startShareGroup("queue", at: a)
+        let expected = a.shareOffsets["queue"] ?? 0
+        try admin.expect("B does not copy the start offset \(expected)", everyMs: 300) {
+            try audit.copies(of: expected, at: b, from: a) ~= admin.shareOffset(of: "queue", at: b)
+        }
+    }
+
     private func outliveOffsetRetention() throws {
         try commit(group: "idle")
         try admin.expect("B does not copy an offset", everyMs: 300) {
@@ -384,6 +400,65 @@ extension LinkSimulation {
                 && b.world.checker.obstacle == nil
         }
         faulty.forEach(admin.startFaults)
+    }
+
+    /// Restores B's backup as C, whose link must wait for the operator and then continue the copy.
+    private func restoreCopy() throws {
+        let store = MemoryStore()
+        var random = SplitMix64(seed: draws.next())
+        try admin.expect("B's store has no backup of the copy", everyMs: 400) {
+            store.objects = b.world.store?.memory.objects ?? [:]
+            // The preview fails until the cluster has claimed the store.
+            let plan = try? b.brokers[0].restorer(store).previewPlan(using: &random).stored.plan
+            guard let topic = plan?.topics.first(where: { $0.name == events.topic }),
+                let offsets = topic.partitions[0].source?.offsets
+            else { return false }
+            // The operator has set this config once the link had found its topics.
+            return topic.configs["file.delete.delay.ms"] == "300" && !offsets.isEmpty
+                && b.end(of: events) >= offsets.upperBound.rawValue
+        }
+        let c = try third { c in
+            guard let own = c.world.store?.memory else { preconditionFailure("C has a store") }
+            own.objects = store.objects
+            let stored = try c.brokers[0].restorer(own).createPlan(using: &random)
+            try c.brokers[0].restore(stored, from: own)
+            (c.world.source, c.deletable) = (a.world, b.deletable)
+            for key in b.partitions where key.topic == events.topic {
+                c.former[key] = b.logs[key]?.batches
+                audit.latestStarts[c.name + "\(key)"] = audit.latestStarts[b.name + "\(key)"]
+            }
+        }
+        try admin.write([[0]], to: events, at: c, accepted: [.policyViolation])
+        try admin.run(ms: 600...600)
+        try require(c.world.remoteNetworks.isEmpty, "a restored link has contacted its source")
+        admin.startFaults(at: c)
+        try admin.alter(nil, [("paused", "false")], at: c)
+        try catchUp(c, with: a)
+        try admin.command(.failover, at: c, isFinal: true)
+        try awaitPromotion(of: c, from: a, isOrderly: false)
+    }
+
+    /// Removes a leader from the replicas and adds it again, so that it starts without a log.
+    private func reassignReplicas() throws {
+        // A new replica of a tiered source could not cut its log in a reversal.
+        let site = a.brokers.count > 1 && a.world.store == nil && draws.chance(30) ? a : b
+        let all = site.partition(events)?.replicas ?? []
+        let moved = site.leader(of: events)?.id ?? all[0]
+        let others = all.filter { $0 != moved }
+        for replicas in [others, draws.chance(50) ? [moved] + others : others + [moved]] {
+            admin.note("reassigns \(events) to \(replicas)", at: site)
+            let request = AlterPartitionReassignmentsRequest(
+                timeoutMs: 1500,
+                topics: [.init(name: events.topic, partitions: [.init(replicas: replicas)])])
+            try admin.call(request, version: 0, at: site) {
+                $0.errorCode != 0 ? $0.errorCode : $0.responses.first?.partitions.first?.errorCode
+            }
+            // The new replica may still be catching up during the next steps.
+            try admin.expect("\(site.name) does not reassign \(events) to \(replicas)") {
+                site.partition(events)?.replicas.sorted() == replicas.sorted()
+            }
+            try admin.run(ms: 0...(replicas == others ? 600 : 0))
+        }
     }
 
     /// Crashes both leaders, after B's next leader has fallen behind the other follower.

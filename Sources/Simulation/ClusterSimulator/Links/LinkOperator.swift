@@ -16,9 +16,10 @@ final class LinkOperator {
     var afterHealing: () -> Void = {}
     private var nextWriter: UInt16 = 0
 
-    /// The time within which clusters without faults must complete any step. A fetch from a
-    /// source that has lost power takes 60 s to time out.
-    private static let timeoutMs: Int64 = 75_000
+    /// The time within which clusters without faults must complete any step.
+    private static let timeoutMs: Int64 = 60_000
+    /// The time after which a client abandons an attempt, in ns.
+    private static let attemptNs: Int64 = 2_000_000_000
     private static let sampleMs: Int64 = 20
 
     init(seed: UInt64) { draws = Draws(seed: seed ^ 0x11A4_0905) }
@@ -72,6 +73,11 @@ final class LinkOperator {
             let ways = cut(draws.pick(2, of: other.brokers), from: site)
             scheduler.after(draws.draw(50...4000) * 1_000_000) { world.network.unblock(ways) }
         }
+        world.repeatingFault(world.options.links?.has(.wrongClocks) == true ? 2500 : 0) { [self] in
+            guard let node = draws.pick(world.nodes) else { return }
+            node.wallSkewMs = site.skewMs + draws.draw(-TierPlan.maxSkewMs...TierPlan.maxSkewMs)
+            world.fault("\(node.name)'s wall clock is off by \(node.wallSkewMs) ms")
+        }
     }
 
     /// Blocks the paths between some nodes and their link's source, and returns them.
@@ -108,10 +114,12 @@ final class LinkOperator {
     // MARK: Requests
 
     /// Repeats a request until its error is one of `accepted`, and returns the response.
+    ///
+    /// - Parameter isFinal: whether no later request to the controller undoes this one.
     @discardableResult func call<Request: KafkaRequest>(
         _ request: Request, version: Int16, at site: LinkSite,
         to destination: SimulatedClient.Destination = .anyone, accepted: [KafkaError] = [.none],
-        errorCode: @escaping (Request.Response) -> Int16?
+        isFinal: Bool = false, errorCode: @escaping (Request.Response) -> Int16?
     ) throws -> SimulatedClient.Answer<Request.Response> {
         var result: SimulatedClient.Answer<Request.Response>?
         var last: Request.Response?
@@ -122,8 +130,13 @@ final class LinkOperator {
             }
             return result != nil
         }
+        let start = scheduler.now
         while true {
-            if let result { return result }
+            if let result {
+                let isAbandoned = destination == .anyone && scheduler.now - start >= Self.attemptNs
+                if isAbandoned, !isFinal { try awaitAbandonedAttempts(at: site) }
+                return result
+            }
             try expect("\(site.name) rejects \(request) with \(last.map { "\($0)" } ?? "silence")")
             {
                 result != nil
@@ -131,20 +144,38 @@ final class LinkOperator {
         }
     }
 
+    /// A halted broker or a blocked path still delivers an abandoned attempt, which would then undo
+    /// the operator's next request.
+    private func awaitAbandonedAttempts(at site: LinkSite) throws {
+        guard site.world.nodes.count > 1 else { return }
+        let faulty = heal()
+        try expect("\(site.name) does not recover") { site.world.checker.obstacle == nil }
+        // A connection to the controller may be in its longest backoff.
+        try run(ms: 1300...1300)
+        faulty.forEach(startFaults)
+    }
+
     /// Sets configs of a topic, or with `nil` those of the cluster's link.
-    func alter(_ topic: String?, _ configs: [(String, String)], at site: LinkSite) throws {
+    func alter(
+        _ topic: String?, _ configs: [(String, String)], at site: LinkSite, isFinal: Bool = false
+    ) throws {
         note("sets \(configs) for \(topic ?? "the link")", at: site)
         let prefix = topic == nil ? "martlet.link.link." : ""
         let resource = IncrementalAlterConfigsRequest.AlterConfigsResource(
             resourceType: topic == nil ? 4 : 2, resourceName: topic ?? "",
             configs: configs.map { .init(name: prefix + $0.0, configOperation: 0, value: $0.1) })
-        try call(IncrementalAlterConfigsRequest(resources: [resource]), version: 1, at: site) {
+        let request = IncrementalAlterConfigsRequest(resources: [resource])
+        try call(request, version: 1, at: site, isFinal: isFinal) {
             $0.responses.first?.errorCode
         }
     }
 
-    func command(_ action: LinkCommand.Action, _ topics: [String] = [], at site: LinkSite) throws {
-        try alter(nil, [(LinkCommand.key, LinkCommand(action, topics: topics).json)], at: site)
+    func command(
+        _ action: LinkCommand.Action, _ topics: [String] = [], at site: LinkSite,
+        isFinal: Bool = false
+    ) throws {
+        let json = LinkCommand(action, topics: topics).json
+        try alter(nil, [(LinkCommand.key, json)], at: site, isFinal: isFinal)
     }
 
     /// Creates a topic, whose replicas are in the order of `brokers` if that is given.
@@ -194,6 +225,29 @@ final class LinkOperator {
         return try call(request, version: 7, at: site, to: .group(group)) {
             $0.errorCode != 0 ? $0.errorCode : $0.topics.first?.partitions.first?.errorCode
         }.message.topics[0].partitions[0]
+    }
+
+    /// Sets the start offset of a new share group in `LinkPlan.events`.
+    func startShareGroup(_ group: String, at site: LinkSite) throws {
+        let (key, offset) = (LinkPlan.events, site.end(of: LinkPlan.events))
+        let request = AlterShareGroupOffsetsRequest(
+            groupID: group,
+            topics: [.init(topicName: key.topic, partitions: [.init(startOffset: offset)])])
+        try call(request, version: 0, at: site, to: .group(group)) {
+            $0.errorCode != 0 ? $0.errorCode : $0.responses.first?.partitions.first?.errorCode
+        }
+        site.shareOffsets[group] = offset
+    }
+
+    /// Returns a share group's start offset in `LinkPlan.events`; -1 if it has none.
+    func shareOffset(of group: String, at site: LinkSite) throws -> Int64 {
+        let request = DescribeShareGroupOffsetsRequest(groups: [
+            .init(
+                groupID: group, topics: [.init(topicName: LinkPlan.events.topic, partitions: [0])])
+        ])
+        return try call(request, version: 0, at: site, to: .group(group)) {
+            $0.groups.first.map { $0.topics.first?.partitions.first?.errorCode ?? $0.errorCode }
+        }.message.groups[0].topics.first?.partitions.first?.startOffset ?? -1
     }
 
     /// Queries all brokers until their statuses meet `condition`.

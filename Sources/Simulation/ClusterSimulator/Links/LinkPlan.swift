@@ -11,9 +11,12 @@ enum LinkCase: String, CaseIterable, Sendable {
     case tieredSource = "tiered sources"
     case tieredCopy = "tiered copies"
     case compaction = "compacted topics"
+    case wrongClocks = "wrong clocks"
     // Incidents while the link copies
     case diverged = "unclean elections at the source"
     case damage = "repaired copies"
+    case restored = "restored copies"
+    case reassigned = "reassignments"
     case expired = "expiries at the source"
     case missedTombstone = "missed tombstones"
     case raisedStart = "raised log starts"
@@ -22,6 +25,7 @@ enum LinkCase: String, CaseIterable, Sendable {
     case grown = "new partitions and configs"
     case rejectedWrites = "rejected writes and local markers"
     case activeGroup = "groups with local members"
+    case shareGroup = "share groups"
     case oldOffsets = "offsets kept beyond their retention"
     case acls = "ACL changes"
     case bothLeaders = "leader crashes on both sides"
@@ -42,7 +46,7 @@ enum LinkCase: String, CaseIterable, Sendable {
     case clampedOffset = "clamped offsets"
     case sourceWritten = "writes to an old source"
     case setAside = "set-aside ranges"
-    case refusedCut = "refused cuts of remote records"
+    case rejectedCut = "rejected cuts of remote records"
 
     /// The incidents, in the order in which they happen.
     static let incidents = allCases.drop { $0 != .diverged }.prefix { $0 != .promotion }
@@ -101,10 +105,14 @@ struct LinkPlan: Sendable {
             .longPath: 35, .legacyFormats: 5, .insideBatch: 10, .lateStart: 8, .ownRetention: 10,
             .sharedProducerIDs: 25, .schemas: 6, .tieredSource: 5, .tieredCopy: 6, .compaction: 45,
             .failover: 55, .frozenSource: 25, .reverse: 50, .failback: 25, .chain: 10,
+            .wrongClocks: 15,
         ]
         for (kind, percent) in odds where draws.chance(percent) { cases.insert(kind) }
         cases.formUnion(draws.pick(drawn([0, 1, 1, 2]), of: Array(LinkCase.incidents)))
         if has(.diverged) { topologies[0] = pair }
+        // A removed replica takes the records that it has set aside with it.
+        if has(.diverged) { cases.subtract([.restored, .reassigned]) }
+        if has(.reassigned), topologies[1].nodes.count == 1 { topologies[1] = pair }
         if has(.damage) { topologies[1] = .combined(3, voters: 1) }
         // As in Kafka, a source's follower could miss the tombstone too.
         if has(.missedTombstone), !has(.diverged) {
@@ -114,7 +122,12 @@ struct LinkPlan: Sendable {
         if topologies[0].nodes.count > 1 { cases.subtract([.legacyFormats, .missedTombstone]) }
         if has(.compaction) { cases.remove(.lateStart) }
         if has(.legacyFormats) { cases.remove(.tieredSource) }
-        if has(.damage) { cases.remove(.tieredCopy) }
+        if has(.damage) { cases.subtract([.tieredCopy, .restored]) }
+        if has(.restored) {
+            cases = cases.subtracting([.chain, .otherCluster]).union([.tieredCopy])
+        }
+        // The check for tombstones needs clocks whose error is below `delete.retention.ms`.
+        if has(.missedTombstone) { cases.remove(.wrongClocks) }
         if has(.failover) { cases.remove(.frozenSource) }
         if !has(.reverse) { cases.remove(.failback) }
     }
@@ -157,6 +170,9 @@ extension SimulationOptions {
             "transaction.state.log.replication.factor": "\(factor)",
             "offsets.topic.num.partitions": factor > 1 ? "2" : "1",
             "transaction.state.log.num.partitions": "1",
+            "share.coordinator.state.topic.num.partitions": "1",
+            "share.coordinator.state.topic.replication.factor": "\(factor)",
+            "share.coordinator.state.topic.min.isr": minInSync,
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
             "broker.session.timeout.ms": "\(TierPlan.sessionMs)",
             "broker.heartbeat.interval.ms": "400", "replica.lag.time.max.ms": "1500",
@@ -167,7 +183,7 @@ extension SimulationOptions {
             options.configs["offsets.retention.minutes"] = "1"
             options.configs["offsets.retention.check.interval.ms"] = "1000"
         }
-        guard index < 2, plan.has(index == 0 ? .tieredSource : .tieredCopy) else { return options }
+        guard plan.has([.tieredSource, .tieredCopy, .restored][index]) else { return options }
         var store = TierPlan(seed: options.seed)
         (store.topics, store.mirrored, store.copyLagMs, store.latencyMs) = ([], nil, 0, 5)
         options.tiers = store

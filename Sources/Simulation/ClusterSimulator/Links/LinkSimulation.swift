@@ -20,7 +20,7 @@ final class LinkSimulation {
     let audit: LinkAudit
 
     /// Ends a seed early, after its final checks.
-    private struct RefusedCut: Error {}
+    private struct RejectedCut: Error {}
 
     var draws: Draws { admin.draws }
 
@@ -37,8 +37,8 @@ final class LinkSimulation {
     func run(dump: String?) -> SimulatedWorld {
         do {
             try runSteps()
-        } catch is RefusedCut {
-            admin.note("ends after a refused cut", at: a)
+        } catch is RejectedCut {
+            admin.note("ends after a rejected cut", at: a)
         } catch {
             let text = (error as? LinkOperator.Violation)?.text ?? "\(error)"
             if !text.isEmpty { a.world.violation(text) }
@@ -89,6 +89,8 @@ final class LinkSimulation {
 
     private func start(_ site: LinkSite) {
         admin.sites.append(site)
+        if plan.has(.wrongClocks) { site.skewMs = draws.draw(-600_000...600_000) }
+        for node in site.world.nodes { node.wallSkewMs = site.skewMs }
         site.world.start(clusterID: "simulated-cluster-00\(site.name)w")
         site.world.checker.start()
         site.onStep = { [unowned self, unowned site] phase in
@@ -104,10 +106,12 @@ final class LinkSimulation {
         }
     }
 
-    /// Returns C, which starts on first use.
-    func third() -> LinkSite {
+    /// Returns C, which starts on first use, after `prepare`.
+    func third(prepare: (LinkSite) throws -> Void = { _ in }) throws -> LinkSite {
         if admin.sites.count == 2 {
-            start(LinkSite(options.site(2, of: plan), admin.scheduler, print: print))
+            let site = LinkSite(options.site(2, of: plan), admin.scheduler, print: print)
+            try prepare(site)
+            start(site)
         }
         return admin.sites[2]
     }
@@ -175,7 +179,7 @@ final class LinkSimulation {
             (source.partition(LinkPlan.events)?.leaderEpoch ?? 0)
             - (site.partition(LinkPlan.events)?.leaderEpoch ?? 0)
         if gap > 500 { site.counts.count(.farEpoch) }
-        try admin.alter(nil, settings + more, at: site)
+        try admin.alter(nil, settings + more, at: site, isFinal: true)
         try awaitCopying(topics, at: site)
         try audit.expect("the link does not find all topics", at: site) {
             site.image.configs[.allBrokers]["martlet.link.link.discovered"] == "true"
@@ -199,19 +203,19 @@ final class LinkSimulation {
     /// Waits for the end of an alignment. If a leader cannot cut remote records, the seed ends
     /// with a failover, which must keep them.
     func awaitCopying(_ topics: [String], at site: LinkSite) throws {
-        var refused: TopicPartition?
+        var rejected: TopicPartition?
         try audit.expect("\(topics) do not reach copying", at: site) {
             if topics.allSatisfy({ site.states[$0]?.phase == .copying }) { return true }
             guard site.states["events"]?.phase == .aligning, site.world.store != nil else {
                 return false
             }
             let statuses = try admin.status(at: site).flatMap(\.partitions)
-            refused =
+            rejected =
                 statuses.first { $0.problem?.message.contains("remote store") == true }?.partition
-            return refused != nil
+            return rejected != nil
         }
-        guard let refused else { return }
-        let key = PartitionKey(topic: refused.topic, partition: refused.partition)
+        guard let rejected else { return }
+        let key = PartitionKey(topic: rejected.topic, partition: rejected.partition)
         admin.heal()
         admin.sites.forEach(admin.abandonWriters)
         try audit.expect("\(key) is not cut, but has no remote records", at: site) {
@@ -219,9 +223,11 @@ final class LinkSimulation {
         }
         try admin.command(.failover, at: site)
         try awaitPhase(.promoted, of: topics, at: site)
+        // The compacted topic may not have been cut either.
+        if site === a { audit.shared = a.former[LinkPlan.keyed] ?? [] }
         try audit.checkFinalState(at: site)
-        site.counts.count(.refusedCut)
-        throw RefusedCut()
+        site.counts.count(.rejectedCut)
+        throw RejectedCut()
     }
 
     /// Waits until a copy has the records that its source has committed by now.
@@ -262,7 +268,8 @@ final class LinkSimulation {
             try admin.write([[0]], to: key, at: source, accepted: [.notEnoughReplicas, .none])
             site.counts.count(.frozenSource)
         }
-        try admin.command(.promote, draws.chance(20) ? topics : [], at: site)
+        if plan.has(.shareGroup), site === b { try admin.startShareGroup("last", at: source) }
+        try admin.command(.promote, draws.chance(20) ? topics : [], at: site, isFinal: true)
         try awaitPromotion(of: site, from: source, isOrderly: true)
         site.counts.count(.promotion)
         guard let moved, site === b, !plan.has(.sharedProducerIDs),
@@ -285,15 +292,16 @@ final class LinkSimulation {
             try admin.run(ms: 0...700)
         }
         if draws.chance(30) { admin.abandonWriters(at: source) }
-        if draws.chance(20) { try admin.command(.promote, at: site) }
-        try admin.command(.failover, at: site)
+        if draws.chance(20) { try admin.command(.promote, at: site, isFinal: true) }
+        try admin.command(.failover, at: site, isFinal: true)
         try awaitPromotion(of: site, from: source, isOrderly: false)
         admin.afterHealing = {}
         source.world.network.unblock(ways)
         site.counts.count(.failover)
     }
 
-    private func awaitPromotion(of site: LinkSite, from source: LinkSite, isOrderly: Bool) throws {
+    /// Waits for the end of a promotion, and checks its result.
+    func awaitPromotion(of site: LinkSite, from source: LinkSite, isOrderly: Bool) throws {
         try awaitPhase(.promoted, of: topics, at: site)
         let keys = site.partitions.filter { topics.contains($0.topic) }
         try admin.awaitStatus(at: site, "the leaders do not report the promotion") { statuses in
@@ -304,6 +312,7 @@ final class LinkSimulation {
             try audit.checkPromotion(of: key, at: site, from: source, isOrderly: isOrderly)
         }
         try audit.checkOffsets(at: site, from: source, areFinal: isOrderly)
+        try audit.checkShareOffsets(at: site, from: source, areFinal: isOrderly)
     }
 
     // MARK: Reversing
@@ -316,6 +325,10 @@ final class LinkSimulation {
         }
         if draws.chance(10) { try deleteRecords(before: a.end(of: LinkPlan.events) - 1) }
         let commits = a.commits
+        let point = b.reports[LinkPlan.keyed.topic]?.uncopied.first?.start ?? 0
+        audit.shared = (a.logs[LinkPlan.keyed]?.batches ?? []).filter {
+            $0.header.baseOffset.rawValue < point
+        }
         try link(a, to: b, [("reverse", "true")])
         admin.abandonWriters(at: a)
         try audit.checkReversal(at: a, from: b, commits: commits)

@@ -30,20 +30,38 @@ final class LinkSite {
     private(set) var reports: [String: LinkReport] = [:]
     private(set) var setAside: [PartitionKey: Set<Range<Int64>>] = [:]
     var logs: [PartitionKey: CommittedLog] = [:]
-    /// The committed batches from before each alignment.
-    private(set) var former: [PartitionKey: [DecodedBatch]] = [:]
+    /// The committed batches from before each alignment or restore.
+    var former: [PartitionKey: [DecodedBatch]] = [:]
     /// The offsets below which the operator has allowed records to be deleted.
     var deletable: [PartitionKey: Int64] = [:]
     /// The records that were acknowledged, or whose transaction's commit was.
     var acknowledged: [(key: PartitionKey, record: Record)] = []
     /// The offsets that each group may have: the acknowledged one last, after any late retries.
     var commits: [String: [Int64]] = [:]
+    /// The start offset of each share group.
+    var shareOffsets: [String: Int64] = [:]
+    /// The error that all clocks of the cluster share, in ms.
+    var skewMs: Int64 = 0
     var writers: [LinkWriter] = []
     var counts = LinkCounts()
     /// Whether faults have started.
     var hasFaults = false
     /// Called when a topic of a link has entered a phase.
     var onStep: (LinkedTopic.Phase) -> Void = { _ in }
+
+    /// The recorded partitions in the newest metadata, in order.
+    private(set) var partitions: [PartitionKey] = []
+    /// Those that are not being aligned.
+    private var sampled: [Sampled] = []
+
+    /// A partition's metadata, and the offsets of its leader's log at the last sample.
+    private struct Sampled {
+        let key: PartitionKey
+        let topicID: KafkaUUID
+        let leader: Int32
+        let epoch: Int32
+        var offsets = (Offset(-1), Offset.zero, Offset.zero, Offset.zero)
+    }
 
     /// The topics whose logs are recorded.
     private static let topics = ["events", "keyed", "brief", "_schemas"]
@@ -54,16 +72,10 @@ final class LinkSite {
         client = SimulatedClient(world, "operator")
         world.trace.print = print.map { [name] print in { print("\(name) \($0)") } }
         world.onPublish = { [unowned self] in published($0) }
+        world.onCleaning = { [unowned self] in sampleBeforeCompaction(on: $0) }
     }
 
     var brokers: [SimulatedNode] { world.options.topology.brokers.compactMap(world.node) }
-
-    /// The recorded partitions in the newest metadata, in order.
-    var partitions: [PartitionKey] {
-        Self.topics.flatMap { name in
-            (image.topics[name]?.partitions ?? []).map { .init(topic: name, partition: $0.id) }
-        }
-    }
 
     func partition(_ key: PartitionKey) -> PartitionImage? {
         image.topics[key.topic]?[key.partition]
@@ -96,10 +108,19 @@ final class LinkSite {
         guard view.imageOffset > imageOffset else { return }
         let before = image
         (image, imageOffset) = (view.image, view.imageOffset)
+        let all = Self.topics.compactMap { image.topics[$0] }.flatMap { topic in
+            topic.partitions.map {
+                Sampled(
+                    key: .init(topic: topic.name, partition: $0.id), topicID: topic.id,
+                    leader: $0.leader, epoch: $0.leaderEpoch)
+            }
+        }
+        partitions = all.map(\.key)
         for topic in Self.topics where image.configs[.topic(topic)] != before.configs[.topic(topic)]
         {
             configsChanged(of: topic)
         }
+        sampled = all.filter { states[$0.key.topic]?.phase != .aligning }
         let key = LinkPlan.events
         guard states[key.topic]?.phase.isCopy == true,
             before.topics[key.topic]?[0]?.leader != partition(key)?.leader,
@@ -133,21 +154,49 @@ final class LinkSite {
 
     /// Records the newly committed batches, and checks that the leaders still have the others.
     func sample() {
-        for key in partitions where states[key.topic]?.phase != .aligning {
-            guard let id = image.topics[key.topic]?.id, let state = partition(key) else { continue }
-            read(key, on: world.node(state.leader)) { replica in
-                guard replica.leaderEpoch?.rawValue == state.leaderEpoch else { return }
-                if logs[key]?.topicID != id {
-                    // The final read checks the batches that an alignment left in the remote store.
-                    let (start, end) = (replica.log.logStartOffset, replica.log.localStartOffset)
-                    let remote = former[key]?.filter {
-                        $0.header.lastOffset >= start && $0.header.lastOffset < end
-                    }
-                    logs[key] = CommittedLog(topicID: id, batches: remote ?? [])
-                }
+        for (index, partition) in sampled.enumerated() {
+            let key = partition.key
+            let cell = world.node(partition.leader)?.process?.view.topic(
+                id: partition.topicID, name: key.topic, version: 13)?[key.partition]
+            cell?.locked { replica in
+                let log = replica.log
+                let offsets = (
+                    log.logStartOffset, log.localStartOffset, replica.highWatermark,
+                    log.logEndOffset
+                )
+                guard replica.leaderEpoch?.rawValue == partition.epoch, offsets != partition.offsets
+                else { return }
+                sampled[index].offsets = offsets
+                startHistory(of: partition, with: log)
                 sample(key, replica)
             }
         }
+    }
+
+    /// Records the batches that a node could compact before the next sample. Another replica or a
+    /// copy may keep their records.
+    private func sampleBeforeCompaction(on node: SimulatedNode) {
+        let key = LinkPlan.keyed
+        guard let partition = sampled.first(where: { $0.key == key }) else { return }
+        read(key, on: node) { replica in
+            startHistory(of: partition, with: replica.log)
+            let (next, committed) = (end(of: key), replica.highWatermark)
+            guard committed.rawValue > next,
+                let found = Self.batches(of: replica.log, from: next, upTo: committed)
+            else { return }
+            logs[key]?.batches += found
+            logs[key]?.end = committed.rawValue
+        }
+    }
+
+    private func startHistory(of partition: Sampled, with log: PartitionLog) {
+        guard logs[partition.key]?.topicID != partition.topicID else { return }
+        // The final read checks the batches that an alignment left in the remote store.
+        let remote = former[partition.key]?.filter {
+            $0.header.lastOffset >= log.logStartOffset
+                && $0.header.lastOffset < log.localStartOffset
+        }
+        logs[partition.key] = CommittedLog(topicID: partition.topicID, batches: remote ?? [])
     }
 
     private func sample(_ key: PartitionKey, _ replica: PartitionReplica) {

@@ -461,6 +461,7 @@ final class NodeProcess {
             whenNotFlushing { [self] in
                 var outcome = NodeMaintenance.Outcome()
                 var stepsLeft = world.draw(1...50)
+                world.onCleaning?(node)
                 let isAlive = node.cleaning {
                     while stepsLeft > 0, cleaner.step(&outcome) { stepsLeft -= 1 }
                 }

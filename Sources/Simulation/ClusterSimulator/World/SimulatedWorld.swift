@@ -41,8 +41,10 @@ final class SimulatedWorld {
     var onReport: ((_ node: Int32, NodeEvent) -> Void)?
     /// Receives each view that a node publishes.
     var onPublish: ((BrokerView) -> Void)?
+    /// Called before a node continues to compact its logs.
+    var onCleaning: ((SimulatedNode) -> Void)?
     /// The cluster that responds at the addresses of this cluster's link.
-    weak var source: SimulatedWorld?
+    var source: SimulatedWorld?
     /// The networks of other clusters to which the nodes have connected.
     var remoteNetworks: [SimulatedNetwork] = []
     /// The nodes whose files a `links` simulation has damaged.
@@ -287,7 +289,7 @@ final class SimulatedWorld {
         for node in nodes { node.dropCallbacks() }
         network.dropCallbacks()
         store?.onNextChange = nil
-        (onReport, onPublish, remoteNetworks) = (nil, nil, [])
+        (onReport, onPublish, onCleaning, source, remoteNetworks) = (nil, nil, nil, nil, [])
         scheduler.clear()
     }
 
