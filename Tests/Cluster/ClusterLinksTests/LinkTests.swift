@@ -43,6 +43,21 @@ import Testing
             ])
     }
 
+    @Test(arguments: [0, 2])
+    func onlyALogThatHasHadRecordsExpires(records: Int) throws {
+        let broker = try LinkedBroker()
+        (broker.source.start, broker.source.end) = (3, 3)
+        try broker.source.append(records)
+        broker.run(ms: 3000)
+        broker.source.start = broker.source.end
+        broker.run(ms: 1000)
+        broker.restartAgent()
+        (broker.source.start, broker.source.end) = (9, 9)
+        broker.run(ms: 3000)
+        #expect(broker.problem == (records == 0 ? nil : .expired))
+        #expect(broker.replica?.log.logStartOffset == Offset(records == 0 ? 9 : 5))
+    }
+
     @Test func promotionWaitsForTheSourceToStandStill() throws {
         let broker = try copied()
         #expect(broker.command(.delete) == .invalidRequest && broker.command(.promote) == .none)

@@ -225,11 +225,13 @@ final class CopiedPartition {
     private func alignment(_ bounds: SourceBounds) -> LogAlignment? {
         context.host.read(leader) { replica in
             let (log, config) = (replica.log, replica.log.config)
+            // A log keeps its last epoch when its records are deleted.
+            let hasHadNoRecord = log.latestEpoch == .none
             return LogAlignment(
                 partition: name, local: log.logStartOffset..<log.logEndOffset, lastEpoch: lastEpoch,
                 sharedEnd: replica.truncationOffset(
                     divergingEpoch: bounds.epoch, endOffset: bounds.end),
-                isNew: isNew || end == .zero || end <= startOffset, startOffset: startOffset,
+                isNew: isNew || end <= startOffset || hasHadNoRecord, startOffset: startOffset,
                 sourceStart: bounds.start, sourceEpoch: bounds.epoch, sourceEnd: bounds.end,
                 permission: PlantedBug.linkTrustedSource.isPlanted
                     ? .truncate : state.alignment(of: name.partition),
