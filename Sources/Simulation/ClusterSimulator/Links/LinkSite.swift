@@ -51,7 +51,7 @@ final class LinkSite {
 
     /// The recorded partitions in the newest metadata, in order.
     private(set) var partitions: [PartitionKey] = []
-    /// Those that are not being aligned.
+    /// Those that may not be cut.
     private var sampled: [Sampled] = []
 
     /// A partition's metadata, and the offsets of its leader's log at the last sample.
@@ -120,7 +120,7 @@ final class LinkSite {
         {
             configsChanged(of: topic)
         }
-        sampled = all.filter { states[$0.key.topic]?.phase != .aligning }
+        sampled = all.filter { !mayCut($0.key.topic) }
         let key = LinkPlan.events
         guard states[key.topic]?.phase.isCopy == true,
             before.topics[key.topic]?[0]?.leader != partition(key)?.leader,
@@ -128,6 +128,11 @@ final class LinkSite {
             brokers.contains(where: { read(key, on: $0) { $0.log.logEndOffset > end } == true })
         else { return }
         counts.count(.followerAhead)
+    }
+
+    /// Each new supervisor aligns an existing schema topic, only to learn whether it is empty.
+    private func mayCut(_ topic: String) -> Bool {
+        states[topic]?.phase == .aligning && states[topic]?.alignment != .requireEmpty
     }
 
     private func configsChanged(of topic: String) {
@@ -144,7 +149,7 @@ final class LinkSite {
         guard let state, state.revision != old?.revision else { return }
         world.trace.log(
             world.scheduler.now, "\(topic) is \(state.phase), report \(json ?? "missing")")
-        for key in partitions where key.topic == topic && state.phase == .aligning {
+        for key in partitions where key.topic == topic && mayCut(topic) {
             former[key, default: []] += logs.removeValue(forKey: key)?.batches ?? []
         }
         onStep(state.phase)
