@@ -11,7 +11,6 @@ import random
 import subprocess
 import time
 
-import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
@@ -40,6 +39,8 @@ class Faults:
 
     def __init__(self, cluster, chance, authority, loads):
         self.cluster, self.chance, self.authority, self.loads = cluster, chance, authority, loads
+        # A node that no fault kills or stops.
+        self.spared = None
 
     def all(self):
         return [self.kill, self.kill_the_controller, self.pause, self.cut_off, self.wipe,
@@ -49,6 +50,16 @@ class Faults:
 
     def any_node(self):
         return self.chance.choice(self.cluster.nodes)
+
+    def unspared(self):
+        return self.others(self.spared)
+
+    def tool(self, name, *arguments):
+        """Returns a tool's output."""
+        command = [BINARY, name, "--bootstrap-server", self.cluster.bootstrap, *self.cluster.tool_options, *arguments]
+        done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
 
     def any_leader(self):
         return self.cluster.node(self.cluster.leader("load", self.chance.randrange(PARTITIONS)))
@@ -70,15 +81,14 @@ class Faults:
         time.sleep(self.chance.uniform(0.1, longest))  # the fault's own time, not a wait for a state
 
     def kill(self, node=None):
-        node = node or self.any_node()
+        node = node if node in self.unspared() else self.chance.choice(self.unspared())
         node.kill()
         self.rest()
         node.spawn_again()
 
     def kill_the_controller(self):
         # Ask a broker, because the controllers' listeners may require a certificate.
-        command = [BINARY, "metadata-quorum", "--bootstrap-server", self.cluster.bootstrap, "describe", "--status"]
-        status = subprocess.run(command, check=True, capture_output=True, text=True, timeout=60).stdout.split()
+        status = self.tool("metadata-quorum", "describe", "--status").split()
         self.kill(self.cluster.node(int(status[status.index("LeaderId:") + 1])))
 
     def pause(self):
@@ -94,21 +104,19 @@ class Faults:
         node.heal()
 
     def wipe(self):
-        node = self.any_node()
+        node = self.chance.choice(self.unspared())
         node.kill()
         node.wipe()
         node.spawn_again()
 
     def rolling_restart(self):
-        for node in self.cluster.nodes:
+        for node in self.unspared():
             node.stop()
             node.spawn_again()
             self.cluster.healed()
 
     def move_leaders(self):
-        admin = AdminClient({"bootstrap.servers": self.cluster.bootstrap, "log_level": 0})
-        wanted = [confluent_kafka.TopicPartition("load", p) for p in range(PARTITIONS)]
-        admin.elect_leaders(confluent_kafka.ElectionType.PREFERRED, wanted).result(30)
+        self.tool("leader-election", "--election-type", "preferred", "--all-topic-partitions")
 
     def reassign(self):
         """Each partition to three nodes drawn anew, in a new order."""
@@ -118,16 +126,9 @@ class Faults:
             for p in range(PARTITIONS)]}
         path = self.cluster.folder / "plan.json"
         path.write_text(json.dumps(plan))
-        command = [BINARY, "reassign-partitions", "--bootstrap-server", self.cluster.bootstrap,
-                   "--reassignment-json-file", path]
-        subprocess.run([*command, "--execute"], check=True, capture_output=True, timeout=60)
-
-        def is_done():
-            done = subprocess.run(
-                [*command, "--verify"], check=True, capture_output=True, text=True, timeout=60)
-            return "still in progress" not in done.stdout
-
-        wait_for(is_done, "end of the reassignment", 60)
+        command = ["reassign-partitions", "--reassignment-json-file", path]
+        self.tool(*command, "--execute")
+        wait_for(lambda: "still in progress" not in self.tool(*command, "--verify"), "end of the reassignment", 60)
 
     def hang_disk(self):
         self.any_leader().faults.hang_disk(writes=self.chance.random() < 0.3)
@@ -182,8 +183,7 @@ class Faults:
         for node, offset in zip(self.chance.sample(nodes, count), self.chance.sample(offsets, count), strict=True):
             path = [path for path in segments(node, "archive") if int(path.stem) <= offset][-1]
             flip_record(path, [batch.offset for batch in batches(path)].index(offset))
-        command = [BINARY, "scrub", "start", "--topic", "archive", "--bootstrap-server", self.cluster.bootstrap]
-        subprocess.run(command, check=True, capture_output=True, timeout=60)
+        self.tool("scrub", "start", "--topic", "archive")
 
         def is_repaired():
             try:
@@ -195,12 +195,13 @@ class Faults:
 
     def kill_all(self):
         """Writes resume before the last node returns."""
-        last = self.any_node()
-        for node in self.cluster.nodes:
+        last = self.chance.choice(self.unspared())
+        for node in self.unspared():
             node.kill()
-        for node in self.others(last):
-            self.rest(1)
-            node.spawn_again()
+        for node in self.unspared():
+            if node is not last:
+                self.rest(1)
+                node.spawn_again()
         self.await_writes()
         last.spawn_again()
 
@@ -225,6 +226,16 @@ def encrypted(new_cluster, authority):
     return cluster
 
 
+def fill_archive(cluster):
+    """Writes the topic that `damage` uses, and returns its load."""
+    archive = Load(cluster, "archive", 0, pause=0.01, burst=50)
+    archive.start()
+    wait_for(lambda: archive.count > 7000, "three segments", UP_SECONDS)
+    archive.ending.set()
+    archive.join()
+    return archive
+
+
 @pytest.mark.slow
 def test_nothing_acknowledged_is_lost_doubled_or_reordered(new_cluster, java, request, tmp_path):
     chance = random.Random(SEED)
@@ -237,11 +248,7 @@ def test_nothing_acknowledged_is_lost_doubled_or_reordered(new_cluster, java, re
         wanted = NewTopic(name, partitions, 3, config={"segment.bytes": "1048576"})
         admin.create_topics([wanted])[name].result(30)
     cluster.healed()
-    archive = Load(cluster, "archive", 0, pause=0.01, burst=50)
-    archive.start()
-    wait_for(lambda: archive.count > 7000, "three segments", UP_SECONDS)
-    archive.ending.set()
-    archive.join()
+    archive = fill_archive(cluster)
     # A wiped node copies all of it through the proxies, also in the last round.
     loads = [Load(cluster, "load", partition, pause=0.2, burst=5) for partition in range(PARTITIONS)]
     follower = Follower(cluster, "load", PARTITIONS)

@@ -115,7 +115,7 @@ def inject_faults(cluster, workers, chance):
         node.spawn_again()
 
 
-def check(log, dead):
+def check(log, dead, records=RECORDS, keys=KEYS):
     """Checks the outcomes and the order of the deliveries. Returns their number."""
     first, accepted, finished = {}, set(), {}
     words = iter(map(int, log.read_bytes().split()))
@@ -126,10 +126,10 @@ def check(log, dead):
         # A release at the delivery limit finishes a record too.
         if outcome != RELEASE or count >= 5:
             finished.setdefault(number, line)
-    assert set(range(RECORDS)) - accepted - dead == set(), "records were neither accepted nor dead-lettered"
-    assert {number for number in range(RECORDS) if kind(number) in ("reject", "fail")} <= dead
+    assert set(range(records)) - accepted - dead == set(), "records were neither accepted nor dead-lettered"
+    assert {number for number in range(records) if kind(number) in ("reject", "fail")} <= dead
     for number, position in first.items():
-        if (earlier := number - KEYS) >= 0:
+        if (earlier := number - keys) >= 0:
             # A record whose last delivery was lost with its worker is finished without a line.
             end = finished[earlier] if earlier in finished else first.get(earlier, -1)
             assert earlier in finished or earlier in dead

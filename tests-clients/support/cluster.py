@@ -29,11 +29,14 @@ class Martlet:
 
     orderly_exit = 0
 
+    def __init__(self, binary=BINARY):
+        self.binary = str(binary)
+
     def server(self, config):
-        return [str(BINARY), "server", "--config", str(config)]
+        return [self.binary, "server", "--config", str(config)]
 
     def storage_tool(self):
-        return [str(BINARY), "storage"]
+        return [self.binary, "storage"]
 
 
 class Apache:
@@ -174,6 +177,8 @@ class Cluster:
     # The security settings that librdkafka and the Java programs need.
     client_settings = {}
     java_settings = []
+    # The options with which a tool may administer the cluster.
+    tool_options = []
 
     def __init__(
             self, folder, size=3, proxied=False, roles=None, dynamic=False, apache=(), gray=False,

@@ -54,12 +54,16 @@ class Load(threading.Thread):
         while (left := end - time.monotonic()) > 0:
             self.producer.poll(left)
 
+    def record(self, number):
+        """Returns a record's key and value."""
+        return None, b"%d %d " % (self.partition, number) + b"x" * (number % 700)
+
     def run(self):
         while not self.ending.is_set():
-            value = b"%d %d " % (self.partition, self.count) + b"x" * (self.count % 700)
+            key, value = self.record(self.count)
             try:
                 self.producer.produce(
-                    self.topic, value, partition=self.partition, on_delivery=self.delivered)
+                    self.topic, value, key, partition=self.partition, on_delivery=self.delivered)
                 self.count += 1
             except BufferError:  # full while the node is down: deliveries make room
                 self.producer.poll(0.1)
@@ -127,7 +131,7 @@ class Follower(threading.Thread):
         self.consumer = confluent_kafka.Consumer({
             "bootstrap.servers": server.bootstrap, "group.id": "unused",
             "enable.auto.commit": False, "auto.offset.reset": "error", "socket.timeout.ms": 5000,
-            "reconnect.backoff.max.ms": 500, "log_level": 0})
+            "reconnect.backoff.max.ms": 500, "log_level": 0, **server.client_settings})
 
     def run(self):
         self.consumer.assign(self.partitions)
@@ -158,6 +162,11 @@ def check(server, loads, followed=()):
     A record may be acknowledged without its offset: a new leader can reject the retry of a batch that
     it has replicated, because it does not lead yet, and accept the next batch a moment later."""
     seen = readers.with_confluent(server.bootstrap, loads[0].topic, len(loads), **server.client_settings)
+    compare(seen, loads, followed)
+
+
+def compare(seen, loads, followed=()):
+    """Does the work of `check` on the records that were read."""
     assert [load.left for load in loads] == [0] * len(loads), "records that were not taken within 60 s"
     for load in loads:
         stored = {one.offset: one.value for one in seen if one.partition == load.partition}

@@ -8,6 +8,7 @@ from confluent_kafka.admin import (
 import wire
 from certificates import Authority
 from cluster import Cluster, Node
+from fault_proxy import FaultProxy
 from martlet_server import free_port, wait_for
 
 MECHANISM = "SCRAM-SHA-512"
@@ -25,17 +26,21 @@ class SecuredNode(Node):
 
     def __init__(self, cluster, number):
         super().__init__(cluster, number)
-        self.sasl_port = free_port()
+        self.advertised_sasl = self.sasl_port = free_port()
+        if cluster.proxied:
+            self.proxies.append(FaultProxy(self.sasl_port))
+            self.advertised_sasl = self.proxies[-1].port
         for port in (self.port, self.controller_port):
             wire.TLS_CONTEXTS[port] = cluster.context
 
     def write_config(self, settings=None):
-        ports = {"SSL": self.port, "SASL_SSL": self.sasl_port} if self.is_broker else {}
-        ports |= {"CONTROLLER": self.controller_port} if self.is_controller else {}
-        listeners = ",".join(f"{name}://127.0.0.1:{port}" for name, port in ports.items())
+        ports = [("SSL", self.port, self.advertised), ("SASL_SSL", self.sasl_port, self.advertised_sasl)]
+        ports = ports if self.is_broker else []
+        ports += [("CONTROLLER", self.controller_port, self.advertised_controller)] if self.is_controller else []
         authority = self.cluster.authority
         super().write_config({
-            "listeners": listeners, "advertised.listeners": listeners,
+            "listeners": ",".join(f"{name}://127.0.0.1:{port}" for name, port, _ in ports),
+            "advertised.listeners": ",".join(f"{name}://127.0.0.1:{port}" for name, _, port in ports),
             "listener.security.protocol.map": "SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL",
             "inter.broker.listener.name": "SASL_SSL",
             "ssl.keystore.type": "PKCS12", "ssl.keystore.location": authority.path("node.p12"),
@@ -71,6 +76,9 @@ class SecuredCluster(Cluster):
             f"sasl.jaas.config={jaas_config('app')}",
             "ssl.truststore.type=PEM", f"ssl.truststore.location={self.authority.path('ca.pem')}",
             "ssl.keystore.type=PEM", f"ssl.keystore.location={self.authority.path('client.store.pem')}"]
+        administrator = [line.replace(jaas_config("app"), jaas_config("node")) for line in self.java_settings]
+        (folder / "admin.properties").write_text("\n".join(administrator) + "\n")
+        self.tool_options = ["--command-config", folder / "admin.properties"]
         super().__init__(folder, *arguments, **settings)
 
     def settings_of(self, user):
@@ -83,7 +91,7 @@ class SecuredCluster(Cluster):
 
     @property
     def bootstrap(self):
-        return ",".join(f"127.0.0.1:{node.sasl_port}" for node in self.nodes if node.is_broker)
+        return ",".join(f"127.0.0.1:{node.advertised_sasl}" for node in self.nodes if node.is_broker)
 
     def admin(self, user):
         return AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0} | self.settings_of(user))

@@ -32,10 +32,10 @@ def create_topic(
     admin.create_topics([NewTopic(topic, partitions, replicas, config=config or {})])[topic].result(60)
 
 
-def configure_group(cluster: Any, group: str, config: dict[str, Any] | None = None) -> None:
+def configure_group(cluster: Any, group: str, config: dict[str, Any] | None = None, *options: object) -> None:
     """Sets a group's configs, with which it starts at the earliest offset."""
     pairs = [f"{key}={value}" for key, value in ({"share.auto.offset.reset": "earliest"} | (config or {})).items()]
-    entity = ["--entity-type", "groups", "--entity-name", group]
+    entity = ["--entity-type", "groups", "--entity-name", group, *options]
     martlet(cluster, "configs", "--alter", *entity, "--add-config", ",".join(pairs))
     wait_for(lambda: pairs[0] in martlet(cluster, "configs", "--describe", *entity).stdout, "group config", 60)
 
@@ -54,10 +54,10 @@ def produce(cluster, topic, records):
     assert producer.flush(120) == 0 and not failures, failures
 
 
-def lags(cluster, group):
+def lags(cluster, group, *options):
     """Returns the LAG column of `share-groups --describe`, which is empty while the group is unknown."""
-    lines = martlet(cluster, "share-groups", "--describe", "--group", group, check=False).stdout.splitlines()
-    return [line.split()[-1] for line in lines if line.startswith(f"{group} ")]
+    output = martlet(cluster, "share-groups", "--describe", "--group", group, *options, check=False).stdout
+    return [line.split()[-1] for line in output.splitlines() if line.startswith(f"{group} ")]
 
 
 def worker_command(cluster, group, topic, concurrency, *settings):

@@ -186,6 +186,16 @@ def lagging_partitions(port):
             if leader < 0 or set(replicas) != set(isr)}
 
 
+def stable_offsets(port, topic, partitions):
+    """Returns each partition's last stable offset by ListOffsets (version 2), or -1 if the node does not lead it."""
+    body = struct.pack(">ibih", -1, 1, 1, len(topic)) + topic.encode() + struct.pack(">i", partitions)
+    body += b"".join(struct.pack(">iq", partition, -1) for partition in range(partitions))
+    with connect(port) as connection:
+        connection.sendall(request(2, 2, 9, body))
+        entries = read_frame(connection)[18 + len(topic):]
+    return [-1 if error else offset for _, error, _, offset in sorted(struct.iter_unpack(">ihqq", entries))]
+
+
 def acl_count(port):
     """How many ACLs the node knows, by DescribeAcls (version 1) with a filter that matches all."""
     with connect(port) as connection:
