@@ -12,7 +12,7 @@ import suites
 
 MARKERS = {
     "core": "needs no server but Martlet and no browser; assigned automatically",
-    "slow": "takes minutes; `make soak` and `make chaos`",
+    "slow": "takes minutes; a stage in scripts/release_stages.py runs it",
     "timing": "asserts an upper bound on real time; `make bench`",
 } | {suite: "needs a program that scripts/install-servers unpacks" for suite in suites.FIXTURES}
 # The files with the longest tests. They start first, so that no worker is left running alone.
@@ -49,13 +49,17 @@ def suites_of(item: pytest.Item) -> set[str]:
     return {marker.name for marker in item.iter_markers()} & {"core", *suites.FIXTURES}
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--part", metavar="I/N", help="run every Nth selected test, from the Ith on")
+
+
 def pytest_configure(config: pytest.Config) -> None:
     for name, description in MARKERS.items():
         config.addinivalue_line("markers", f"{name}: {description}")
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
     if "timing" not in config.option.markexpr:
         timed = [item for item in items if item.get_closest_marker("timing")]
         config.hook.pytest_deselected(items=timed)
@@ -69,6 +73,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         item.user_properties += [("suite", suite) for suite in suites_of(item)]
     ranks = {f"test_{name}": rank for rank, name in enumerate(LONGEST)}
     items.sort(key=lambda item: (ranks.get(item.path.stem, len(ranks)), item.path.name))
+    yield  # pytest applies -m and -k
+    if config.option.part:
+        part, count = map(int, config.option.part.split("/"))
+        items[:] = items[part - 1::count]
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -90,7 +98,7 @@ def omissions(reports: list[pytest.TestReport], selected: str) -> Iterator[tuple
     if not any("test_mixed_cluster.py" in report.nodeid for report in ran):
         yield "mixed cluster with Apache Kafka", "KAFKA_HOME=FOLDER make test"
     if not any("slow" in report.keywords for report in ran):
-        yield "long-running tests", "make soak, make chaos"
+        yield "long-running tests", "make soak, make release-check"
     if "timing" not in selected:
         yield "bounds on real time", "make bench"
     yield "compatibility with releases", "make check-released (part of make verify)"
