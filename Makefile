@@ -33,10 +33,21 @@ WRAPPER := .build/toolchain-$(firstword $(shell cksum scripts/release-swiftc))/b
 LAYOUT := -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld -Xlinker --no-export-dynamic \
     -Xlinker --symbol-ordering-file=$(CURDIR)/packaging/link-order.txt -Xlinker --no-warn-symbol-ordering
 # Debug builds and fuzzing check for overlapping accesses; release builds do not (ADR 17).
-RELEASE_BUILD := SWIFT_EXEC=$(CURDIR)/$(WRAPPER) SWIFT_EXEC_MANIFEST=$(SWIFT_BIN)swiftc SWIFTC=$(SWIFT_BIN)swiftc \
+WRAPPED := SWIFT_EXEC=$(CURDIR)/$(WRAPPER) SWIFT_EXEC_MANIFEST=$(SWIFT_BIN)swiftc
+RELEASE_BUILD := $(WRAPPED) SWIFTC=$(SWIFT_BIN)swiftc \
     $(BUILD) -c release -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(SMALL_INDEX) $(LAYOUT) \
     $(call precompiled,2)
 UNIT_TESTS := $(if $(TARGET),$(DEBUG)/debug,.build/release)/martletPackageTests.xctest --testing-library swift-testing
+# ThreadSanitizer needs Swift's shared libraries, exported symbols, and the functions of scripts/tsan/support.c.
+TSAN := .build/tsan
+TSAN_LINK := -Xlinker $(CURDIR)/$(TSAN)/support.a -Xlinker --wrap=mt_limit_memory \
+    -Xlinker '--wrap=$$s15Synchronization12_MutexHandleV9_lockSlowyys6UInt32VF' \
+    -Xlinker '--wrap=$$s15Synchronization12_MutexHandleV11_unlockSlowyyF'
+TSAN_BUILD := MARTLET_TEST_TARGETS=MartletClient $(WRAPPED) SWIFTC=$(CURDIR)/scripts/tsan/swiftc \
+    $(BUILD) -c release --scratch-path $(TSAN) --sanitize=thread $(LINES_ONLY) $(SMALL_INDEX) \
+    -Xswiftc -use-ld=lld $(TSAN_LINK)
+# The release from which `make release-check` upgrades.
+PREVIOUS_RELEASE := aa34933
 # The examples that client tests run.
 PROGRAMS := exactly-once-copy record-pipe word-count order-totals order-quotes
 
@@ -79,7 +90,9 @@ MAKEFLAGS += --no-print-directory
     generate check-generated check-docs check-released bench scale link-order chaos coverage docs site screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
     libraries all-libraries clients servers programs build-products build-tests test-planted test-suites build-in-background \
-    checks-in-background checks-in-foreground build-debug-tests debug lint-swift lint-scripts
+    checks-in-background checks-in-foreground build-debug-tests debug lint-swift lint-scripts \
+    release-check all-features build-tsan test-tsan test-tsan-swift test-tsan-clients build-simulate build-planted \
+    previous-release
 
 ## build: the release binary at .build/release/martlet
 build: libraries
@@ -174,7 +187,7 @@ verify: all-libraries
 	$(MAKE) -j build-products lint servers
 	$(MAKE) test VERIFYING=1
 	$(MAKE) -j checks-in-foreground checks-in-background
-	@echo "Not run: make soak, chaos, bench, test-debug and package-test."
+	@echo "Not run: make release-check and make bench."
 	@test -n "$$KAFKA_HOME" || echo "Skipped: the mixed cluster with Apache Kafka (set KAFKA_HOME)."
 
 ## format: rewrite the sources as `swift format` wants them
@@ -244,18 +257,21 @@ link-order: build clients
 	$(MAKE) build
 
 ## simulate: clusters under faults by seed, for so many minutes
-simulate: libraries
-	$(RELEASE_BUILD) --product simulate
+simulate: build-simulate
 	.build/release/simulate --jobs $(JOBS) --minutes $(MINUTES)
 
-## planted: which planted bugs the simulator finds, and after how many seeds (docs/internals/testing.md)
-planted: libraries
+build-simulate: libraries
+	$(RELEASE_BUILD) --product simulate
+
+build-planted: libraries
 	$(RELEASE_BUILD) --product simulate -Xswiftc -DPLANTED_BUGS --scratch-path .build/planted
+
+## planted: which planted bugs the simulator finds, and after how many seeds (docs/internals/testing.md)
+planted: build-planted
 	.build/planted/release/simulate --planted all --seeds 1...1000 --times 3 --minutes 5
 
 ## marks: which rare paths the simulator takes; fails when one is not taken (docs/internals/testing.md)
-marks: libraries
-	$(RELEASE_BUILD) --product simulate -Xswiftc -DPLANTED_BUGS --scratch-path .build/planted
+marks: build-planted
 	.build/planted/release/simulate --marks --operators --jobs $(JOBS) \
 	    --seeds 1...$(or $(SEEDS),2000)
 
@@ -295,39 +311,53 @@ fuzz: libraries
 fuzz-smoke: libraries
 	scripts/fuzz --runs 20000
 
-## soak: what takes too long for every change: nodes killed while they compact, and while applications and connectors run; wild requests
-soak: programs clients test-debug fuzz-smoke $(FROM_CONDA)
-	for seed in 1 2 3 4 5 6; do SEED=$$seed ROUNDS=$(or $(ROUNDS),50) $(VENV)/bin/python -m pytest -s \
-	    tests-clients/storage/test_compaction_kill.py || exit 1; done
-	KILLS=60 $(VENV)/bin/python -m pytest tests-clients/deployments/test_add_ons.py
-	FRAMES=20000 EXAMPLES=10 $(VENV)/bin/python -m pytest tests-clients/{broker/test_frames,gateway/test_rest}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/{gateway/test_console,gateway/test_console_teams,tls/test_tls_records,replication/test_cluster_restart}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/{tls/test_dependent_package,manual/test_first_steps,tools/test_apply}.py
-	$(VENV)/bin/python -m pytest -m slow tests-clients/storage/test_{scrub,full_disk}.py \
-	    tests-clients/replication/test_{damaged_replicas,lost_voters,metadata_faults,network_faults,outage,stalls}.py
-	$(MAKE) simulate-seeds TIMES=5
-	.build/release/simulate --streams --jobs $(JOBS) --seeds 1...20000
-	.build/release/simulate --shares --jobs $(JOBS) --seeds 1...20000
-	.build/release/simulate --tiers --jobs $(JOBS) --seeds 1...20000
-	.build/release/simulate --damage --jobs $(JOBS) --seeds 1...10000
-	.build/release/simulate --healing --jobs $(JOBS) --seeds 1...20000
-	.build/release/simulate --tiers --damage --jobs $(JOBS) --seeds 1...10000
-	.build/release/simulate --backups --jobs $(JOBS) --seeds 1...10000
-	.build/release/simulate --links --jobs $(JOBS) --seeds 1...20000
-	RECORDS=1000000 KILLS=50 NODE_KILLS=20 $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/clients/test_streams.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{clients/test_streams_runtime,tls/test_tls_stores,deployments/test_deployments}.py
-	RECORDS=1000000 SECONDS=600 $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/{connectors/test_{connector_soak,jms_amqp},connect/test_connect_distributed,broker/test_{odd_text,frames}}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/{shares/test_share_{soak,operations,state},connect/test_{connect_takeover,connect_lifecycle}}.py \
-	    tests-clients/{databases/test_{postgres_differential,jdbc_original},connectors/test_{elasticsearch,aws_credentials}}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/tiering/test_{remote_stores,tiered_soak,tiered_faults}.py \
-	    tests-clients/tiering/test_{backup_faults,lost_partitions,restore_drill,topic_restore}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/connect/test_java_{plugins,workers}.py
-	$(VENV)/bin/python -m pytest -s -m slow tests-clients/links
-	SCHEMAS=300 $(VENV)/bin/python -m pytest tests-clients/connectors/test_s3_formats.py
-	MYSQL_HOME=$(CURDIR)/.build/mysql $(VENV)/bin/python -m pytest -s -m slow \
-	    tests-clients/databases/test_{mysql{,_differential,_kills,_operations},avro_upgrade}.py
+## release-check: all that CI does not run, in stages; resumes; STAGES="chaos tsan" selects, AGAIN=1 repeats, LIST=1 only prints
+release-check:
+	@$(RUN_STAGES) $(STAGES)
+
+## soak: the stages with long tests and many seeds, unless they have passed on this revision
+soak:
+	@$(RUN_STAGES) --current soak seeds debug fuzz/smoke
+
+RUN_STAGES = scripts/install-packages python3 && \
+    exec python3 scripts/release_check.py $(if $(AGAIN),--again) $(if $(LIST),--list)
+
+## all-features: all features together on three secured nodes under faults, for an hour; SECONDS=, SEED=, FAULTS=
+all-features: programs clients
+	$(VENV)/bin/python -m pytest -s -m slow tests-clients/release/test_all_features.py
+
+## test-tsan: the Swift client's tests and client tests under ThreadSanitizer; TSAN_TESTS= replaces the latter
+test-tsan: test-tsan-swift test-tsan-clients
+
+test-tsan-swift: build-tsan
+	$(FEW_AT_A_TIME) scripts/tsan/run $(TSAN)/release/martletPackageTests.xctest --testing-library swift-testing
+
+test-tsan-clients: build-tsan clients
+	MARTLET=$(CURDIR)/$(TSAN)/release/martlet scripts/tsan/run \
+	    $(VENV)/bin/python -m pytest -m "core and not slow" $(or $(TSAN_TESTS),@scripts/tsan/tests.txt) $(TSAN_PART:%=--part=%)
+
+build-tsan: all-libraries $(TSAN)/probe
+	for product in martlet $(PROGRAMS) martletPackageTests; do $(TSAN_BUILD) --product $$product || exit 1; done
+
+# Shows before the long build that the sanitizer accepts a correct program and reports a race.
+$(TSAN)/probe: $(addprefix scripts/tsan/,probe.swift support.c run) $(CLANG)
+	@mkdir -p $(@D)
+	$(CLANG) -O2 -fPIC -c scripts/tsan/support.c -o $(TSAN)/support.o
+	ar rcs $(TSAN)/support.a $(TSAN)/support.o
+	swiftc -O -sanitize=thread -gline-tables-only -use-ld=lld $(TSAN_LINK) $< -o $@.new
+	scripts/tsan/run $@.new
+	scripts/tsan/run sh -c '$@.new race || true' 2>&1 | grep -c '^SUMMARY: .* race '
+	mv $@.new $@
+
+# PREVIOUS_MARTLET=path names a binary of that release instead.
+previous-release: $(if $(PREVIOUS_MARTLET),,.build/previous/martlet)
+
+.build/previous/martlet:
+	mkdir -p $(@D)/source
+	set -o pipefail; git archive $(PREVIOUS_RELEASE) | tar -x -C $(@D)/source
+	MAKEFLAGS= $(MAKE) -C $(@D)/source build
+	mv $(@D)/source/$(BINARY) $@
+	rm -rf $(@D)/source
 
 ## chaos: a cluster of real nodes under faults and load; SEED=, ROUNDS=, NODES=, LONGEST_PAUSE=, TLS=1
 chaos: programs clients
