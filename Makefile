@@ -317,7 +317,7 @@ release-check:
 
 ## soak: the stages with long tests and many seeds, unless they have passed on this revision
 soak:
-	@$(RUN_STAGES) --current soak seeds debug fuzz/smoke
+	@$(RUN_STAGES) --current soak seeds debug fuzz/smoke dependent-package
 
 RUN_STAGES = scripts/install-packages python3 && \
     exec python3 scripts/release_check.py $(if $(AGAIN),--again) $(if $(LIST),--list)
