@@ -5,12 +5,14 @@
 
 import os
 import pathlib
+import re
+import subprocess
 
 import pytest
 
 import workloads
 from cluster import Cluster, Martlet
-from martlet_server import ROOT
+from martlet_server import BINARY, ROOT, wait_for
 from secured_cluster import SecuredCluster
 from share_queues import martlet
 
@@ -51,8 +53,13 @@ def test_no_record_is_lost_in_a_rolling_upgrade(cluster):
             last = cluster.nodes[2]
             if node.number == 2:
                 restart(last, last.kill)
-        release = martlet(cluster, "--version").stdout.split()[-1].rstrip(")")
-        print(martlet(cluster, "features", *cluster.tool_options, "upgrade", "--release-version", release).stdout)
+        mapping = subprocess.check_output([BINARY, "storage", "version-mapping"], text=True)
+        release = re.findall(r"metadata.version=\d+ \((.*)\)", mapping)[0]
+        upgrade = ["features", *cluster.tool_options, "upgrade", "--release-version", release]
+        # It raises kraft.version, for which the last controller must have rejoined the quorum.
+        wait_for(lambda: martlet(cluster, *upgrade, "--dry-run", check=False).returncode == 0,
+                 "successful dry run", workloads.TIMEOUT, 0.5)
+        martlet(cluster, *upgrade)
         restart(cluster.node(1), cluster.node(1).kill)
         workloads.finish(running)
     cluster.stop()
