@@ -74,6 +74,7 @@ def test_every_record_is_accounted_for_and_resources_level_off(cluster):
             print(f", recovered after {time.monotonic() - start - begun:.1f} s", flush=True)
             if faults.spared:
                 samples.append(resource_use.sample(spared))
+                print(f"    node {spared.number}: {({name: round(value) for name, value in samples[-1].items()})}")
         if len(samples) >= 3:
             print(f"node {spared.number}, medians of three periods: {resource_use.levels(samples)}")
         workloads.finish(running)

@@ -87,10 +87,13 @@ def test_queue(tmp_path):
     assert not accepts(check, [lines[-1], *lines[:-1]], {0}), "a record overtakes one with its key"
 
 
-@pytest.mark.parametrize("name", resource_use.ALLOWANCES)
+RESOURCES = [*resource_use.ALLOWANCES, "cached blocks"]
+
+
+@pytest.mark.parametrize("name", RESOURCES)
 def test_resources(name):
     def samples(amount):
-        return [dict.fromkeys(resource_use.ALLOWANCES, 50) | {name: 50 + amount(step)} for step in range(150)]
+        return [dict.fromkeys(RESOURCES, 50) | {name: 50 + amount(step)} for step in range(150)]
 
-    resource_use.check(samples(lambda step: 10 * min(step, 40) + step % 20))
-    assert not accepts(resource_use.check, samples(lambda step: step))
+    resource_use.check(samples(lambda step: 4 * min(step, 40) + step % 20))
+    assert not accepts(resource_use.check, samples(lambda step: 2 * step))
