@@ -76,6 +76,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     yield  # pytest applies -m and -k
     if config.option.part:
         part, count = map(int, config.option.part.split("/"))
+        config.hook.pytest_deselected(items=[item for index, item in enumerate(items) if index % count != part - 1])
         items[:] = items[part - 1::count]
 
 
