@@ -13,7 +13,7 @@ import tiered
 import wire
 from certificates import Authority
 from console_fixtures import ConsoleNode
-from linking import ALONE, Link, allow, client, create_topic, provider, read, secured, set_aside, write
+from linking import ALONE, Link, allow, batches, client, create_topic, provider, read, secured, set_aside, write
 from martlet_server import free_port, wait_for
 from prometheus import get
 from secured_cluster import SecuredCluster, jaas_config
@@ -225,6 +225,30 @@ def test_expired_records_are_named(link, source, destination):
     assert list(set_aside(destination, "orders-0").values()) == VALUES
     assert "20-29" in link.run("recopy", "--topics", "orders", "--force")
     link.reach("orders", [30])
+
+
+def test_the_gaps_of_a_compacted_source_survive_a_crash_of_the_copy(new_server):
+    source = new_server("source", **ALONE | {"log.cleaner.backoff.ms": 100})
+    source.start()
+    create_topic(source, "latest", config={
+        "cleanup.policy": "compact", "segment.bytes": 1 << 20, "min.cleanable.dirty.ratio": 0})
+    producer = confluent_kafka.Producer(client(source) | {"batch.num.messages": 1})
+    for number in range(100):
+        producer.produce("latest", bytes(300_000), key="replaced" if number % 4 else str(number))
+    assert producer.flush(120) == 0
+    wait_for(lambda: len(read(source, "latest")) < 40, "compaction", 60, 0.2)
+    destination = new_server("destination", **ALONE | {"log.cleaner.backoff.ms": 3_600_000})
+    destination.start()
+    link = Link(destination)
+    link.create(source.bootstrap)
+    link.reach("latest", [100])
+    source.kill()
+    copied = batches(destination, "latest-0")
+    assert len(copied) < 40
+    destination.kill()
+    destination.start()
+    link.run("failover")
+    assert batches(destination, "latest-0") == copied and len(read(destination, "latest")) == len(copied)
 
 
 def test_a_throttled_link_reports_its_lag(link, source, destination):
