@@ -383,3 +383,23 @@ def test_the_status_omits_topics_that_the_user_may_not_describe(source, tmp_path
         guest.finding("conflict", "orders")
     finally:
         destination.close()
+
+
+def test_an_emptied_copy_still_stops_at_expired_records_after_a_restart(link, source, destination):
+    def delete_before(offset):
+        admin = AdminClient(client(source))
+        for result in admin.delete_records([confluent_kafka.TopicPartition("orders", 0, offset)]).values():
+            result.result(60)
+
+    def start():
+        output = martlet(destination, "get-offsets", "--topic", "orders", "--time", "earliest").stdout
+        return int(output.split(":")[-1])
+
+    delete_before(10)
+    wait_for(lambda: start() == 10, "empty copy", 60, 0.2)
+    destination.stop()
+    assert not write(source, "orders", VALUES)
+    delete_before(15)
+    destination.start()
+    link.finding("expired", "offsets 10 to 14")
+    assert start() == 10
