@@ -43,19 +43,13 @@ import Testing
             ])
     }
 
-    @Test(arguments: [0, 2])
-    func onlyALogThatHasHadRecordsExpires(records: Int) throws {
-        let broker = try LinkedBroker()
-        (broker.source.start, broker.source.end) = (3, 3)
-        try broker.source.append(records)
+    @Test func recordsBeforeAStartInsideABatchStayHidden() throws {
+        let broker = try LinkedBroker(["retention": "own"])
+        try broker.source.appendBatch(of: 5)
+        broker.source.start = 2
         broker.run(ms: 3000)
-        broker.source.start = broker.source.end
-        broker.run(ms: 1000)
-        broker.restartAgent()
-        (broker.source.start, broker.source.end) = (9, 9)
-        broker.run(ms: 3000)
-        #expect(broker.problem == (records == 0 ? nil : .expired))
-        #expect(broker.replica?.log.logStartOffset == Offset(records == 0 ? 9 : 5))
+        let status = try #require(broker.published.partitions.first)
+        #expect(status.logStartOffset == 2 && status.highWatermark == 5 && status.problem == nil)
     }
 
     @Test func promotionWaitsForTheSourceToStandStill() throws {

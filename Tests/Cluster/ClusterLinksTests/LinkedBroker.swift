@@ -216,6 +216,15 @@ struct ScriptedSource {
         }
     }
 
+    /// Appends one batch with several records, which is listed under its last offset.
+    mutating func appendBatch(of count: Int64) throws {
+        var builder = RecordBatchBuilder(
+            .init(baseOffset: Offset(end), partitionLeaderEpoch: LeaderEpoch(epoch)))
+        for _ in 0..<count { builder.append(timestamp: 1_000_000, key: [1], value: [2]) }
+        end += count
+        batches.append((end - 1, epoch, try builder.finish()))
+    }
+
     /// Holds an unclean election that loses the records from `offset`.
     mutating func truncate(to offset: Int64) {
         batches.removeAll { $0.offset >= offset }

@@ -186,7 +186,17 @@ final class CopiedPartition {
         let (before, epoch) = (end, leader.epoch)
         let failure = context.host.append(to: leader, bytes: records.byteCount) {
             replica throws(AppendError) in
-            if replica.log.logEndOffset == before { try replica.appendCopied(records, upTo: epoch) }
+            guard replica.log.logEndOffset == before else { return }
+            let start = replica.log.logStartOffset
+            try replica.appendCopied(records, upTo: epoch)
+            guard replica.log.logStartOffset < start else { return }
+            // An empty log has moved back to the base of a batch that spans its start. Restoring
+            // its offsets hides the earlier records again, and satisfies no new request.
+            do throws(LogError) {
+                _ = try replica.learn(highWatermark: start, logStartOffset: start)
+            } catch {
+                throw .kafka(error.kafkaError, "\(error)")
+            }
         }
         locate()
         if end != before {
@@ -225,13 +235,11 @@ final class CopiedPartition {
     private func alignment(_ bounds: SourceBounds) -> LogAlignment? {
         context.host.read(leader) { replica in
             let (log, config) = (replica.log, replica.log.config)
-            // A log keeps its last epoch when its records are deleted.
-            let hasHadNoRecord = log.latestEpoch == .none
             return LogAlignment(
                 partition: name, local: log.logStartOffset..<log.logEndOffset, lastEpoch: lastEpoch,
                 sharedEnd: replica.truncationOffset(
                     divergingEpoch: bounds.epoch, endOffset: bounds.end),
-                isNew: isNew || end <= startOffset || hasHadNoRecord, startOffset: startOffset,
+                isNew: isNew || end == .zero || end <= startOffset, startOffset: startOffset,
                 sourceStart: bounds.start, sourceEpoch: bounds.epoch, sourceEnd: bounds.end,
                 permission: PlantedBug.linkTrustedSource.isPlanted
                     ? .truncate : state.alignment(of: name.partition),
