@@ -107,13 +107,14 @@ final class LinkAudit {
             "\(key) differs from its source below \(end), at \(pair?.0.start ?? end)")
     }
 
-    /// Returns the producers whose last transaction has no marker.
+    /// Returns the producers whose last transaction has no marker. A batch that compaction has
+    /// emptied counts, because it holds back `read_committed` consumers too.
     private static func open(in batches: [DecodedBatch]) -> Set<Int64> {
         batches.reduce(into: []) { open, batch in
             let producer = batch.header.producerID.rawValue
             if batch.header.isControl {
                 open.remove(producer)
-            } else if batch.header.isTransactional, !batch.records.isEmpty {
+            } else if batch.header.isTransactional {
                 open.insert(producer)
             }
         }

@@ -110,7 +110,7 @@ struct LinkPlan: Sendable {
         for (kind, percent) in odds where draws.chance(percent) { cases.insert(kind) }
         cases.formUnion(draws.pick(drawn([0, 1, 1, 2]), of: Array(LinkCase.incidents)))
         if has(.diverged) { topologies[0] = pair }
-        // A removed replica takes the records that it has set aside with it.
+        // The audit does not search the stray directory of a removed replica for set-aside records.
         if has(.diverged) { cases.subtract([.restored, .reassigned]) }
         if has(.reassigned), topologies[1].nodes.count == 1 { topologies[1] = pair }
         if has(.damage) { topologies[1] = .combined(3, voters: 1) }

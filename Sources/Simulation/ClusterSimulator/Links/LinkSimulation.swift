@@ -224,7 +224,9 @@ final class LinkSimulation {
         try admin.command(.failover, at: site)
         try awaitPhase(.promoted, of: topics, at: site)
         // The compacted topic may not have been cut either.
-        if site === a { audit.shared = a.former[LinkPlan.keyed] ?? [] }
+        if site === a, a.setAside[LinkPlan.keyed] == nil {
+            audit.shared = a.former[LinkPlan.keyed] ?? []
+        }
         try audit.checkFinalState(at: site)
         site.counts.count(.rejectedCut)
         throw RejectedCut()
