@@ -29,10 +29,13 @@ struct LinkProgress {
         for partition in topic.image.partitions {
             let status = status(of: partition.id, in: topic)
             guard let status, status.isSettled, status.problem == nil else {
-                let remedy = topic.state.phase == .aligning ? " Start or reassign absent ones." : ""
+                let remedy =
+                    topic.state.phase == .aligning
+                    ? "Start or reassign absent ones."
+                    : "If too few are in sync, start their brokers or lower min.insync.replicas."
                 let reason =
                     status.map {
-                        $0.problem?.message ?? "Its replicas have not caught up.\(remedy)"
+                        $0.problem?.message ?? "Its replicas have not caught up. \(remedy)"
                     }
                     ?? "Its leader has not reported the phase \(topic.state.phase.rawValue)."
                 return .failure(

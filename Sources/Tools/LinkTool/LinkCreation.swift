@@ -141,9 +141,12 @@ extension LinkSession {
 
     private func store(_ changes: [String: String?]) throws -> LinkOverview {
         var values = try existing().values
-        for (key, value) in changes { values[key] = value }
-        if let key = changes.keys.sorted().first(where: { LinkConfigs.definition($0) == nil }) {
-            throw Failure("A link has no setting \(key).")
+        // A later version may have stored a key that only a deletion can correct.
+        for (key, value) in changes.sorted(by: { $0.key < $1.key }) {
+            guard LinkConfigs.definition(key) != nil || value == nil && values[key] != nil else {
+                throw Failure("A link has no setting \(key).")
+            }
+            values[key] = value
         }
         try LinkSettings.check(name, values)
         try send(changes)

@@ -58,7 +58,11 @@ extension LinkSession {
                 before, ["Dry run: nothing was changed.", text.partitions, note, text.findings])
         }
         try send(.failover, to: before)
-        showPromotion(select(from: try wait { obstacleToWriting(select(from: $0)) }), [])
+        // The failover's report replaces that of an unfinished alignment.
+        var aligning = before
+        aligning.topics.removeAll { $0.state.phase != .aligning }
+        let link = try wait { obstacleToWriting(select(from: $0)) }
+        showPromotion(select(from: link), [], after: LinkText(aligning).setAside)
     }
 
     private func obstacleToWriting(_ link: LinkOverview) -> String? {
@@ -68,7 +72,9 @@ extension LinkSession {
         return options.has("--topics") || link.isFinished ? nil : "A broker has outdated metadata."
     }
 
-    private func showPromotion(_ link: LinkOverview, _ omitted: [LinkFinding]) {
+    private func showPromotion(
+        _ link: LinkOverview, _ omitted: [LinkFinding], after setAside: [String] = []
+    ) {
         var link = link
         // The source's failures no longer matter to writable topics.
         link.findings = omitted + link.findings.filter { $0.kind == .sourceWritten }
@@ -88,7 +94,7 @@ extension LinkSession {
         show(
             link,
             ["Link \(name): \(count) \(link.topics.count == 1 ? "is" : "are") writable."]
-                + text.promotion + [text.findings, LinkText.section("Next", next)])
+                + setAside + text.promotion + [text.findings, LinkText.section("Next", next)])
     }
 
     func cancel() throws {
