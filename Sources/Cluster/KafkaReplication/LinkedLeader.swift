@@ -25,6 +25,7 @@ extension PartitionReplica {
                 throw AppendError(error)
             }
         }
+        let start = log.logStartOffset
         var position = 0
         var isFirst = true
         // One append ends at the size of a segment.
@@ -38,6 +39,13 @@ extension PartitionReplica {
             position += header.sizeInBytes
             isFirst = false
         }
+        // An empty log has moved back to the base of a batch that spans its start, but the records
+        // before the start must stay hidden.
+        guard log.logStartOffset < start else { return }
+        do throws(LogError) { try log.deleteRecords(before: start) } catch {
+            throw AppendError(error)
+        }
+        highWatermark = max(highWatermark, start)
     }
 
     /// Forgets what this leader knows about the records that it is about to remove. Returns all

@@ -186,17 +186,7 @@ final class CopiedPartition {
         let (before, epoch) = (end, leader.epoch)
         let failure = context.host.append(to: leader, bytes: records.byteCount) {
             replica throws(AppendError) in
-            guard replica.log.logEndOffset == before else { return }
-            let start = replica.log.logStartOffset
-            try replica.appendCopied(records, upTo: epoch)
-            guard replica.log.logStartOffset < start else { return }
-            // An empty log has moved back to the base of a batch that spans its start. Restoring
-            // its offsets hides the earlier records again, and satisfies no new request.
-            do throws(LogError) {
-                _ = try replica.learn(highWatermark: start, logStartOffset: start)
-            } catch {
-                throw .kafka(error.kafkaError, "\(error)")
-            }
+            if replica.log.logEndOffset == before { try replica.appendCopied(records, upTo: epoch) }
         }
         locate()
         if end != before {
