@@ -207,9 +207,10 @@ public final class PartitionReplica {
 
     // MARK: High watermark
 
-    /// Returns the end of the records that count as durable under `durability`.
+    /// Returns the end of the records that count as durable under `durability`. Recovery would cut
+    /// off those after an unrecorded gap, even if only the process had crashed.
     func held(_ durability: Durability) -> Offset {
-        durability == .flushed && !PlantedBug.eagerWatermark.isPlanted
+        durability == .flushed && !PlantedBug.eagerWatermark.isPlanted || log.hasUnrecordedGaps
             ? log.durableOffset : log.logEndOffset
     }
 

@@ -108,6 +108,15 @@ import Testing
         #expect(replica.isSynced(durability: .replicated))
     }
 
+    @Test func aLeaderCommitsNothingAfterAGapThatIsNotOnDisk() throws {
+        try append(1, epoch: 1, at: 5)
+        _ = replica.becomeLeader(epoch: LeaderEpoch(10), durability: .replicated)
+        #expect(replica.highWatermark == .zero)
+        let flush = try #require(replica.beginFlush())
+        _ = try replica.completeFlush(flush.run(), durability: .replicated)
+        #expect(replica.highWatermark == Offset(6))
+    }
+
     /// The first batch starts below the log start offset, so the log is restarted, and the disk
     /// fails meanwhile.
     @Test func failedLogResetIsDiskFailure() throws {
