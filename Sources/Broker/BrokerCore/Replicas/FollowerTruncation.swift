@@ -10,7 +10,8 @@ import LogStorage
 /// The checkpointed recovery point is lowered first, because recovery trusts the data below that
 /// point without validating it. The cleaner checkpoint is lowered afterwards, before the follower
 /// appends records that have not been compacted. So is the checkpointed log start offset, because
-/// recovery discards the records below it.
+/// recovery discards the records below it, and the high watermark, because a log that ends below it
+/// is reported as incomplete.
 struct FollowerTruncation: Sendable {
     /// Where a follower truncates its log: at the end of an epoch, at an offset, or entirely, to
     /// restart at an offset.
@@ -75,13 +76,13 @@ struct FollowerTruncation: Sendable {
             effects.wakes += try cell.flush(view.settings.durability) {
                 hasRole($0) && $0.log.prepareToLeaveJournal()
             }
-            var start = Offset.zero
+            var (start, committed) = (Offset.zero, Offset.zero)
             // A flush after `prepare` would raise the recovery point again. The same lock keeps the
             // replica from moving to a directory whose recovery point has not been lowered.
             try cell.betweenFlushes { () throws(LogError) in
                 guard let (end, needsCheckpoint) = try prepare() else { return }
                 if needsCheckpoint { try lowerRecoveryPoint(in: cell.logDirectory) }
-                start = cell.locked { $0.log.logStartOffset }
+                (start, committed) = cell.locked { ($0.log.logStartOffset, $0.highWatermark) }
                 var planned = try planSetAside()
                 try planned?.copy()
                 try cut(at: end, settingAside: planned, &effects)
@@ -89,6 +90,9 @@ struct FollowerTruncation: Sendable {
             if cell.locked({ $0.log.logStartOffset }) < start {
                 effects.wakes += try cell.flushManifest(view.settings.durability)
                 try directories.checkpoint(.logStartOffset, of: cell.logDirectory)
+            }
+            if cell.locked({ $0.highWatermark }) < committed {
+                try directories.checkpoint(.highWatermark, of: cell.logDirectory)
             }
             if let directory = lowerCleanedOffset() {
                 try directories.checkpoint(.cleaner, of: directory)
