@@ -298,7 +298,14 @@ final class LinkAudit {
             }
         }
         let earlier = acknowledged + Self.visible(in: former)
-        for record in earlier where !kept.contains(record) {
+        // A copy that starts inside a batch stores records that its source had already deleted.
+        let deleted = admin.sites.compactMap { $0.deletable[key] }.max() ?? 0
+        let starts = (site.setAside[key] ?? []).map(\.lowerBound).filter { $0 <= deleted }
+        let hidden = starts.flatMap { start in
+            former.filter { $0.start < start && start <= $0.header.lastOffset.rawValue }
+                .flatMap(\.records).filter { $0.offset.rawValue < start }
+        }
+        for record in earlier where !kept.contains(record) && !hidden.contains(record) {
             let offset = record.offset.rawValue
             let isReported = site.setAside[key]?.contains { $0 ~= offset } == true
             let isCompacted =
