@@ -11,6 +11,6 @@ private func fuzzClusterFile(_ input: RawSpan) {
         let again = try? ClusterSpec(yaml: spec.yaml) { _ in "1" }
         require(again?.yaml == spec.yaml, "an export changed in a round trip")
     } catch {
-        require(error.line >= 1 && !error.message.isEmpty, "an error has no line or no text")
+        require(error.line >= 1 && !error.message.isEmpty, "an error lacks its line or message")
     }
 }
