@@ -37,9 +37,10 @@ struct DeadLetterBatch: Sendable {
                 break
             }
             // Each length and delta takes at most five bytes.
-            size += record.headers.reduce(
-                32 + (record.key?.count ?? 0) + (record.value?.count ?? 0)
-            ) { $0 + 10 + $1.key.utf8.count + ($1.value?.count ?? 0) }
+            size += 32 + (record.key?.count ?? 0) + (record.value?.count ?? 0)
+            for header in record.headers {
+                size += 10 + header.key.utf8.count + (header.value?.count ?? 0)
+            }
             guard records.isEmpty || size <= maxBytes else { break }
             records.append(record)
         }
