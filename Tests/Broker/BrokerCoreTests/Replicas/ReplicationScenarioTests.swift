@@ -340,9 +340,10 @@ import Testing
         try settle()
     }
 
-    @Test func deleteRecordsWaitsForFollowers() throws {
+    @Test(arguments: [false, true]) func deleteRecordsWaitsForFollowers(isDeposed: Bool) throws {
         for _ in 0..<5 { try history.produce() }
         try settle()
+        cluster.isCut = { isDeposed && $0 == .answer(from: 1, to: 2) }
         var response: DeleteRecordsResponse?
         let request = DeleteRecordsRequest(
             topics: [
@@ -351,8 +352,17 @@ import Testing
         try cluster.send(request, version: 2, to: 1) {
             response = try DeleteRecordsResponse(decoding: $0, version: 2)
         }
+        if isDeposed {
+            try cluster.run(forMs: 100)
+            try cluster.elect(2, "words")
+        }
         try cluster.run(until: { response != nil })
-        #expect(response?.topics.first?.partitions.first?.lowWatermark == 3)
+        let result = try #require(response?.topics.first?.partitions.first)
+        if isDeposed {
+            #expect(result.errorCode == KafkaError.notLeaderOrFollower.rawValue)
+            return
+        }
+        #expect(result.lowWatermark == 3)
         for id: Int32 in 1...3 {
             #expect(try cluster.withReplica(id, "words") { $0.log.logStartOffset } == Offset(3))
         }

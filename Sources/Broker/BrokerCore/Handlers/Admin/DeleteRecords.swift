@@ -121,7 +121,8 @@ private final class DeletedRecords {
                 }, replica.leaderEpoch != nil
             )
         }
-        if low.rawValue >= result.lowWatermark { return true }
+        // A former leader no longer knows its followers.
+        if leads, low.rawValue >= result.lowWatermark { return true }
         guard isLate || !leads else { return false }
         let error: KafkaError = leads ? .requestTimedOut : .notLeaderOrFollower
         result.errorCode = error.rawValue
