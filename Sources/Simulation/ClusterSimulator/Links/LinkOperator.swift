@@ -1,3 +1,5 @@
+import ClusterController
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
@@ -222,9 +224,25 @@ final class LinkOperator {
     {
         let request = OffsetFetchRequest(
             groupID: group, topics: [.init(name: LinkPlan.events.topic, partitionIndexes: [0])])
-        return try call(request, version: 7, at: site, to: .group(group)) {
+        return try read(request, version: 7, of: group, at: site) {
             $0.errorCode != 0 ? $0.errorCode : $0.topics.first?.partitions.first?.errorCode
         }.message.topics[0].partitions[0]
+    }
+
+    /// Repeats a request until a group's current coordinator responds. One that has been deposed
+    /// without knowing it still serves its old state.
+    private func read<Request: KafkaRequest>(
+        _ request: Request, version: Int16, of group: String, at site: LinkSite,
+        errorCode: @escaping (Request.Response) -> Int16?
+    ) throws -> SimulatedClient.Answer<Request.Response> {
+        while true {
+            let response = try call(
+                request, version: version, at: site, to: .group(group), errorCode: errorCode)
+            let shards = site.image.topics[TopicName.consumerOffsets]?.partitions ?? []
+            let shard = CoordinatorPartition.of(group, partitions: Int32(max(1, shards.count)))
+            if shards.first(where: { $0.id == shard })?.leader == response.node { return response }
+            try run(ms: 100...100)
+        }
     }
 
     /// Sets the start offset of a new share group in `LinkPlan.events`.
@@ -245,7 +263,7 @@ final class LinkOperator {
             .init(
                 groupID: group, topics: [.init(topicName: LinkPlan.events.topic, partitions: [0])])
         ])
-        return try call(request, version: 0, at: site, to: .group(group)) {
+        return try read(request, version: 0, of: group, at: site) {
             $0.groups.first.map { $0.topics.first?.partitions.first?.errorCode ?? $0.errorCode }
         }.message.groups[0].topics.first?.partitions.first?.startOffset ?? -1
     }
