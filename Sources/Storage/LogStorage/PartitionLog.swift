@@ -127,7 +127,10 @@ public final class PartitionLog {
         guard let first = producers.firstUnstableOffset(highWatermark: highWatermark) else {
             return highWatermark
         }
-        return min(first, highWatermark)
+        guard first < logStartOffset, config.access.isCopy else { return min(first, highWatermark) }
+        // A link's source may not know a transaction without records here, and never end it.
+        let held = producers.firstUnstableOffset(highWatermark: highWatermark, from: logStartOffset)
+        return min(held ?? highWatermark, highWatermark)
     }
 
     /// Returns the state of the log's idempotent and transactional producers, sorted by ID.

@@ -52,6 +52,18 @@ import Testing
         #expect(status.logStartOffset == 2 && status.highWatermark == 5 && status.problem == nil)
     }
 
+    @Test func aTransactionWithoutRecordsInTheCopyHoldsNothingBack() throws {
+        let broker = try copied()
+        try broker.source.append(1, producer: 9)
+        try broker.source.append(2)
+        broker.run(ms: 1000)
+        let replica = try #require(broker.replica)
+        replica.log.config.access = .copy(link: "east", isPromoting: false)
+        #expect(replica.visibleEnd(readCommitted: true) == Offset(5))
+        replica.log.raiseStart(to: Offset(6))
+        #expect(replica.visibleEnd(readCommitted: true) == Offset(8))
+    }
+
     @Test func promotionWaitsForTheSourceToStandStill() throws {
         let broker = try copied()
         #expect(broker.command(.delete) == .invalidRequest && broker.command(.promote) == .none)

@@ -101,6 +101,13 @@ struct ProducerTable {
         return open.first.map { min($0.firstOffset, first) } ?? first
     }
 
+    /// Returns the same offset, ignoring open transactions whose records are all below `start`.
+    func firstUnstableOffset(highWatermark: Offset, from start: Offset) -> Offset? {
+        let first = ended.first { $0.lastOffset >= highWatermark }?.firstOffset
+        let other = open.first { self[$0.producerID]?.lastBatch?.lastOffset ?? start >= start }
+        return [first, other?.firstOffset].compactMap { $0 }.min()
+    }
+
     mutating func expire(now: Int64, after expirationMs: Int64) {
         verifications.expire(now: now, after: expirationMs)
         guard !producers.isEmpty else { return }
