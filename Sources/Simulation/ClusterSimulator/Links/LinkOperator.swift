@@ -1,5 +1,4 @@
 import ClusterController
-import KafkaCoordinators
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
@@ -229,20 +228,29 @@ final class LinkOperator {
         }.message.topics[0].partitions[0]
     }
 
-    /// Repeats a request until a group's current coordinator responds. One that has been deposed
-    /// without knowing it still serves its old state.
+    /// Repeats a request until a broker responds that knew the current coordinators when it was
+    /// sent. One that has been deposed without knowing it still serves its old state.
     private func read<Request: KafkaRequest>(
         _ request: Request, version: Int16, of group: String, at site: LinkSite,
         errorCode: @escaping (Request.Response) -> Int16?
     ) throws -> SimulatedClient.Answer<Request.Response> {
-        while true {
+        func epochs(_ image: MetadataImage?) -> [[Int32]?] {
+            [TopicName.consumerOffsets, TopicName.shareGroupState].map {
+                image?.topics[$0]?.partitions.map(\.leaderEpoch)
+            }
+        }
+        var found: SimulatedClient.Answer<Request.Response>?
+        try expect("\(site.name): no current coordinator of \(group) responds") {
+            let current = site.brokers.filter {
+                epochs($0.process?.view.image) == epochs(site.image)
+            }
             let response = try call(
                 request, version: version, at: site, to: .group(group), errorCode: errorCode)
-            let shards = site.image.topics[TopicName.consumerOffsets]?.partitions ?? []
-            let shard = CoordinatorPartition.of(group, partitions: Int32(max(1, shards.count)))
-            if shards.first(where: { $0.id == shard })?.leader == response.node { return response }
-            try run(ms: 100...100)
+            if current.contains(where: { $0.id == response.node }) { found = response }
+            return found != nil
         }
+        guard let found else { preconditionFailure("the expectation was met") }
+        return found
     }
 
     /// Sets the start offset of a new share group in `LinkPlan.events`.
