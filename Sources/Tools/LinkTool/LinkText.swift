@@ -58,10 +58,10 @@ struct LinkText {
                 let copy = topic.state.phase.isCopy ? status : nil
                 let numbers = [status.map { Int64($0.leader) }, status?.highWatermark, copy?.lag]
                 let state = status.map { copy?.problem?.kind.rawValue ?? $0.phase.rawValue }
-                return ["\(topic.name)-\(index)", state ?? "unknown"] + numbers.map(Self.text) + [
-                    copy.map { Formatting.duration($0.lagMs) } ?? "-",
-                    status?.contactMs.map { "\(Self.age($0)) ago" } ?? "-",
-                ]
+                let lag: String = copy.map { Formatting.duration($0.lagMs) } ?? "-"
+                let contact: String = status?.contactMs.map { "\(Self.age($0)) ago" } ?? "-"
+                let first: [String] = ["\(topic.name)-\(index)", state ?? "unknown"]
+                return first + numbers.map(Self.text) + [lag, contact]
             }
         }
         return Self.table(

@@ -43,6 +43,6 @@ struct RequestBody {
     }
 
     func joined(_ contents: [[UInt8]]) -> [UInt8] {
-        prefix + contents.joined(separator: separator) + suffix
+        prefix + Array(contents.joined(separator: separator)) + suffix
     }
 }

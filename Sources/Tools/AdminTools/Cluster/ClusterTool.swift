@@ -101,7 +101,7 @@ enum ClusterTool: Tool {
         let rackWidth = nodes.compactMap(\.rack?.count).max() ?? 10
         func row(_ cells: [String], _ state: String, _ type: String) {
             let states = areControllers ? [] : [(state, 10)]
-            let all = zip(cells, [10, hostWidth, 10, rackWidth]) + states + [(type, 15)]
+            let all = Array(zip(cells, [10, hostWidth, 10, rackWidth])) + states + [(type, 15)]
             console.print(TextColumns.row(all.map(\.0), all.map(\.1)))
         }
         row(["ID", "HOST", "PORT", "RACK"], "STATE", "ENDPOINT_TYPE")
