@@ -211,7 +211,7 @@ final class LinkAudit {
             let expected = Self.visible(in: committed).filter { $0.offset.rawValue >= start }
             if key == LinkPlan.keyed {
                 try checkLastValues(DecodedBatch.lastValues(of: committed), at: site)
-                let kept = site.name == "A" ? shared : []
+                let kept = site.name == "A" ? shared : copiedOriginals
                 let later = committed.filter { $0.start > kept.last?.start ?? -1 }
                 let other = Set(visible).subtracting(expected + Self.visible(in: kept + later))
                 try require(
@@ -226,6 +226,15 @@ final class LinkAudit {
             }
             try account(for: key, at: site)
         }
+    }
+
+    /// A's batches of `LinkPlan.keyed` that all copies have. Successive leaders of a copy may have
+    /// fetched them from replicas that had compacted more or less, and its history has one version.
+    private var copiedOriginals: [DecodedBatch] {
+        let key = LinkPlan.keyed
+        let points = admin.sites.dropFirst().compactMap { $0.reports[key.topic]?.uncopied.first }
+        let originals = shared.isEmpty ? admin.sites[0].logs[key]?.batches ?? [] : shared
+        return originals.filter { batch in points.allSatisfy { batch.start < $0.start } }
     }
 
     private func checkLastValues(_ expected: [[UInt8]: [UInt8]], at site: LinkSite) throws {
