@@ -422,7 +422,7 @@ extension LinkSimulation {
             own.objects = store.objects
             let stored = try c.brokers[0].restorer(own).createPlan(using: &random)
             try c.brokers[0].restore(stored, from: own)
-            (c.world.source, c.deletable) = (a.world, b.deletable)
+            c.world.source = a.world
             for key in b.partitions where key.topic == events.topic {
                 c.former[key] = b.logs[key]?.batches
                 audit.latestStarts[c.name + "\(key)"] = audit.latestStarts[b.name + "\(key)"]

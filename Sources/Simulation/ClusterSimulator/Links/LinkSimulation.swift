@@ -110,6 +110,8 @@ final class LinkSimulation {
     func third(prepare: (LinkSite) throws -> Void = { _ in }) throws -> LinkSite {
         if admin.sites.count == 2 {
             let site = LinkSite(options.site(2, of: plan), admin.scheduler, print: print)
+            // C follows B's start offsets, which may still rise to the source's.
+            site.deletable = b.deletable
             try prepare(site)
             start(site)
         }
