@@ -141,6 +141,7 @@ final class RegistryWriter: Sendable {
         writing.compression = .gzip
         writing.maxRequestSize = RegistryResponder.bodyLimit
         writing.maxBlock = settings.writeTimeout
+        writing.deliveryTimeout = max(settings.writeTimeout, settings.network.requestTimeout)
         do throws(ClientError) {
             let producer = try Producer(writing, logger: log)
             try await producer.initTransactions()
