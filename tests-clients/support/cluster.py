@@ -29,7 +29,7 @@ class Martlet:
 
     orderly_exit = 0
 
-    def __init__(self, binary=BINARY):
+    def __init__(self, binary: pathlib.Path = BINARY) -> None:
         self.binary = str(binary)
 
     def server(self, config):
