@@ -60,8 +60,15 @@ final class LinkAudit {
         try require(own.allSatisfy(\.header.isControl), at: site, "\(key) has grown after \(point)")
         try require(Self.open(in: batches).isEmpty, at: site, "\(key) has an open transaction")
         let aborted = report?.aborted.filter { $0.partition == key.partition }.map(\.producerID)
+        // After an alignment, a replica may still know a transaction whose records it has deleted.
+        let deleted = (site.former[key] ?? []).filter {
+            $0.start < min(copied.first?.start ?? point, site.deletable[key] ?? 0)
+        }
+        let listed = Set(aborted ?? [])
         try require(
-            Set(aborted ?? []) == Self.open(in: copied) && (aborted == [] || !isOrderly), at: site,
+            listed.isSuperset(of: Self.open(in: copied))
+                && listed.isSubset(of: Self.open(in: deleted + copied))
+                && (aborted == [] || !isOrderly), at: site,
             "\(key): the report lists \(aborted ?? []), not \(Self.open(in: copied).sorted())"
         )
         if aborted != [] { site.counts.count(.abortedTransaction) }
