@@ -45,6 +45,7 @@ final class NodeShell: @unchecked Sendable {
     private var limits = LoopLimits()
     let memory: MemoryGate
     let misrouted = MisroutedConnections()
+    let tables = TableWatch()
     var logins: CredentialVerifiers { security.checks }
     /// The node's file, overridden by the dynamic TLS and SASL configs in effect.
     var securityConfig: BrokerConfig? { security.config }
@@ -379,7 +380,8 @@ final class NodeShell: @unchecked Sendable {
     /// Makes a view visible to all threads, without waking the event loops.
     private func publish(_ view: BrokerView) {
         // Release the previous view outside of the lock.
-        _ = lock.withLock { exchange(&latestView, with: view) }
+        let old = lock.withLock { exchange(&latestView, with: view) }
+        tables.imageChanged(from: old.image, to: view.image)
         pool.resize(to: Int(view.controller.brokerConfigs.number(.numIOThreads)))
         // Before the loops, so that none of their jobs reaches it ahead of this view.
         tiering?.publish(view)

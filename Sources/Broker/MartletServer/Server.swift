@@ -183,6 +183,15 @@ public final class Server: Sendable {
     /// that was configured in code.
     package var securityConfig: BrokerConfig? { shell.securityConfig }
 
+    /// The tables that are assigned to this node now.
+    package var tables: [TableAssignment] {
+        let view = shell.view
+        return view.image.tables(ofBroker: view.settings.nodeID.rawValue)
+    }
+
+    /// Connects the supervisor of the table writer to this node.
+    package func watchTables(_ observer: any TableObserver) { shell.tables.attach(observer) }
+
     private func awaitService() throws {
         do throws(NodeError) {
             try clients.waitUntilOpen()

@@ -27,7 +27,13 @@ public struct ConfigKeyKinds: Sendable {
         [
             set["remote.log.storage.manager.impl.prefix"] ?? "rsm.config.",
             set["remote.log.metadata.manager.impl.prefix"] ?? "rlmm.config.",
-            "config.providers.", "martlet.connect.",
-        ]
+            "config.providers.",
+        ] + addOnPrefixes
     }
+
+    /// The prefixes of the keys that a node passes to its child processes.
+    static let addOnPrefixes = [
+        "martlet.connect.", TableConfigs.catalogPrefix, TableConfigs.clientPrefix,
+        TableConfigs.registryPrefix,
+    ]
 }

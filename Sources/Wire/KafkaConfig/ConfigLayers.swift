@@ -46,10 +46,13 @@ struct ConfigLayers {
         guard let key = BrokerConfig.key(ofVariable: variable, prefix: "MARTLET_") else {
             return nil
         }
-        if BrokerConfigs.definition(key) == nil, BrokerConfigs.definition("martlet." + key) != nil {
-            return "martlet." + key
-        }
-        return key
+        let own = "martlet." + key
+        // Kubernetes sets these variables for a service that is named `martlet-connect`.
+        let isService = ["connect.port", "connect.service."].contains(where: key.hasPrefix)
+        let isOwn =
+            BrokerConfigs.definition(own) != nil
+            || ConfigKeyKinds.addOnPrefixes.contains(where: own.hasPrefix) && !isService
+        return isOwn && BrokerConfigs.definition(key) == nil ? own : key
     }
 
     /// Returns the configs that the environment sets, sorted by variable name.

@@ -97,6 +97,9 @@ private func failure(_ overrides: String..., file: String? = combined) -> String
         ("MARTLET_LOG_RETENTION_MS", "log.retention.ms"),
         ("MARTLET_DURABILITY", "martlet.durability"),
         ("MARTLET_MEMORY_MAX", "martlet.memory.max"),
+        ("MARTLET_CONNECT_LISTENERS", "martlet.connect.listeners"),
+        ("MARTLET_CONNECT_PORT_8083_TCP", "connect.port.8083.tcp"),
+        ("MARTLET_TABLE_CATALOG_S3_ENDPOINT", "martlet.table.catalog.s3.endpoint"),
         ("MARTLET_MARTLET_DURABILITY", "martlet.durability"),
         ("MARTLET_LISTENER_NAME_MY__NET_SSL_PROTOCOL", "listener.name.my_net.ssl.protocol"),
         (

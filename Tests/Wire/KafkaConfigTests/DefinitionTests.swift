@@ -26,7 +26,7 @@ import Testing
         #expect(TopicConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 37)
         #expect(TopicConfigs.all.filter { !$0.isInternal }.count == 36)
         let own = (BrokerConfigs.martlet + BrokerConfigs.healing + BrokerConfigs.remoteStore).count
-        #expect(BrokerConfigs.all.count == 381 + own)
+        #expect(BrokerConfigs.all.count == 381 + own + TableConfigs.node.count)
         #expect(GroupConfigs.all.filter { !$0.name.hasPrefix("martlet.") }.count == 27)
     }
 

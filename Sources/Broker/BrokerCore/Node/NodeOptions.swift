@@ -46,6 +46,8 @@ public struct NodeOptions: Sendable {
     public var rack: String?
     /// `martlet.durability`
     public var durability = Durability.flushed
+    /// Whether the program that runs this node also writes the tables that are assigned to it.
+    package var writesTables = false
     /// The values from the configuration file and the command line, by key.
     public var staticConfigs: ConfigSet = [:]
     /// `num.partitions`

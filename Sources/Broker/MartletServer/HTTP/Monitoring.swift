@@ -51,7 +51,7 @@ struct Monitoring: Sendable {
                     ProcessMetrics.devices(
                         of: directories,
                         label: scheme == .confluent ? "logdirectory" : "logDirectory"),
-                ]
+                ] + shell.tables.metrics()
         }
         let routes = NodeRoutes(
             metrics: metrics, clientMetrics: { shell.fold.clientMetrics() },

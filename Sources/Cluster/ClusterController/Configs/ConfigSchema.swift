@@ -74,6 +74,7 @@ extension Controller {
         case .topic:
             try validateTopic(configs, existing: image.configs[resource])
             try checkTiering(ConfigSet(configs), ofTopic: resource.name)
+            try checkTable(configs, ofTopic: resource.name)
         case .broker:
             try validateBroker(configs, of: resource)
             try checkTiering(ConfigSet(configs), ofBroker: resource)

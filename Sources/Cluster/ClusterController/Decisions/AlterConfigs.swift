@@ -43,7 +43,7 @@ extension Controller {
                 let changes = requested.configs.map {
                     ConfigChange(key: $0.name, operation: .set, value: $0.value)
                 }
-                let found = try records(of: changes, to: resource, replacing: true)
+                let found = try records(of: changes, to: resource, replacing: true, allows)
                 decision.records += found
                 if Self.setsMinimum(changes, found, of: resource) { minimums.insert(resource.name) }
             } catch {
@@ -77,7 +77,7 @@ extension Controller {
                 try Self.checkOnce(resource, in: resources)
                 try resource.checkAlteration(allows)
                 let changes = try Self.changes(requested)
-                let found = try records(of: changes, to: resource, replacing: false)
+                let found = try records(of: changes, to: resource, replacing: false, allows)
                 decision.records += found
                 if Self.setsMinimum(changes, found, of: resource) { minimums.insert(resource.name) }
             } catch {
@@ -134,7 +134,8 @@ extension Controller {
 extension Controller {
     /// Validates the changes to one resource and returns their records.
     private func records(
-        of changes: [ConfigChange], to resource: ConfigResource, replacing: Bool
+        of changes: [ConfigChange], to resource: ConfigResource, replacing: Bool,
+        _ allows: AccessCheck
     ) throws(DecisionFailure) -> [MetadataRecord] {
         try Self.check(changes)
         try checkResource(resource)
@@ -155,6 +156,9 @@ extension Controller {
             records += current.keys.filter { next[$0] == nil }.sorted().map {
                 ConfigRecord(resource, $0, nil)
             }
+        }
+        if resource.type == .topic {
+            try authorizeTable(changedKeys: records.map(\.name), ofTopic: resource.name, allows)
         }
         for record in records { try checkRecord(record, on: resource) }
         try validate(next, of: resource)

@@ -33,6 +33,8 @@ extension Controller {
                     throw DecisionFailure(.topicAuthorizationFailed, "Authorization failed.")
                 }
                 try authorizeSource(of: topic, context)
+                try authorizeTable(
+                    changedKeys: topic.configs.map(\.name), ofTopic: topic.name, context.allows)
                 if let tooMany { throw tooMany }
                 var topic = topic
                 let restored = try takeRestore(

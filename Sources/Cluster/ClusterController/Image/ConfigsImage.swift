@@ -6,6 +6,8 @@ import KafkaText
 /// replayed.
 public struct ConfigsImage: Equatable, Sendable {
     private var byResource = SortedMap<ConfigResource, ConfigSet>()
+    /// The topics whose `martlet.table.mode` is not `none`.
+    package private(set) var tableTopics: Set<String> = []
 
     /// The configs of a resource by key; empty when it has none.
     public subscript(resource: ConfigResource) -> ConfigSet {
@@ -39,6 +41,14 @@ public struct ConfigsImage: Equatable, Sendable {
         } else if left == nil, let value = record.value {
             byResource[resource] = [record.name: value]
         }
+        guard resource.type == .topic, record.name == ConfigKey.martletTableMode.name else {
+            return
+        }
+        if record.value?.javaTrimmed ?? "none" == "none" {
+            tableTopics.remove(resource.name)
+        } else {
+            tableTopics.insert(resource.name)
+        }
     }
 
     /// Drops all configs of a resource.
@@ -46,6 +56,7 @@ public struct ConfigsImage: Equatable, Sendable {
     /// - Returns: whether it had any.
     mutating func remove(_ resource: ConfigResource) -> Bool {
         defer { byResource[resource] = nil }
+        if resource.type == .topic { tableTopics.remove(resource.name) }
         return byResource[resource] != nil
     }
 

@@ -15,9 +15,11 @@ public enum TopicName {
     /// The topic in which Apache Kafka tracks remote segments.
     package static let remoteLogMetadata = "__remote_log_metadata"
     /// The topics that a node with a remote store always uploads, because a restore needs them.
-    package static let backedUp = [consumerOffsets, shareGroupState, schemas]
+    package static let backedUp = [consumerOffsets, shareGroupState, schemas, tables]
     /// The default topic of the schema registry.
     package static let schemas = "_schemas"
+    /// The topic of the built-in table catalog.
+    package static let tables = "_martlet_tables"
     /// The topics that are never uploaded.
     package static let neverTiered = [transactionState, remoteLogMetadata]
 

@@ -21,6 +21,8 @@ struct TopicPlan {
         cluster.topics.filter { name, topic in
             if linked[name] != nil { return true }
             if topic.isInternal || TopicName.isInternal(name) { return false }
+            // Two catalogs must not own the same files.
+            if name == TopicName.tables { return false }
             return name == TopicName.schemas ? link.copiesSchemas : link.selects(topic: name)
         }.keys.sorted()
     }

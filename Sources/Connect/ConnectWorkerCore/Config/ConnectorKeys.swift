@@ -192,8 +192,8 @@ struct ConnectorKeys {
                 "transaction.boundary", .string, default: "poll",
                 allowed: .oneOfIgnoringCase(["INTERVAL", "POLL", "CONNECTOR"]),
                 group: "Exactly Once Support", displayName: "Transaction Boundary",
-                "When an exactly-once source commits its transactions: after each batch (poll), or "
-                    + "periodically (interval)."
+                "When an exactly-once source commits its transactions: after each batch (poll), "
+                    + "periodically (interval), or when a Java connector asks (connector)."
             ),
             order: 3, width: .short),
         ConfigKeyInfo(

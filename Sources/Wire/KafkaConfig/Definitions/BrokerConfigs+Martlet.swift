@@ -18,7 +18,7 @@ extension BrokerConfigs {
             "martlet.connect.memory.max", .long, "2147483648", .atLeast(16_777_216), .low,
             .readOnly,
             "Memory limit in bytes of the node's Connect worker process. Above it, the process is "
-                + "killed and restarted."),
+                + "killed and restarted. By default, at most half of a container's limit."),
         implemented(
             "martlet.durability", .string, "flushed", .oneOf(["flushed", "replicated"]), .high,
             .readOnly,
@@ -57,13 +57,14 @@ extension BrokerConfigs {
             "martlet.gateway.memory.max", .long, "1073741824", .atLeast(16_777_216), .low,
             .readOnly,
             "Memory limit in bytes of the node's gateway process. Above it, the process is killed "
-                + "and restarted."),
+                + "and restarted. By default, at most half of a container's limit."),
         implemented(
             "martlet.gateway.path.prefix", .string, nil, .any, .low, .readOnly,
             "Path under which a reverse proxy exposes the gateway, such as /kafka."),
         implemented(
             "martlet.gateway.read.only", .boolean, "false", .any, .medium, .readOnly,
-            "Whether the console, the REST API and the schema registry reject all changes."),
+            "Whether the console, the REST API, the schema registry and the table catalog reject "
+                + "all changes."),
         implemented(
             "martlet.internal.topics", .list, nil, .any, .low, .clusterWide,
             "State that the active controller keeps about internal topics, as `TOPIC:STATE`. "
@@ -88,7 +89,7 @@ extension BrokerConfigs {
         implemented(
             "martlet.memory.max", .long, nil, .atLeast(16_777_216), .medium, .readOnly,
             "Maximum total bytes of request and response buffers across all connections. The "
-                + "default is a quarter of RAM."),
+                + "default is a quarter of the container's memory limit, or else of RAM."),
         implemented(
             "martlet.otlp.endpoint", .string, nil, .any, .low, .readOnly,
             "URL of an OpenTelemetry collector to which metrics are exported by OTLP over HTTP, "

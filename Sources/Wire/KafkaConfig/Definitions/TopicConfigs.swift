@@ -1,7 +1,9 @@
 /// Config keys of a topic, in the order Apache Kafka 4.4 declares them.
 public enum TopicConfigs {
     /// Every key, internal ones included.
-    public static let all: [ConfigDefinition] = [
+    public static let all: [ConfigDefinition] = general + TableConfigs.topic
+
+    private static let general: [ConfigDefinition] = [
         implemented(
             "segment.bytes", .int, "1073741824", .atLeast(1048576), .medium, .resource,
             "Size in bytes at which the active segment is rolled."),

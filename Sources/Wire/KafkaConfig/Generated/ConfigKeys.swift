@@ -224,6 +224,8 @@ extension ConfigKey<Int64> {
     public static var martletShareMemoryMax: Self { Self("martlet.share.memory.max") }
     public static var martletShareRetryBackoffMaxMs: Self { Self("martlet.share.retry.backoff.max.ms") }
     public static var martletShareRetryBackoffMs: Self { Self("martlet.share.retry.backoff.ms") }
+    public static var martletTableCommitIntervalMs: Self { Self("martlet.table.commit.interval.ms") }
+    public static var martletTableMemoryMax: Self { Self("martlet.table.memory.max") }
     public static var martletUnauthenticatedConnectionsMax: Self { Self("martlet.unauthenticated.connections.max") }
     public static var maxCompactionLagMs: Self { Self("max.compaction.lag.ms") }
     public static var maxConnectionCreationRate: Self { Self("max.connection.creation.rate") }
@@ -430,6 +432,12 @@ extension ConfigKey<String> {
     public static var martletSchemaCompatibilityLevel: Self { Self("martlet.schema.compatibility.level") }
     public static var martletScrubRequest: Self { Self("martlet.scrub.request") }
     public static var martletShareOrder: Self { Self("martlet.share.order") }
+    public static var martletTableErrors: Self { Self("martlet.table.errors") }
+    public static var martletTableFormat: Self { Self("martlet.table.format") }
+    public static var martletTableMode: Self { Self("martlet.table.mode") }
+    public static var martletTableName: Self { Self("martlet.table.name") }
+    public static var martletTablePartitionBy: Self { Self("martlet.table.partition.by") }
+    public static var martletTableWarehouse: Self { Self("martlet.table.warehouse") }
     public static var maxConnectionsPerIPOverrides: Self { Self("max.connections.per.ip.overrides") }
     public static var messageTimestampType: Self { Self("message.timestamp.type") }
     public static var metadataLogDir: Self { Self("metadata.log.dir") }

@@ -78,7 +78,7 @@ struct PointScope {
     private static func stage(of topic: String, isCompacted: Bool) -> Stage {
         switch topic {
         case TopicName.consumerOffsets: .groups
-        case TopicName.shareGroupState: .positions
+        case TopicName.shareGroupState, TopicName.tables: .positions
         case TopicName.schemas: .schemas
         case _ where !isCompacted: .records
         default: topic.lowercased().contains("offset") ? .positions : .compacted

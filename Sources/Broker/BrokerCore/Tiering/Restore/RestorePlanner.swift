@@ -151,6 +151,18 @@ struct RestorePlanner {
         }
         let isInBackup = stored?.state ?? .inBackup == .inBackup
         return notes(&topic, isInBackup: isInBackup, hasRecords) + Self.abandoned(in: stored)
+            + Self.stopTable(of: &topic)
+    }
+
+    /// Removes a topic's table mode, because the cluster that was backed up may still write the
+    /// table. Returns a note if it had one.
+    private static func stopTable(of topic: inout ClusterBackup.Topic) -> [String] {
+        let key = ConfigKey.martletTableMode.name
+        guard let mode = topic.configs.removeValue(forKey: key), mode != "none" else { return [] }
+        return [
+            "\(key)=\(mode) of topic \(topic.name); set it again when no other cluster writes "
+                + "its table"
+        ]
     }
 
     /// Returns a note for each branch of abandoned segments.
