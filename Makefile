@@ -79,7 +79,7 @@ CLIENT_WORKERS := 8
 CLIENT_TESTS ?= -n $(CLIENT_WORKERS)
 PYTEST := $(VENV)/bin/python -m pytest $(if $(findstring tests-clients/,$(CLIENT_TESTS)),,tests-clients)
 # The suites of client tests that need another server or a browser.
-SUITES := postgres mariadb activemq rabbitmq mosquitto kerberos prometheus browser
+SUITES := postgres mariadb activemq rabbitmq mosquitto kerberos prometheus browser tables
 # Servers for `make soak` that Debian lacks.
 FROM_CONDA := $(addprefix .build/,seaweedfs minio opensearch mysql mongodb)
 LIBRARIES := libsnappy-dev liblz4-dev libzstd-dev zlib1g-dev openssl libmimalloc2.0
@@ -171,7 +171,7 @@ debug: all-libraries
 test-clients: $(if $(MARTLET),,programs) clients
 	$(timed) $(PYTEST) -m "core and not slow" $(CLIENT_TESTS)
 
-## test-postgres, test-mariadb, test-activemq, test-rabbitmq, test-mosquitto, test-kerberos, test-prometheus, test-browser
+## test-postgres, test-mariadb, test-activemq, test-rabbitmq, test-mosquitto, test-kerberos, test-prometheus, test-browser, test-tables
 $(SUITES:%=test-%): test-%: $(if $(MARTLET),,programs) clients
 	$(PYTEST) -m "$* and not slow" $(CLIENT_TESTS)
 

@@ -1,3 +1,4 @@
+import contextlib
 import itertools
 import os
 import sys
@@ -65,6 +66,15 @@ def new_cluster(tmp_path):
     yield make
     for cluster in clusters:
         cluster.close()
+
+
+@pytest.fixture
+def new_lake(tmp_path):
+    """Creates nodes that write tables, not yet started. Takes the arguments of `Lake`."""
+    from lake import Lake  # Other suites need not pay for importing Arrow.
+
+    with contextlib.ExitStack() as stack:
+        yield lambda settings=None, name="lake", **more: stack.enter_context(Lake(tmp_path / name, settings, **more))
 
 
 @pytest.fixture(scope="session")

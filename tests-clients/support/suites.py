@@ -20,6 +20,7 @@ FIXTURES = {
     "kerberos": "kerberos",
     "prometheus": "new_prometheus",
     "browser": "browser",
+    "tables": "new_lake",
 }
 # The suites of the running test. Outside pytest, all of them are available.
 available = set(FIXTURES)
