@@ -47,7 +47,7 @@ import Testing
         let expected = precision.map { ParquetType.decimal(precision: $0, scale: Int(scale)) }
         #expect(layout.elements.last?.type == expected ?? .bytes)
         let value = ConnectStruct(schema, [.decimal(ConnectDecimal(7, scale: scale))])
-        #expect(try ParquetRow(value, schema, layout).cells.map(\.value) == [.bytes([7])])
+        #expect(try ParquetRow(value, schema, layout).value(of: layout.fields[0]) == .bytes([7]))
     }
 
     @Test func rejectsDataThatParquetCannotRepresent() throws {

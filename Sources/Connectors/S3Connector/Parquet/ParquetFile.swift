@@ -44,6 +44,8 @@ extension ParquetType {
         case .list(let element): return .array(try element.connectSchema())
         case .map(let key, let value): return try .map(key.connectSchema(), value.connectSchema())
         case .optional(let type): return .optional(try type.connectSchema())
+        case .id, .timeMicros, .timestampMicros, .fixed, .uuid, .compactDecimal:
+            preconditionFailure("ParquetReader does not return the type \(self)")
         case .group(let fields):
             var builder = SchemaBuilder(.struct)
             builder.name = name

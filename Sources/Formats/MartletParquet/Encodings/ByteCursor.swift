@@ -33,12 +33,21 @@ struct ByteCursor {
         DataError(isDecompressed ? what : "\(what) at byte \(fileOffset)")
     }
 
-    mutating func take(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
-        guard count >= 0, count <= self.count else {
-            throw corrupt("expected \(count) bytes, but only \(self.count) remain")
-        }
+    /// Consumes `count` bytes, and returns their location in `bytes`.
+    @inline(__always)
+    mutating func skip(_ count: Int) throws(DataError) -> Range<Int> {
+        guard count >= 0, count <= self.count else { throw missing(count) }
         position += count
-        return bytes[position - count..<position]
+        return position - count..<position
+    }
+
+    private func missing(_ count: Int) -> DataError {
+        corrupt("expected \(count) bytes, but only \(self.count) remain")
+    }
+
+    mutating func take(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
+        let range = try skip(count)
+        return bytes[range]
     }
 
     mutating func byte() throws(DataError) -> UInt8 {
@@ -48,14 +57,12 @@ struct ByteCursor {
     }
 
     /// Reads a fixed-width little-endian integer.
-    mutating func fixed<Number: FixedWidthInteger>(
-        _: Number.Type = Number.self
+    @inline(__always)
+    mutating func fixed<Number: FixedWidthInteger & BitwiseCopyable>(
+        _: Number.Type
     ) throws(DataError) -> Number {
-        var number: Number = 0
-        for byte in try take(Number.bitWidth / 8).reversed() {
-            number = number << 8 | Number(truncatingIfNeeded: byte)
-        }
-        return number
+        let start = try skip(Number.bitWidth / 8).lowerBound
+        return bytes.load(Number.self, at: start)
     }
 
     /// Reads an unsigned varint: seven bits per byte, least significant first.

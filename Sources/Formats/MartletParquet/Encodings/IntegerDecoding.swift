@@ -14,38 +14,32 @@ extension RLEBitPacking {
             let missing = count - numbers.count
             if header & 1 == 0 {
                 guard header > 0 else { throw cursor.corrupt("an RLE run has length zero") }
-                let bytes = try cursor.take((width + 7) / 8)
-                let number = bytes.reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+                let range = try cursor.skip((width + 7) / 8)
+                let number = UInt32(cursor.bytes.word(range.lowerBound, range.upperBound))
                 let length = min(Int(clamping: header >> 1), missing)
                 numbers += repeatElement(number, count: length)
             } else {
                 // A bit-packed run has groups of eight; ignore the padding in the last one.
                 let groups = min(Int(clamping: header >> 1), (missing + 7) / 8)
                 guard groups > 0 else { throw cursor.corrupt("a bit-packed run has length zero") }
-                let bytes = try cursor.take(groups * width)
-                numbers += unpack(bytes, width: width, count: min(groups * 8, missing)).map {
-                    UInt32(truncatingIfNeeded: $0)
+                let range = try cursor.skip(groups * width)
+                for index in 0..<min(groups * 8, missing) {
+                    numbers.append(UInt32(unpack(index, cursor.bytes, range, width: width)))
                 }
             }
         }
         return numbers
     }
 
-    /// Unpacks bit-packed numbers, least significant bit first.
+    /// Returns one of the bit-packed numbers in `range`, least significant bit first.
     ///
     /// - Parameter width: bits of each number, up to 64.
-    static func unpack(_ bytes: ArraySlice<UInt8>, width: Int, count: Int) -> [UInt64] {
-        let mask = width == 64 ? UInt64.max : 1 << UInt64(width) - 1
-        return (0..<count).map { index in
-            var (number, filled, bit) = (UInt64(0), 0, index * width)
-            while filled < width {
-                let byte = UInt64(bytes[bytes.startIndex + bit >> 3]) >> UInt64(bit & 7)
-                number |= byte << UInt64(filled)
-                filled += 8 - bit & 7
-                bit += 8 - bit & 7
-            }
-            return number & mask
-        }
+    @inline(__always)
+    static func unpack(_ index: Int, _ bytes: [UInt8], _ range: Range<Int>, width: Int) -> UInt64 {
+        let (start, shift) = (range.lowerBound + (index * width) >> 3, (index * width) & 7)
+        var number = bytes.word(start, range.upperBound) &>> UInt64(shift)
+        if shift + width > 64 { number |= UInt64(bytes[start + 8]) &<< UInt64(64 - shift) }
+        return width == 64 ? number : number & ~(UInt64.max &<< UInt64(width))
     }
 
     /// Decodes DELTA_BINARY_PACKED: blocks of deltas in which each miniblock has its own bit width.
@@ -67,9 +61,9 @@ extension RLEBitPacking {
                 guard width <= 64 else {
                     throw cursor.corrupt("invalid bit width \(width) in delta-encoded data")
                 }
-                let bytes = try cursor.take(partSize / 8 * Int(width))
-                let missing = count - numbers.count
-                for step in unpack(bytes, width: Int(width), count: min(partSize, missing)) {
+                let range = try cursor.skip(partSize / 8 * Int(width))
+                for index in 0..<min(partSize, count - numbers.count) {
+                    let step = unpack(index, cursor.bytes, range, width: Int(width))
                     last = last &+ least &+ Int64(bitPattern: step)
                     numbers.append(last)
                 }

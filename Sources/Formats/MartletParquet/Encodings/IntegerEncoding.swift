@@ -14,11 +14,4 @@ extension [UInt8] {
     mutating func append(zigZag number: Int64) {
         append(variable: UInt64(bitPattern: number << 1 ^ number >> 63))
     }
-
-    /// Appends a fixed-width little-endian integer.
-    mutating func append(fixed number: some FixedWidthInteger) {
-        for shift in stride(from: 0, to: number.bitWidth, by: 8) {
-            append(UInt8(truncatingIfNeeded: number >> shift))
-        }
-    }
 }

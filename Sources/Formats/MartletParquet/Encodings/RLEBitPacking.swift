@@ -45,7 +45,7 @@ enum RLEBitPacking {
         var bits: UInt64 = 0
         var count = 0
         for number in numbers {
-            bits |= UInt64(truncatingIfNeeded: number) << count
+            bits |= UInt64(truncatingIfNeeded: number) &<< UInt64(count)
             count += width
             while count >= 8 {
                 bytes.append(UInt8(truncatingIfNeeded: bits))

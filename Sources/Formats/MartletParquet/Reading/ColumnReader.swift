@@ -5,82 +5,105 @@ struct ColumnReader {
     let column: ParquetSchema.Column
     private let codec: Int
     private var cursor: ByteCursor
+    /// The rest of the chunk in the file, after the bytes of `cursor`.
+    private var unread: Range<Int>
     /// The number of values in the unread pages.
     private var left: Int
-    private var dictionary: [ParquetValue]?
+    private var dictionary: PageValues?
 
     // The decoded current page. The repetition or definition levels are empty if the column's
     // maximum for that level is 0.
     private var repetitions: [UInt32] = []
     private var definitions: [UInt32] = []
-    private var values: [ParquetValue] = []
+    private(set) var values = PageValues()
     private var count = 0
     private var next = 0
     private var nextValue = 0
-
-    private var dictionaryBytes = 0
+    /// The part of the budget that the current page uses.
     private var pageBytes = 0
-    /// The estimated size of the decoded dictionary and the current page.
-    var retainedBytes: Int { dictionaryBytes + pageBytes }
 
     /// The maximum number of values in a page, and its maximum decompressed size in bytes.
     private static let countLimit = 1 << 23
     private static let sizeLimit = 1 << 28
 
-    /// - Parameter pages: the bytes of the column chunk.
-    init(_ column: ParquetSchema.Column, codec: Int, count: Int, pages: ByteCursor) {
-        (self.column, self.codec, left, cursor) = (column, codec, count, pages)
+    /// - Parameters:
+    ///   - pages: the bytes of the column chunk.
+    ///   - unread: the location of the chunk's further bytes, for `fetchPage`.
+    init(
+        _ column: ParquetSchema.Column, codec: Int, count: Int, pages: ByteCursor,
+        unread: Range<Int> = 0..<0
+    ) {
+        (self.column, self.codec, left, cursor, self.unread) = (column, codec, count, pages, unread)
     }
 
-    /// Returns the repetition and definition levels of the next value without consuming it, or nil
-    /// after the last value.
-    mutating func levels(
-        _ budget: inout DecodingBudget
-    ) throws(DataError) -> (repetition: Int, definition: Int)? {
-        while next == count {
-            guard left > 0 else { return nil }
-            try readPage(&budget)
-        }
-        return (
-            repetitions.isEmpty ? 0 : Int(repetitions[next]),
-            definitions.isEmpty ? column.definition : Int(definitions[next])
-        )
-    }
+    /// Whether the current page has another cell.
+    var hasCell: Bool { next < count }
+    /// Whether the current page is used up, but the chunk is not.
+    var needsPage: Bool { next == count && left > 0 }
+    /// The levels of the next cell.
+    var repetition: Int { repetitions.isEmpty ? 0 : Int(repetitions[next]) }
+    var definition: Int { definitions.isEmpty ? column.definition : Int(definitions[next]) }
 
-    /// Consumes and returns the next value, which is null if it is not defined.
-    mutating func take(_ budget: inout DecodingBudget) throws(DataError) -> ParquetValue {
-        guard let levels = try levels(&budget) else {
-            throw cursor.corrupt("column \(column.path.joined(separator: ".")) has too few values")
-        }
+    /// Consumes the next cell. Returns its entry in `values`, or nil for a placeholder.
+    @inline(__always)
+    mutating func take() -> Int64? {
+        let isDefined = definition == column.definition
         next += 1
-        guard levels.definition == column.definition else { return .null }
+        guard isDefined else { return nil }
         nextValue += 1
-        return values[nextValue - 1]
+        return values.numbers[nextValue - 1]
+    }
+
+    func corrupt(_ problem: String) -> DataError {
+        cursor.corrupt("column \(column.path.joined(separator: ".")) \(problem)")
     }
 
     // MARK: Pages
 
-    private mutating func readPage(_ budget: inout DecodingBudget) throws(DataError) {
+    /// Reads from the file, at least `window` bytes at a time, until the next page is in memory.
+    ///
+    /// - Throws: `DataError` for a page of more than `limit` bytes, and the errors of `read`.
+    mutating func fetchPage(
+        window: Int, limit: Int, _ read: (Range<Int>) throws -> [UInt8]
+    ) throws {
+        while !unread.isEmpty {
+            var probe = cursor
+            // A header that cannot be parsed is probably incomplete.
+            var missing = max(1, cursor.count)
+            if let size = (try? ThriftValue(&probe))?.number(3) {
+                guard size > probe.count else { return }
+                missing = size - probe.count
+            }
+            guard missing <= limit - cursor.count else {
+                throw corrupt("has a page that is invalid or exceeds the limit of \(limit) bytes")
+            }
+            let (range, origin) = (unread.prefix(max(window, missing)), cursor.fileOffset)
+            cursor = ByteCursor(try cursor.take(cursor.count) + read(range), origin: origin)
+            unread = range.upperBound..<unread.upperBound
+        }
+    }
+
+    /// Decodes the next page, which may have no cells.
+    mutating func readPage(_ budget: inout DecodingBudget) throws(DataError) {
+        budget.release(pageBytes)
+        (repetitions, definitions, values, pageBytes) = ([], [], PageValues(), 0)
         let fileOffset = cursor.fileOffset
         let header = try ThriftValue(&cursor)
         guard let size = header.number(2), let compressedSize = header.number(3),
             (0...Self.sizeLimit).contains(size)
         else { throw DataError("the page at byte \(fileOffset) has a missing or invalid size") }
         let page = Array(try cursor.take(compressedSize))
-        let (kind, used) = (header.number(1), budget.used)
+        let (kind, remaining) = (header.number(1), budget.remaining)
         do {
             try budget.spend(size)
             switch kind {
             case 0: try readValues(page, size, header[5], fileOffset, &budget)
             case 2: try readDictionary(page, size, header[7], fileOffset, &budget)
             case 3: try readDataPageV2(page, size, header[8], fileOffset, &budget)
-            default: return
+            default: break
             }
-            if kind == 2 {
-                dictionaryBytes = budget.used - used
-            } else {
-                pageBytes = budget.used - used
-            }
+            // A dictionary stays in memory until the end of the chunk.
+            if kind != 2 { pageBytes = remaining - budget.remaining }
         } catch {
             let name = column.path.joined(separator: ".")
             throw DataError(
@@ -101,9 +124,8 @@ struct ColumnReader {
         var content = try decompressed(page, size, fileOffset)
         let count = header?.number(1) ?? 0
         guard (0...Self.countLimit).contains(count) else { throw tooMany(count) }
-        try budget.spend(count * DecodingBudget.valueBytes)
-        dictionary = try PageValues(type: column.type).read(
-            &content, count: count, encoding: 0, dictionary: nil, &budget)
+        dictionary = try PageValues(
+            column.type, &content, count: count, encoding: 0, dictionary: nil, &budget)
     }
 
     /// Reads a version 1 data page, in which the levels and then the values are compressed
@@ -162,7 +184,7 @@ struct ColumnReader {
     ) throws(DataError) -> Int {
         let count = header?.number(1) ?? 0
         guard (0...min(left, Self.countLimit)).contains(count) else { throw tooMany(count) }
-        try budget.spend(count * DecodingBudget.valueBytes)
+        try budget.spend(count * 4 * (min(1, column.repetition) + min(1, column.definition)))
         left -= count
         (next, nextValue, self.count) = (0, 0, 0)
         return count
@@ -174,9 +196,13 @@ struct ColumnReader {
         let present = UInt32(column.definition)
         let valueCount = definitions.isEmpty ? count : definitions.count { $0 == present }
         guard let encoding else { throw content.corrupt("the page header specifies no encoding") }
-        values = try PageValues(type: column.type).read(
-            &content, count: valueCount, encoding: encoding, dictionary: dictionary, &budget)
-        guard values.count == valueCount else {
+        guard definitions.max() ?? 0 <= present, repetitions.max() ?? 0 <= column.repetition else {
+            throw content.corrupt("the page has a level above the maximum of its column")
+        }
+        values = try PageValues(
+            column.type, &content, count: valueCount, encoding: encoding, dictionary: dictionary,
+            &budget)
+        guard values.numbers.count == valueCount else {
             throw content.corrupt("the page has fewer values than its header declares")
         }
         self.count = count

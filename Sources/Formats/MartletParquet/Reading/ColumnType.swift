@@ -2,7 +2,7 @@ import KafkaText
 
 /// A column's physical type and the logical type that annotates it.
 struct ColumnType {
-    private enum TypeAnnotation {
+    enum TypeAnnotation {
         case plain, text, uuid, date
         /// The associated value is the number of units per millisecond.
         case time(Int64)
@@ -14,7 +14,7 @@ struct ColumnType {
     let storage: PhysicalType
     /// The length of a `fixedBytes` value.
     let length: Int
-    private let meaning: TypeAnnotation
+    let meaning: TypeAnnotation
 
     /// - Parameter element: the column's `SchemaElement` in the file's footer.
     init(_ element: ThriftValue) throws(DataError) {
@@ -101,8 +101,26 @@ struct ColumnType {
 
     // MARK: Values
 
-    /// Converts a value that is stored as an integer.
-    func value(_ number: Int64) throws(DataError) -> ParquetValue {
+    /// Converts a value of `PageValues`, whose byte values are in `bytes`.
+    func value(_ number: Int64, _ bytes: [UInt8]) throws(DataError) -> ParquetValue {
+        switch storage {
+        case .int32, .int64: return try value(number)
+        case .boolean, .float, .double: return storage.value(number)
+        case .bytes, .fixedBytes: return value(bytes[PageValues.range(number)])
+        case .int96:
+            let (day, nanoseconds) = Self.int96(number, bytes)
+            return .integer(day * 86_400_000 &+ nanoseconds / 1_000_000)
+        }
+    }
+
+    /// Returns the days since 1970-01-01 and the time of day of an INT96 value.
+    static func int96(_ number: Int64, _ bytes: [UInt8]) -> (day: Int64, nanoseconds: Int64) {
+        let start = PageValues.range(number).lowerBound
+        let julianDay = Int64(bytes.load(Int32.self, at: start + 8))
+        return (julianDay - 2_440_588, bytes.load(Int64.self, at: start))
+    }
+
+    private func value(_ number: Int64) throws(DataError) -> ParquetValue {
         switch meaning {
         case .time(let unit), .timestamp(let unit):
             return .integer(number / unit - (number % unit < 0 ? 1 : 0))
@@ -116,8 +134,7 @@ struct ColumnType {
         }
     }
 
-    /// Converts a value that is stored as bytes.
-    func value(_ bytes: ArraySlice<UInt8>) -> ParquetValue {
+    private func value(_ bytes: ArraySlice<UInt8>) -> ParquetValue {
         switch meaning {
         case .text: .string(String(decoding: bytes, as: UTF8.self))
         case .uuid: .string(Hex.uuid(bytes))

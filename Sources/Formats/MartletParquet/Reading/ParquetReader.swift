@@ -12,7 +12,8 @@ package struct ParquetReader {
         case end
     }
 
-    private struct Group {
+    /// A row group.
+    struct Group {
         let rowCount: Int
         let chunks: [Chunk]
         /// The byte range that contains all chunks.
@@ -22,7 +23,8 @@ package struct ParquetReader {
         }
     }
 
-    private struct Chunk {
+    /// One column of a row group.
+    struct Chunk {
         let codec: Int
         let count: Int
         /// The chunk's byte range in the file.
@@ -33,8 +35,9 @@ package struct ParquetReader {
     private let memoryLimit: Int
     /// The offset from which to read the end of the file, in order to get the whole footer.
     private var tailStart: Int
-    private var schema: ParquetSchema?
-    private var groups: ArraySlice<Group> = []
+    private(set) var schema: ParquetSchema?
+    /// The row groups that have not been read.
+    private(set) var groups: ArraySlice<Group> = []
     private var rows: RowReader?
     private var rowsLeft = 0
 
@@ -126,6 +129,8 @@ package struct ParquetReader {
                 throw cursor.corrupt(
                     "a row group has the wrong number of columns or an invalid row count")
             }
+            // The chunks of an empty group may have no valid location.
+            guard rowCount > 0 else { continue }
             var chunks: [Chunk] = []
             for (column, element) in zip(schema.columns, columns) {
                 chunks.append(try chunk(element, column, cursor))

@@ -39,20 +39,18 @@ struct ParquetSchema {
         guard !columns.isEmpty else { throw DataError("the Parquet schema has no columns") }
     }
 
-    private typealias Field = (name: String, node: ParquetNode)
-
     private struct Level {
         let definition: Int
         let repetition: Int
     }
 
-    private static func group(_ fields: [Field], _ level: Level) -> ParquetNode {
-        let first = fields.first?.node.columns.lowerBound ?? 0
-        return ParquetNode(
-            type: .group(fields.map { .init($0.name, $0.node.type) }),
-            kind: .group(fields.map(\.node)),
-            columns: first..<(fields.last?.node.columns.upperBound ?? first),
+    private static func group(_ fields: [ParquetNode], _ level: Level) -> ParquetNode {
+        let first = fields.first?.slot.columns.lowerBound ?? 0
+        let slot = ParquetSlot(
+            columns: first..<(fields.last?.slot.columns.upperBound ?? first),
             definition: level.definition, repetition: level.repetition)
+        return ParquetNode(
+            type: .group(fields.map { .init($0.name, $0.fieldType) }), slot: slot, children: fields)
     }
 
     /// Builds the schema tree and the column list from the footer's flat list of schema elements.
@@ -69,13 +67,14 @@ struct ParquetSchema {
 
         mutating func children(
             of group: ThriftValue, path: [String], definition: Int, repetition: Int, depth: Int
-        ) throws(DataError) -> [Field] {
-            var fields: [Field] = []
+        ) throws(DataError) -> [ParquetNode] {
+            var fields: [ParquetNode] = []
             for _ in 0..<max(0, group.number(5) ?? 0) {
                 let child = try element()
                 let name = child.text(4) ?? ""
-                fields.append(
-                    (name, try node(child, path + [name], definition, repetition, depth + 1)))
+                var field = try node(child, path + [name], definition, repetition, depth + 1)
+                (field.name, field.id) = (name, child.number(9))
+                fields.append(field)
             }
             return fields
         }
@@ -88,7 +87,7 @@ struct ParquetSchema {
             switch element.number(3) {
             case 1:
                 var node = try value(element, path, definition + 1, repetition, depth)
-                node.type = .optional(node.type)
+                node.slot.isOptional = true
                 return node
             case 2:
                 let inner = try value(element, path, definition + 1, repetition + 1, depth)
@@ -100,9 +99,9 @@ struct ParquetSchema {
         private static func makeList(_ element: ParquetNode, _ definition: Int, _ repetition: Int)
             -> ParquetNode
         {
-            ParquetNode(
-                type: .list(element.type), kind: .list(element), columns: element.columns,
-                definition: definition, repetition: repetition)
+            let slot = ParquetSlot(
+                columns: element.slot.columns, definition: definition, repetition: repetition)
+            return ParquetNode(type: .list(element.fieldType), slot: slot, children: [element])
         }
 
         private mutating func value(
@@ -117,10 +116,10 @@ struct ParquetSchema {
                 let type = try ColumnType(element)
                 columns.append(
                     Column(path: path, type: type, definition: definition, repetition: repetition))
-                return ParquetNode(
-                    type: type.logicalType, kind: .column(columns.count - 1),
+                let slot = ParquetSlot(
                     columns: columns.count - 1..<columns.count, definition: definition,
-                    repetition: repetition)
+                    repetition: repetition, storage: type.storage)
+                return ParquetNode(type: type.logicalType, slot: slot)
             }
             let meaning = element[10]?.choice?.id
             let isList = meaning == 3 || element.number(6) == 3
@@ -171,7 +170,7 @@ struct ParquetSchema {
             }
             let inner = Level(definition: level.definition + 1, repetition: level.repetition + 1)
             var node = Self.makeList(group(fields, inner), level.definition, inner.repetition)
-            node.type = .map(fields[0].node.type, fields[1].node.type)
+            node.type = .map(fields[0].fieldType, fields[1].fieldType)
             return node
         }
     }

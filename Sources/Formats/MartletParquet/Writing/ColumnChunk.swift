@@ -1,125 +1,140 @@
-import KafkaRecords
+import KafkaText
 
 /// Collects one column's values for a row group, compressing each page as soon as it is full.
+///
+/// A page is buffered in PLAIN encoding. Its bounds and dictionary indices are computed when it
+/// ends, in loops that touch only this column's memory.
 struct ColumnChunk {
     /// The chunk's metadata for the footer.
     struct Summary {
-        let column: ParquetLayout.Column
         let valueCount: Int
         /// The uncompressed size, including page headers.
         let plainSize: Int
         let size: Int
         /// The size of the dictionary page at the start of the chunk; nil without a dictionary.
         let dictionarySize: Int?
-        let missingCount: Int
-        let bounds: (minimum: [UInt8], maximum: [UInt8])?
+        let nullCount: Int
+        let bounds: (minimum: ColumnStatistics.Bound, maximum: ColumnStatistics.Bound)?
     }
 
     /// The values buffered for the next page.
     private struct Page {
         var repetitions: [UInt16] = []
+        /// The definition levels up to the last null. Later cells have the maximum level.
         var definitions: [UInt16] = []
         var count = 0
         /// The PLAIN-encoded values; Booleans take one byte each.
         var plain: [UInt8] = []
-        /// The dictionary indices, used instead of `plain`.
-        var indexes: [UInt32] = []
-        /// The size in bytes that the page's dictionary-encoded strings would have in PLAIN
-        /// encoding.
-        var textSize = 0
 
-        var size: Int { plain.count + indexes.count * 4 + count * 4 }
+        var size: Int { plain.count + (repetitions.count + definitions.count) * 2 }
+        var isFull: Bool { plain.count >= 1 << 18 || count >= Self.countLimit }
+        static var countLimit: Int { 1 << 16 }
     }
 
-    private let column: ParquetLayout.Column
-    private let codec: ParquetCodec
     private var page = Page()
-    private var pages: [UInt8] = []
+    /// The number of rows that have a cell in this chunk.
+    private var rowCount = 0
+    /// The memory used by everything but `page`, in bytes.
+    private var retainedSize = 0
+    let column: ParquetLayout.Column
+    private let codec: ParquetCodec
+    /// The headers and bodies of the finished pages.
+    private var parts: [[UInt8]] = []
     private var plainSize = 0
-    private var valueCount = 0
-    private var missingCount = 0
-    private var numbers: ClosedRange<Int64>?
-    /// The dictionary of a string column. Nil for other types, and if dictionary encoding did not
-    /// make the first page smaller.
-    private var dictionary: StringDictionary?
-    /// Whether new strings are still dictionary-encoded.
+    private(set) var statistics: ColumnStatistics
+    private var dictionary = ValueDictionary()
+    /// Whether new pages are still dictionary-encoded.
     private var usesDictionary: Bool
-    private static let pageSize = 1 << 20
 
     init(_ column: ParquetLayout.Column, _ codec: ParquetCodec) {
-        self.column = column
-        self.codec = codec
-        usesDictionary = column.isText
-        dictionary = column.isText ? StringDictionary() : nil
+        (self.column, self.codec, statistics) = (column, codec, ColumnStatistics(column))
+        // Java's writer has no dictionaries of fixed bytes by default, so readers rarely see them.
+        usesDictionary = column.storage != .boolean && column.storage != .fixedBytes
     }
 
     /// The memory in use, in bytes.
-    var size: Int { pages.count + page.size + (dictionary?.plain.count ?? 0) * 2 }
+    var size: Int { retainedSize + page.size }
 
-    /// Whether the buffered values fill a page. Pages contain only whole records.
-    var hasPage: Bool { page.size >= Self.pageSize || usesDictionary && dictionary?.isFull == true }
-
-    mutating func append(_ cell: ParquetRow.Cell) {
-        page.count += 1
-        valueCount += 1
-        if column.repetition > 0 { page.repetitions.append(UInt16(cell.repetition)) }
-        if column.definition > 0 { page.definitions.append(UInt16(cell.definition)) }
-        switch cell.value {
-        case .null, .group, .list: missingCount += 1
-        case .boolean(let flag): page.plain.append(flag ? 1 : 0)
-        case .integer(let number):
-            if column.storage == .int32 {
-                page.plain.append(fixed: Int32(truncatingIfNeeded: number))
-            } else {
-                page.plain.append(fixed: number)
-            }
-            extendBounds(number)
-        case .float(let number): page.plain.append(fixed: number.bitPattern)
-        case .double(let number): page.plain.append(fixed: number.bitPattern)
-        case .string(let text): append(Array(text.utf8))
-        case .bytes(let bytes): append(bytes)
+    /// Adds a cell of the row with index `row`, whose byte values are in `bytes`.
+    @inline(__always)
+    mutating func append(_ cell: ParquetRow.Cell, _ bytes: [UInt8], row: Int) throws(DataError) {
+        if cell.repetition == 0 {
+            if rowCount != row || page.isFull { try advance(to: row) }
+            rowCount += 1
+        } else if rowCount != row + 1 || cell.repetition > column.repetition {
+            throw invalid("continues a list that it did not start")
         }
-    }
-
-    private mutating func append(_ bytes: [UInt8]) {
-        if usesDictionary, let index = dictionary?.index(of: bytes) {
-            page.indexes.append(index)
-            page.textSize += 4 + bytes.count
+        if column.repetition > 0 { page.repetitions.append(cell.levels.repetition) }
+        if cell.isNull {
+            fillDefinitions()
+            page.definitions.append(cell.levels.definition)
+            statistics.nullCount += 1
         } else {
-            page.plain.append(text: bytes)
+            switch column.storage {
+            case .boolean: page.plain.append(cell.integer == 0 ? 0 : 1)
+            case .int32, .float: page.plain.append(fixed: Int32(truncatingIfNeeded: cell.integer))
+            case .int64, .double: page.plain.append(fixed: cell.integer)
+            case .bytes:
+                page.plain.append(fixed: UInt32(cell.range.count))
+                page.plain.append(cell.range, of: bytes)
+            case .fixedBytes, .int96:
+                guard cell.range.count == column.width else {
+                    throw invalid("has \(cell.range.count) bytes instead of \(column.width)")
+                }
+                page.plain.append(cell.range, of: bytes)
+            }
         }
+        page.count += 1
     }
 
-    private mutating func extendBounds(_ number: Int64) {
-        guard let known = numbers else { return numbers = number...number }
-        if known.contains(number) { return }
-        numbers = min(known.lowerBound, number)...max(known.upperBound, number)
+    private func invalid(_ problem: String) -> DataError {
+        DataError("column \(column.path.joined(separator: ".")): a row \(problem)")
+    }
+
+    private mutating func fillDefinitions() {
+        let missing = page.count - page.definitions.count
+        guard missing > 0 else { return }
+        page.definitions += repeatElement(UInt16(column.definition), count: missing)
+    }
+
+    /// Adds nulls for the rows before `row` that had no cell, and ends full pages. Pages contain
+    /// only whole rows.
+    private mutating func advance(to row: Int) throws(DataError) {
+        guard rowCount <= row else { throw invalid("has two values") }
+        while true {
+            if page.isFull { try endPage() }
+            let count = min(row - rowCount, Page.countLimit - page.count)
+            guard count > 0 else { return }
+            fillDefinitions()
+            page.definitions += repeatElement(0, count: count)
+            if column.repetition > 0 { page.repetitions += repeatElement(0, count: count) }
+            page.count += count
+            statistics.nullCount += count
+            rowCount += count
+        }
     }
 
     // MARK: Pages
 
     /// Encodes the buffered values as a page.
-    mutating func endPage() throws(CompressionError) {
+    private mutating func endPage() throws(DataError) {
         guard page.count > 0 else { return }
-        defer { page = Page() }
-        if usesDictionary, pages.isEmpty, !isDictionaryWorthwhile {
-            page.plain = page.indexes.flatMap { dictionary?.plain(at: $0) ?? [] }
-            (dictionary, usesDictionary) = (nil, false)
-        }
         var content: [UInt8] = []
+        fillDefinitions()
         appendLevels(page.repetitions, column.repetition, to: &content)
         appendLevels(page.definitions, column.definition, to: &content)
-        if usesDictionary, let dictionary {
-            let width = max(1, RLEBitPacking.width(dictionary.count - 1))
-            content.append(UInt8(width))
-            content += RLEBitPacking.encode(page.indexes, width: width)
-        } else if column.storage == .boolean {
-            content += Self.bits(page.plain)
+        let known = dictionary.plain.count
+        let indexes = usesDictionary ? dictionaryIndexes() : nil
+        usesDictionary = indexes != nil
+        // Only new entries can extend the bounds, but NaN has to be counted in the whole page.
+        if usesDictionary, column.storage != .float, column.storage != .double {
+            statistics.extend(dictionary.plain, from: known)
         } else {
-            content += page.plain
+            statistics.extend(page.plain)
         }
+        content += indexes ?? (column.storage == .boolean ? Self.bits(page.plain) : page.plain)
         let (count, encoding) = (page.count, usesDictionary ? 8 : 0)
-        pages += try packed(content, type: 0) { header in
+        parts += try packed(content, type: 0) { header in
             header.structure(5) {
                 $0.int32(1, count)
                 $0.int32(2, encoding)
@@ -128,33 +143,47 @@ struct ColumnChunk {
                 $0.int32(4, 3)
             }
         }
-        if dictionary?.isFull == true { usesDictionary = false }
+        statistics.valueCount += count
+        retainedSize = statistics.storedSize + statistics.size + dictionary.size
+        page = Page()
     }
 
-    /// Whether the dictionary and its indices are smaller than the plain strings.
-    private var isDictionaryWorthwhile: Bool {
-        guard let dictionary else { return false }
-        let width = RLEBitPacking.width(max(1, dictionary.count - 1))
-        return dictionary.plain.count + page.indexes.count * width / 8 < page.textSize
+    /// Returns the page's values as encoded dictionary indices. Returns nil if the dictionary is
+    /// full, or does not make the first page smaller.
+    private mutating func dictionaryIndexes() -> [UInt8]? {
+        let limit = min(ValueDictionary.limit, parts.isEmpty ? page.plain.count * 3 / 4 : .max)
+        if let indexes = dictionary.indexes(of: page.plain, width: column.width, limit: limit) {
+            let width = RLEBitPacking.width(max(1, dictionary.count - 1))
+            let encoded = [UInt8(width)] + RLEBitPacking.encode(indexes, width: width)
+            if !parts.isEmpty || dictionary.plain.count + encoded.count < page.plain.count {
+                return encoded
+            }
+        }
+        if parts.isEmpty { dictionary = ValueDictionary() }
+        return nil
     }
 
     private func appendLevels(_ levels: [UInt16], _ largest: Int, to content: inout [UInt8]) {
         guard largest > 0 else { return }
         let bytes = RLEBitPacking.encode(levels, width: RLEBitPacking.width(largest))
-        content.append(text: bytes)
+        content.append(fixed: UInt32(bytes.count))
+        content += bytes
     }
 
     private static func bits(_ flags: [UInt8]) -> [UInt8] {
-        stride(from: 0, to: flags.count, by: 8).map { start in
-            flags[start..<min(start + 8, flags.count)].reversed().reduce(0) { $0 << 1 | $1 }
-        }
+        var bits = [UInt8](repeating: 0, count: (flags.count + 7) / 8)
+        for index in flags.indices { bits[index >> 3] |= flags[index] &<< UInt8(index & 7) }
+        return bits
     }
 
-    /// Compresses a page and prepends its header.
+    /// Compresses a page, and returns its header and its body.
     private mutating func packed(
         _ content: [UInt8], type: Int, _ fields: (inout ThriftWriter) -> Void
-    ) throws(CompressionError) -> [UInt8] {
-        let body = try codec.compress(content)
+    ) throws(DataError) -> [[UInt8]] {
+        let body: [UInt8]
+        do { body = try codec.compress(content) } catch {
+            throw DataError("cannot compress a Parquet page: \(error)")
+        }
         let header = ThriftWriter.bytes { header in
             header.int32(1, type)
             header.int32(2, content.count)
@@ -162,41 +191,36 @@ struct ColumnChunk {
             fields(&header)
         }
         plainSize += header.count + content.count
-        return header + body
+        statistics.storedSize += header.count + body.count
+        return [header, body]
     }
 
     // MARK: Finalization
 
-    /// Finishes the chunk and returns its bytes and metadata.
-    mutating func end() throws(CompressionError) -> (bytes: [UInt8], summary: Summary) {
+    /// Finishes the chunk of a group with `rowCount` rows, and returns its metadata.
+    mutating func end(rowCount: Int) throws(DataError) -> Summary {
+        try advance(to: rowCount)
         try endPage()
-        var front: [UInt8] = []
-        var bounds = numberBounds
-        if let dictionary, dictionary.count > 0 {
-            front = try packed(dictionary.plain, type: 2) { header in
+        let (count, dataSize) = (dictionary.count, statistics.storedSize)
+        if count > 0 {
+            let front = try packed(dictionary.plain, type: 2) { header in
                 header.structure(7) {
-                    $0.int32(1, dictionary.count)
+                    $0.int32(1, count)
                     $0.int32(2, 0)
                 }
             }
-            // Take the min and max statistics from the dictionary, unless it is full: it then lacks
-            // the strings that were written later.
-            if !dictionary.isFull { bounds = dictionary.bounds }
+            parts.insert(contentsOf: front, at: 0)
+            dictionary = ValueDictionary()
         }
-        let summary = Summary(
-            column: column, valueCount: valueCount, plainSize: plainSize,
-            size: front.count + pages.count, dictionarySize: front.isEmpty ? nil : front.count,
-            missingCount: missingCount, bounds: bounds)
-        return (front + pages, summary)
+        return Summary(
+            valueCount: statistics.valueCount, plainSize: plainSize, size: statistics.storedSize,
+            dictionarySize: count > 0 ? statistics.storedSize - dataSize : nil,
+            nullCount: statistics.nullCount, bounds: statistics.footerBounds)
     }
 
-    private var numberBounds: (minimum: [UInt8], maximum: [UInt8])? {
-        guard let numbers else { return nil }
-        func bytes(_ number: Int64) -> [UInt8] {
-            var bytes: [UInt8] = []
-            bytes.append(fixed: number)
-            return column.storage == .int32 ? Array(bytes.prefix(4)) : bytes
-        }
-        return (bytes(numbers.lowerBound), bytes(numbers.upperBound))
+    /// Moves the pages of the finished chunk to the end of `bytes`.
+    mutating func movePages(to bytes: inout [UInt8]) {
+        for part in parts { bytes += part }
+        parts = []
     }
 }

@@ -38,13 +38,15 @@ struct ParquetFooter {
 
     private func write(_ group: Group, to writer: inout ThriftWriter) {
         var position = group.position
-        let chunks = group.chunks.map { chunk in
+        let chunks = zip(layout.columns, group.chunks).map { column, chunk in
             defer { position += chunk.size }
-            return (position: position, chunk: chunk)
+            return (position: position, column: column, chunk: chunk)
         }
         writer.structures(1, chunks) { one, location in
             one.int64(2, location.position)
-            one.structure(3) { write(location.chunk, at: location.position, to: &$0) }
+            one.structure(3) {
+                write(location.chunk, location.column, at: location.position, to: &$0)
+            }
         }
         writer.int64(2, group.chunks.reduce(0) { $0 + $1.plainSize })
         writer.int64(3, group.rowCount)
@@ -53,11 +55,12 @@ struct ParquetFooter {
     }
 
     private func write(
-        _ chunk: ColumnChunk.Summary, at position: Int, to writer: inout ThriftWriter
+        _ chunk: ColumnChunk.Summary, _ column: ParquetLayout.Column, at position: Int,
+        to writer: inout ThriftWriter
     ) {
-        writer.int32(1, chunk.column.storage.rawValue)
+        writer.int32(1, column.storage.rawValue)
         writer.int32s(2, chunk.dictionarySize == nil ? [0, 3] : [0, 3, 8])
-        writer.texts(3, chunk.column.path)
+        writer.texts(3, column.path)
         writer.int32(4, codec.number)
         writer.int64(5, chunk.valueCount)
         writer.int64(6, chunk.plainSize)
@@ -65,10 +68,12 @@ struct ParquetFooter {
         writer.int64(9, position + (chunk.dictionarySize ?? 0))
         if chunk.dictionarySize != nil { writer.int64(11, position) }
         writer.structure(12) { statistics in
-            statistics.int64(3, chunk.missingCount)
+            statistics.int64(3, chunk.nullCount)
             guard let bounds = chunk.bounds else { return }
-            statistics.binary(5, bounds.maximum)
-            statistics.binary(6, bounds.minimum)
+            statistics.binary(5, bounds.maximum.bytes)
+            statistics.binary(6, bounds.minimum.bytes)
+            statistics.boolean(7, bounds.maximum.isExact)
+            statistics.boolean(8, bounds.minimum.isExact)
         }
     }
 }
@@ -78,44 +83,58 @@ extension ParquetLayout.Element {
     /// only the latter.
     fileprivate func write(to element: inout ThriftWriter) {
         if let storage { element.int32(1, storage.rawValue) }
+        if length > 0 { element.int32(2, length) }
         element.int32(3, repetition.rawValue)
         element.text(4, name)
         if childCount > 0 { element.int32(5, childCount) }
-        switch type {
-        case .string:
-            element.int32(6, 0)
-            element.structure(10) { $0.structure(1) }
-        case .map:
-            element.int32(6, 1)
-            element.structure(10) { $0.structure(2) }
-        case .list:
-            element.int32(6, 3)
-            element.structure(10) { $0.structure(3) }
-        case .decimal(let precision, let scale):
-            element.int32(6, 5)
+        if let converted = annotation?.converted { element.int32(6, converted) }
+        if let (precision, scale) = digits {
             element.int32(7, scale)
             element.int32(8, precision)
-            element.structure(10) {
-                $0.structure(5) {
-                    $0.int32(1, scale)
-                    $0.int32(2, precision)
-                }
-            }
-        case .date:
-            element.int32(6, 6)
-            element.structure(10) { $0.structure(6) }
-        case .time:
-            element.int32(6, 7)
-            element.structure(10) { $0.structure(7, Self.utcMilliseconds) }
-        case .timestamp:
-            element.int32(6, 9)
-            element.structure(10) { $0.structure(8, Self.utcMilliseconds) }
-        default: break
+        }
+        if let id { element.int32(9, id) }
+        guard let logical = annotation?.logical else { return }
+        element.structure(10) { $0.structure(logical, writeParameters) }
+    }
+
+    /// The format's numbers for the converted type and the logical type.
+    private var annotation: (converted: Int?, logical: Int)? {
+        switch type {
+        case .string: (0, 1)
+        case .map: (1, 2)
+        case .list: (3, 3)
+        case .decimal, .compactDecimal: (5, 5)
+        case .date: (6, 6)
+        case .time: (7, 7)
+        case .timeMicros: (8, 7)
+        case .timestamp: (9, 8)
+        case .timestampMicros: (10, 8)
+        case .uuid: (nil, 14)
+        default: nil
         }
     }
 
-    private static func utcMilliseconds(_ type: inout ThriftWriter) {
-        type.boolean(1, true)
-        type.structure(2) { $0.structure(1) }
+    private var digits: (precision: Int, scale: Int)? {
+        switch type {
+        case .decimal(let precision, let scale), .compactDecimal(let precision, let scale):
+            (precision, scale)
+        default: nil
+        }
+    }
+
+    private func writeParameters(to logical: inout ThriftWriter) {
+        if let (precision, scale) = digits {
+            logical.int32(1, scale)
+            logical.int32(2, precision)
+        }
+        let (isUTC, unit): (Bool, Int)
+        switch type {
+        case .time, .timestamp: (isUTC, unit) = (true, 1)
+        case .timeMicros: (isUTC, unit) = (false, 2)
+        case .timestampMicros(let flag): (isUTC, unit) = (flag, 2)
+        default: return
+        }
+        logical.boolean(1, isUTC)
+        logical.structure(2) { $0.structure(unit) }
     }
 }

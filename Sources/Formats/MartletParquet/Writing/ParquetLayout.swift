@@ -2,7 +2,7 @@ import KafkaText
 
 /// The columns of a file to write, laid out as in parquet-avro. Lists have three levels, as the
 /// specification requires.
-package struct ParquetLayout {
+package struct ParquetLayout: Sendable {
     /// A schema element. Elements are listed depth-first, parents before children.
     struct Element {
         /// Raw values are the format's numbers.
@@ -15,28 +15,56 @@ package struct ParquetLayout {
         var childCount = 0
         /// The type to annotate the element with.
         var type: ParquetType?
+        var id: Int?
+        /// The length of a `fixedBytes` value.
+        var length = 0
     }
 
     struct Column {
         let path: [String]
         let storage: PhysicalType
-        /// Whether the column holds strings, which often repeat.
-        let isText: Bool
+        /// The size of a buffered value in bytes; 0 if it varies.
+        let width: Int
+        let type: ParquetType
+        let id: Int?
         /// The maximum definition and repetition levels.
         let definition: Int
         let repetition: Int
+        /// In the first column of a top-level field, the number of its columns; otherwise 0.
+        var fieldColumnCount = 0
+        /// Whether this is the first column of a required top-level field.
+        var startsRequiredField = false
     }
 
     private(set) var elements: [Element] = []
     private(set) var columns: [Column] = []
+    private(set) var requiredFieldCount = 0
     /// The nodes of the record's top-level fields.
-    private(set) var fields: [ParquetNode] = []
+    package private(set) var fields: [ParquetNode] = []
+
+    /// The number of leaf columns.
+    package var columnCount: Int { columns.count }
 
     /// - Parameter name: the name of the schema's root.
-    /// - Throws: `DataError` for a group without fields or a decimal with a negative scale.
+    /// - Throws: `DataError` for a group without fields, or a decimal or a length that Parquet lacks.
     package init(name: String, fields: [ParquetType.Field]) throws(DataError) {
         elements.append(Element(name: name, repetition: .required, childCount: fields.count))
         self.fields = try nodes(fields, [], 0, 0)
+        for slot in self.fields.map(\.slot) {
+            columns[slot.columns.lowerBound].fieldColumnCount = slot.columns.count
+            columns[slot.columns.lowerBound].startsRequiredField = !slot.isOptional
+            if !slot.isOptional { requiredFieldCount += 1 }
+        }
+    }
+
+    /// Searches the whole tree for the field with an id.
+    package func node(id: Int) -> ParquetNode? {
+        var pending = fields
+        while let node = pending.popLast() {
+            if node.id == id { return node }
+            pending += node.children
+        }
+        return nil
     }
 
     private mutating func nodes(
@@ -56,56 +84,78 @@ package struct ParquetLayout {
         _ outerRepetition: Int
     ) throws(DataError) -> ParquetNode {
         let path = outerPath + [field.name]
-        var (type, definition, repetition) = (field.type, outerDefinition, outerRepetition)
-        if case .optional(let wrapped) = type { (type, definition) = (wrapped, definition + 1) }
-        let firstColumn = columns.count
+        var (type, repetition) = (field.type, outerRepetition)
+        var (id, isOptional): (Int?, Bool) = (nil, false)
+        if case .id(let number, let wrapped) = type { (id, type) = (number, wrapped) }
+        if case .optional(let wrapped) = type { (isOptional, type) = (true, wrapped) }
+        let (definition, firstColumn) = (outerDefinition + (isOptional ? 1 : 0), columns.count)
         var element = Element(
-            name: field.name, repetition: field.type.isOptional ? .optional : .required, type: type)
-        let kind: ParquetNode.Kind
+            name: field.name, repetition: isOptional ? .optional : .required, type: type, id: id)
+        var children: [ParquetNode] = []
         switch type {
         case .group(let fields):
             element.childCount = fields.count
             elements.append(element)
-            kind = .group(try nodes(fields, path, definition, repetition))
+            children = try nodes(fields, path, definition, repetition)
         case .list(let item):
             (element.childCount, repetition) = (1, repetition + 1)
             elements += [element, Element(name: "list", repetition: .repeated, childCount: 1)]
-            kind = .list(
-                try node(.init("element", item), path + ["list"], definition + 1, repetition))
+            children = try nodes(
+                [.init("element", item)], path + ["list"], definition + 1, repetition)
         case .map(let key, let value):
             (element.childCount, repetition) = (1, repetition + 1)
             elements += [element, Element(name: "key_value", repetition: .repeated, childCount: 2)]
             let entry: [ParquetType.Field] = [.init("key", key), .init("value", value)]
             let nodes = try nodes(entry, path + ["key_value"], definition + 1, repetition)
-            kind = .list(
+            let slot = ParquetSlot(
+                columns: firstColumn..<columns.count, definition: definition + 1,
+                repetition: repetition)
+            children = [
                 ParquetNode(
-                    type: .group(entry), kind: .group(nodes), columns: firstColumn..<columns.count,
-                    definition: definition + 1, repetition: repetition))
+                    name: "key_value", path: path.joined(separator: "."), type: .group(entry),
+                    slot: slot, children: nodes)
+            ]
         default:
-            let storage = try Self.storage(type)
-            element.storage = storage
+            let (storage, width) = try Self.storage(type, of: path)
+            (element.storage, element.length) = (storage, storage == .fixedBytes ? width : 0)
             elements.append(element)
-            kind = .column(columns.count)
             columns.append(
                 Column(
-                    path: path, storage: storage, isText: type == .string, definition: definition,
-                    repetition: repetition))
+                    path: path, storage: storage, width: width, type: type, id: id,
+                    definition: definition, repetition: repetition))
         }
+        let slot = ParquetSlot(
+            columns: firstColumn..<columns.count, definition: definition, repetition: repetition,
+            isOptional: isOptional, storage: element.storage, fixedLength: element.length)
         return ParquetNode(
-            type: field.type, kind: kind, columns: firstColumn..<columns.count,
-            definition: definition, repetition: repetition)
+            name: field.name, id: id, path: path.joined(separator: "."), type: type, slot: slot,
+            children: children)
     }
 
-    private static func storage(_ type: ParquetType) throws(DataError) -> PhysicalType {
+    private static func storage(
+        _ type: ParquetType, of path: [String]
+    ) throws(DataError) -> (PhysicalType, width: Int) {
         switch type {
         case .decimal(_, let scale) where scale < 0:
             throw DataError("Parquet does not support decimals with a negative scale (\(scale))")
-        case .boolean: .boolean
-        case .int64, .timestamp: .int64
-        case .float: .float
-        case .double: .double
-        case .string, .bytes, .decimal: .bytes
-        default: .int32
+        case .boolean: return (.boolean, 1)
+        case .int8, .int16, .int32, .date, .time: return (.int32, 4)
+        case .int64, .timestamp, .timeMicros, .timestampMicros: return (.int64, 8)
+        case .float: return (.float, 4)
+        case .double: return (.double, 8)
+        case .string, .bytes, .decimal: return (.bytes, 0)
+        case .uuid: return (.fixedBytes, 16)
+        case .fixed(let length) where (1...1 << 20).contains(length): return (.fixedBytes, length)
+        case .compactDecimal(let precision, let scale)
+        where (1...38).contains(precision) && (0...precision).contains(scale):
+            if precision <= 18 { return precision <= 9 ? (.int32, 4) : (.int64, 8) }
+            // One bit is for the sign.
+            return (
+                .fixedBytes, (128 - UInt128.decimalLimit(precision).leadingZeroBitCount) / 8 + 1
+            )
+        default:
+            throw DataError(
+                "column \(path.joined(separator: ".")): Parquet does not support the type \(type)")
         }
     }
 }

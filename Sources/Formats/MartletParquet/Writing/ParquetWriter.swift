@@ -1,19 +1,24 @@
-import KafkaRecords
+import KafkaText
 
 /// Writes a Parquet file: records are split into columns, columns are collected in row groups, and
-/// the footer records their locations.
-package struct ParquetWriter {
+/// the footer records their locations. A writer that has thrown an error must be discarded.
+package struct ParquetWriter: Sendable {
     /// The magic bytes at the start and end of a file.
     package static let magic = Array("PAR1".utf8)
 
     private var footer: ParquetFooter
     /// The in-memory size in bytes at which a row group is written.
     private let groupSize: Int
+    /// The chunks of the current row group; empty until it has a row.
     private var chunks: [ColumnChunk] = []
-    private var rowCount = 0
-    /// The number of bytes written so far.
-    private var position = magic.count
-    /// The memory used by the rows of the current row group, in bytes.
+    private var groupRowCount = 0
+    /// The statistics of the finished row groups; empty until there is one.
+    private var totals: [ColumnStatistics] = []
+    /// The number of rows in the file so far.
+    package private(set) var rowCount = 0
+    /// The number of bytes returned so far, plus those of `magic`.
+    package private(set) var fileSize = magic.count
+    /// The bytes held for the rows of the current row group, without the spare capacity of buffers.
     package private(set) var size = 0
 
     /// Creates a writer for the bytes that follow `magic`.
@@ -22,63 +27,76 @@ package struct ParquetWriter {
     ///   - createdBy: the name and version of the writing program.
     ///   - groupSize: the memory budget for one row group, in bytes.
     package init(
-        _ layout: ParquetLayout, _ codec: ParquetCodec, createdBy: String, avroSchema: String?,
-        groupSize: Int
+        _ layout: ParquetLayout, _ codec: ParquetCodec, createdBy: String,
+        avroSchema: String? = nil, groupSize: Int
     ) {
         footer = ParquetFooter(
             layout: layout, codec: codec, createdBy: createdBy, avroSchema: avroSchema)
         self.groupSize = groupSize
-        begin()
     }
 
-    private mutating func begin() {
-        chunks = footer.layout.columns.map { ColumnChunk($0, footer.codec) }
-        (rowCount, size) = (0, 0)
+    /// The file offsets of the finished row groups.
+    package var groupOffsets: [Int] { footer.groups.map(\.position) }
+
+    /// The statistics of each leaf column in the finished row groups.
+    package var columns: [ParquetColumnSummary] {
+        footer.layout.columns.enumerated().map { index, column in
+            (totals.isEmpty ? ColumnStatistics(column) : totals[index]).summary(of: column)
+        }
     }
 
     /// Adds a row. Returns the encoded row group if this row filled it, otherwise no bytes.
-    package mutating func append(_ row: ParquetRow) throws(CompressionError) -> [UInt8] {
-        for cell in row.cells { chunks[cell.column].append(cell) }
-        rowCount += 1
-        // Add an estimate of the row's memory. The total is recomputed whenever a page is encoded.
-        size += row.cells.reduce(0) { $0 + $1.size }
-        for index in chunks.indices where chunks[index].hasPage {
-            try chunks[index].endPage()
-            size = chunks.reduce(0) { $0 + $1.size }
+    ///
+    /// - Throws: `DataError` if the row's cells do not form one record of the layout.
+    package mutating func append(_ row: ParquetRow) throws(DataError) -> [UInt8] {
+        if chunks.isEmpty { chunks = footer.layout.columns.map { ColumnChunk($0, footer.codec) } }
+        // A top-level field needs a cell in all of its columns or, if it is optional, in none.
+        var (missingColumns, missingFields) = (0, footer.layout.requiredFieldCount)
+        let bytes = row.bytes
+        for cell in row.cells {
+            let index = cell.column
+            guard index < chunks.count else {
+                throw DataError("a row has column \(index), but the file has only \(chunks.count)")
+            }
+            size -= chunks[index].size
+            try chunks[index].append(cell, bytes, row: groupRowCount)
+            size += chunks[index].size
+            guard cell.repetition == 0 else { continue }
+            missingColumns += chunks[index].column.fieldColumnCount - 1
+            if chunks[index].column.startsRequiredField { missingFields -= 1 }
         }
+        guard missingColumns == 0, missingFields == 0 else {
+            throw DataError("a row lacks a required field, or some of the columns of a field")
+        }
+        groupRowCount += 1
+        rowCount += 1
         return size >= groupSize ? try endGroup() : []
     }
 
     /// Encodes the buffered rows as a row group. Returns no bytes if there are none.
-    package mutating func endGroup() throws(CompressionError) -> [UInt8] {
-        guard rowCount > 0 else { return [] }
-        var bytes: [UInt8] = []
+    package mutating func endGroup() throws(DataError) -> [UInt8] {
+        guard groupRowCount > 0 else { return [] }
+        if totals.isEmpty { totals = footer.layout.columns.map(ColumnStatistics.init) }
         var summaries: [ColumnChunk.Summary] = []
         for index in chunks.indices {
-            let (chunk, summary) = try chunks[index].end()
-            bytes += chunk
-            summaries.append(summary)
+            summaries.append(try chunks[index].end(rowCount: groupRowCount))
+            totals[index].merge(chunks[index].statistics)
         }
-        footer.groups.append(.init(position: position, rowCount: rowCount, chunks: summaries))
-        position += bytes.count
-        begin()
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(summaries.reduce(0) { $0 + $1.size })
+        for index in chunks.indices { chunks[index].movePages(to: &bytes) }
+        footer.groups.append(.init(position: fileSize, rowCount: groupRowCount, chunks: summaries))
+        fileSize += bytes.count
+        (chunks, groupRowCount, size) = ([], 0, 0)
         return bytes
     }
 
     /// Returns the last row group and the footer.
-    package mutating func end() throws(CompressionError) -> [UInt8] {
-        let group = try endGroup()
-        return group + footer.bytes
-    }
-}
-
-extension ParquetRow.Cell {
-    /// The cell's approximate memory use, in bytes.
-    fileprivate var size: Int {
-        switch value {
-        case .string(let text): 8 + text.utf8.count
-        case .bytes(let bytes): 8 + bytes.count
-        default: 8
-        }
+    package mutating func end() throws(DataError) -> [UInt8] {
+        var bytes = try endGroup()
+        let end = footer.bytes
+        fileSize += end.count
+        bytes += end
+        return bytes
     }
 }

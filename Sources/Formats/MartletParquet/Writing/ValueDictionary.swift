@@ -1,0 +1,71 @@
+/// A column's distinct values. Dictionary-encoded pages store their indices instead.
+struct ValueDictionary {
+    /// All entries, PLAIN-encoded.
+    private(set) var plain: [UInt8] = []
+    /// The hash of each entry, and its end in `plain`.
+    private var entries: [(hash: UInt32, end: UInt32)] = []
+    /// A hash table with linear probing, of entry indices plus one.
+    private var slots: [UInt32] = []
+
+    /// The size of `plain` in bytes beyond which no entries are added.
+    static let limit = 1 << 20
+    /// Bounds the work for values that were chosen to collide.
+    private static let probeLimit = 128
+
+    var count: Int { entries.count }
+    /// The memory in use, in bytes.
+    var size: Int { plain.count + entries.count * 8 + slots.count * 4 }
+
+    /// Returns the index of each PLAIN-encoded value, and adds those that are new. Returns nil if
+    /// `plain` would exceed `limit` bytes, or too many values collide.
+    ///
+    /// - Parameter width: the size of each value; 0 for values with a length prefix.
+    mutating func indexes(of values: [UInt8], width: Int, limit: Int) -> [UInt32]? {
+        var indexes: [UInt32] = []
+        var start = 0
+        while start < values.count {
+            let end = start + (width > 0 ? width : 4 + Int(values.load(UInt32.self, at: start)))
+            if entries.count * 2 >= slots.count { grow() }
+            guard let index = index(of: start..<end, in: values, limit: limit) else { return nil }
+            indexes.append(index)
+            start = end
+        }
+        return indexes
+    }
+
+    @inline(__always)
+    private mutating func index(of range: Range<Int>, in values: [UInt8], limit: Int) -> UInt32? {
+        var (state, offset): (UInt64, Int) = (0, range.lowerBound)
+        while offset < range.upperBound {
+            state ^= values.word(offset, range.upperBound)
+            state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15
+            offset += 8
+        }
+        let hash = UInt32(
+            truncatingIfNeeded: ((state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15) >> 32)
+        for probe in 0..<Self.probeLimit {
+            let slot = (Int(hash) + probe) & (slots.count - 1)
+            let index = Int(slots[slot]) - 1
+            if index < 0 {
+                guard plain.count + range.count <= limit else { return nil }
+                plain.append(range, of: values)
+                entries.append((hash, UInt32(plain.count)))
+                slots[slot] = UInt32(entries.count)
+                return UInt32(entries.count - 1)
+            }
+            guard entries[index].hash == hash else { continue }
+            let known = (index == 0 ? 0 : Int(entries[index - 1].end))..<Int(entries[index].end)
+            if plain.compare(known, values, range) == 0 { return UInt32(index) }
+        }
+        return nil
+    }
+
+    private mutating func grow() {
+        slots = Array(repeating: 0, count: max(16, slots.count * 2))
+        for index in entries.indices {
+            var slot = Int(entries[index].hash) & (slots.count - 1)
+            while slots[slot] != 0 { slot = (slot + 1) & (slots.count - 1) }
+            slots[slot] = UInt32(index + 1)
+        }
+    }
+}
