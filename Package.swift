@@ -14,6 +14,8 @@ let swiftTargets: [Target] = [
     core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
+    core("Formats/AvroFiles", ["CMartletCodecs", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
+    core("Formats/Iceberg", ["AvroFiles", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
     core("Formats/MartletParquet", ["KafkaRecords", "KafkaText"]),
     core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
     core("Network/CertificateFormats", ["KafkaText"]),
@@ -229,7 +231,7 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/S3Connector",
         [
-            "CMartletCodecs", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect",
+            "AvroFiles", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect",
             "MartletObjectStore", "MartletParquet", "NIOCore", "PooledHTTP", "SchemaLanguages",
         ]),
     core("Connectors/StompWire", []),
@@ -567,7 +569,10 @@ let testTargets: [Target] = [
     tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),
     tests(
         "Connectors/S3Connector",
-        ["MartletConnect", "MartletObjectStore", "MartletParquet", "S3Connector", "TestSupport"],
+        [
+            "AvroFiles", "MartletConnect", "MartletObjectStore", "MartletParquet", "S3Connector",
+            "TestSupport",
+        ],
         data: ["Golden"]
     ),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),

@@ -1,3 +1,4 @@
+import AvroFiles
 import MartletConnect
 import Testing
 

@@ -1,3 +1,4 @@
+import AvroFiles
 import KafkaRecords
 
 /// How a block of records is compressed and framed in a file.

@@ -1,3 +1,4 @@
+import AvroFiles
 import Crypto
 import MartletConnect
 import MartletParquet

@@ -1,4 +1,4 @@
-import KafkaRecords
+import AvroFiles
 import MartletConnect
 import SchemaLanguages
 
@@ -15,26 +15,9 @@ struct AvroParser: FileParser {
         let reader = try self.reader ?? AvroReader(schema: header.schema)
         self.reader = reader
         return try blocks.flatMap {
-            try reader.read(block: try Self.unpack($0.bytes, header.codec), count: $0.count)
-        }
-    }
-
-    private static func unpack(_ block: [UInt8], _ codec: String) throws -> [UInt8] {
-        let bytes = block.span.bytes
-        switch codec {
-        case "null": return block
-        case "deflate": return try Compression.inflate(bytes, limit: blockLimit)
-        case "zstandard":
-            return try Compression.decompress(bytes, from: .zstd, limit: blockLimit)
-        case "snappy":
-            // Drop the trailing checksum.
-            let data = Array(block.dropLast(4))
-            return try Compression.decompress(data.span.bytes, from: .snappy, limit: blockLimit)
-        default:
-            throw DataError(
-                "the Avro codec \(codec) is not supported; the supported codecs are null, deflate, "
-                    + "snappy and zstandard"
-            )
+            let block = try AvroFile.decompress(
+                $0.bytes, codec: header.codec, limit: Self.blockLimit)
+            return try reader.read(block: block, count: $0.count)
         }
     }
 }
