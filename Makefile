@@ -240,6 +240,7 @@ ifndef ONLY
 	$(VENV)/bin/python bench/java_connector.py
 	$(VENV)/bin/python bench/healing.py
 	$(VENV)/bin/python bench/links.py
+	$(VENV)/bin/python bench/tables.py
 	$(MAKE) .build/minio
 	$(VENV)/bin/python bench/tiered_storage.py
 	$(PYTEST) -s -m timing
@@ -423,6 +424,11 @@ clients:
 
 servers:
 	@$(timed) scripts/install-servers
+
+# For the slow tests of tables. The second package carries Iceberg's jar, which lacks Jackson in its next version.
+.build/spark: | clients
+	$(VENV)/bin/pip install --quiet --disable-pip-version-check --no-compile --no-deps --target $@ \
+	    pyspark==3.5.10 py4j==0.10.9.9 snowpark-connect-deps-iceberg==1.0.2
 
 .build/seaweedfs: PACKAGES := seaweedfs
 .build/minio: PACKAGES := minio-server

@@ -116,6 +116,10 @@ STAGES = [
     *in_parts(2, tests("soak/replication", "replication !replication/test_chaos.py")),
     tests("soak/shares", "shares"),
     tests("soak/storage", "storage"),
+    tests("soak/table-schemas", "tables/test_random_schemas.py", targets=".build/spark"),
+    tests("soak/table-capture", "tables/test_capture.py", targets=".build/spark"),
+    tests("soak/tables", "tables !tables/test_random_schemas.py !tables/test_capture.py", targets=".build/spark",
+          conda="minio"),
     tests("soak/tiering", "tiering !tiering/test_tiered_soak.py", conda="minio seaweedfs"),
     *in_parts(2, tests("soak/tiered-kills", "tiering/test_tiered_soak.py", conda="minio seaweedfs")),
     tests("soak/tls", "tls !tls/test_dependent_package.py"),
@@ -143,6 +147,7 @@ STAGES = [
     *seeds("tiers-damage", "--tiers --damage", 10_000, 5_000),
     *seeds("backups", "--backups", 10_000, 5_000),
     *seeds("links", "--links", 20_000, 5_000),
+    Stage("seeds/tables", "TABLE_SEEDS=5000 make test-swift FILTER=TableWriterTests", ("build-tests",)),
     Stage("power-cuts", "make power-cuts"),
 
     # Each of the following groups needs a build of its own.

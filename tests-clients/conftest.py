@@ -9,6 +9,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from cluster import Cluster
 from connect_worker import ConnectWorker
 from java_programs import Java
+from lake import Lake
 from martlet_server import BINARY, Server
 
 pytest_plugins = ["selection"]
@@ -71,8 +72,6 @@ def new_cluster(tmp_path):
 @pytest.fixture
 def new_lake(tmp_path):
     """Creates nodes that write tables, not yet started. Takes the arguments of `Lake`."""
-    from lake import Lake  # Other suites need not pay for importing Arrow.
-
     with contextlib.ExitStack() as stack:
         yield lambda settings=None, name="lake", **more: stack.enter_context(Lake(tmp_path / name, settings, **more))
 

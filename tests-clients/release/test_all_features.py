@@ -26,7 +26,7 @@ SECONDS = float(os.environ.get("SECONDS", "3600"))
 SEED = os.environ.get("SEED", "features")
 WORKLOADS = [
     workloads.Numbered, workloads.Transactions, workloads.Queue, workloads.Compaction, workloads.Tiering,
-    workloads.Link, workloads.Capture]
+    workloads.Link, workloads.Capture, workloads.Table]
 SETTINGS = test_chaos.CLUSTER | {
     "martlet.admin.listener": "", "offsets.topic.num.partitions": 3, "log.cleaner.backoff.ms": 1000,
     "remote.log.manager.task.interval.ms": 1000, "log.retention.check.interval.ms": 1000,
@@ -54,6 +54,7 @@ def schedule(faults):
 
 @pytest.mark.slow
 @pytest.mark.postgres
+@pytest.mark.tables
 def test_every_record_is_accounted_for_and_resources_level_off(cluster):
     with workloads.running(cluster, WORKLOADS, workloads.TIERED) as running:
         linking.create_topic(cluster, "archive")

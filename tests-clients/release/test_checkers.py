@@ -74,6 +74,17 @@ def test_compaction():
         assert not accepts(workloads.check_compacted, wrong, COUNT)
 
 
+def test_table():
+    log = [(offset, *workloads.keyed(offset)) for offset in range(COUNT)]
+    last = {row[1]: row for row in log}
+    live = [row for row in last.values() if row[2]]
+    workloads.check_table(live, COUNT)
+    revived = next(row for row in log if row[2] and not last[row[1]][2])
+    stale = next(row for row in log if row[1] == live[1][1] and row[2])
+    for wrong in live[1:], [live[0], *live], [revived, *live], [live[0], stale, *live[2:]]:
+        assert not accepts(workloads.check_table, wrong, COUNT)
+
+
 def test_queue(tmp_path):
     def check(lines, dead):
         (tmp_path / "log").write_text("".join(lines))

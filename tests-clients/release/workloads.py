@@ -6,8 +6,11 @@ can fail.
 
 import contextlib
 import json
+import os
 import random
+import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -15,6 +18,8 @@ import threading
 import confluent_kafka
 from confluent_kafka.admin import AclOperation, AdminClient, ResourceType
 
+import iceberg_readers
+import lake
 import linking
 import numbered_load
 import readers
@@ -23,7 +28,7 @@ import tiered
 import wire
 from connect_worker import ConnectWorker
 from fault_proxy import NODE_NETWORK
-from martlet_server import ROOT, free_port, wait_for
+from martlet_server import BINARY, ROOT, free_port, wait_for
 from postgres_server import PostgresServer
 from secured_cluster import SecuredCluster
 from share_queues import configure_group, lags, martlet, worker_command
@@ -445,6 +450,56 @@ class Capture(Workload):
         found = self.captured()
         check_changes(found, self.transactions)
         return f"{len(set(found))} changes, {len(found) - len(set(found))} repeated"
+
+
+def check_table(rows, count):
+    """`rows` has the offset, key and value of each row of an upsert table."""
+    last = {key: (offset, key, value) for offset, (key, value) in enumerate(map(keyed, range(count)))}
+    assert sorted(rows) == sorted(row for row in last.values() if row[2]), "rows differ from the keys' last values"
+
+
+class Table(Workload):
+    """The nodes keep the last value of each key in an Iceberg table, while their writers are killed."""
+
+    output = ("tabled", 1)
+
+    def node_settings(self):
+        client = dict(line.split("=", 1) for line in self.cluster.java_settings)
+        client["bootstrap.servers"] = self.cluster.bootstrap
+        return {"martlet.table.warehouse": self.folder} | {
+            f"martlet.table.client.{key}": value for key, value in client.items()}
+
+    def start(self):
+        self.create(*self.output, lake.table_configs({"mode": "upsert", "format": "raw", "commit_interval_ms": 2000}))
+        self.load = self.run(Load(self.cluster, "tabled", record=keyed))
+        self.offset = -1
+
+    def positions(self):
+        self.assert_running()
+        command = [BINARY, "tables", "--describe", "--json", "--bootstrap-server", self.cluster.bootstrap]
+        done = subprocess.run(command + self.cluster.tool_options, capture_output=True, timeout=TIMEOUT, check=False)
+        for table in json.loads(done.stdout or "[]"):
+            self.offset = max([self.offset, *(one["offset"] or 0 for one in table["partitions"])])
+        return [self.offset]
+
+    def faults(self):
+        return [self.kill_table_writers]
+
+    def kill_table_writers(self):
+        for pid in filter(None, (lake.child(node) for node in self.cluster.nodes if node.is_up())):
+            os.kill(pid, signal.SIGKILL)
+
+    def finish(self):
+        wait_for(lambda: self.positions() == [self.load.count], "last commit", TIMEOUT, 1)
+        # The catalog's pointer, because these nodes have no gateway.
+        pointers = b"".join(one.value or b"" for one in self.read("_martlet_tables")).decode(errors="replace")
+        iceberg_readers.use_pyiceberg()
+        from pyiceberg.table import StaticTable
+
+        table = StaticTable.from_metadata(re.findall(r'file://[^"]*\.metadata\.json', pointers)[-1])
+        rows = table.scan().to_arrow().to_pylist()
+        check_table([(row["_kafka_offset"], row["_kafka_key"], row["value"]) for row in rows], self.load.count)
+        return f"{self.load.count} records, {len(rows)} rows"
 
 
 @contextlib.contextmanager

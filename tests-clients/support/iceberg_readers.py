@@ -10,8 +10,6 @@ import subprocess
 import sys
 from typing import Any
 
-import pyarrow.parquet  # type: ignore[import-untyped]
-
 import suites
 from martlet_server import ROOT
 
@@ -61,6 +59,8 @@ class DuckDB:
         return output
 
     def query(self, query: str) -> Any:
+        import pyarrow.parquet  # type: ignore[import-untyped]
+
         self.run(f"COPY ({query}) TO '{self.result}' (COMPRESSION uncompressed, DICTIONARY_SIZE_LIMIT 0)")
         return pyarrow.parquet.ParquetFile(self.result).read()
 
@@ -80,8 +80,9 @@ class Spark:
         from pyspark.sql import SparkSession  # type: ignore[import-not-found]
 
         catalog = {"type": "rest", "uri": uri, "cache-enabled": "false"} | properties
+        jar = next(home.glob("snowpark_connect_deps_iceberg/jars/iceberg-spark-runtime-3.5_2.12-*.jar"))
         settings = {
-            "driver.extraClassPath": next(home.glob("**/iceberg-spark-runtime-*.jar")), "local.dir": folder,
+            "driver.extraClassPath": jar, "local.dir": folder,
             "sql.extensions": "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions",
             "sql.catalog.m": "org.apache.iceberg.spark.SparkCatalog", "sql.warehouse.dir": folder / "spark",
             "sql.session.timeZone": "UTC", "sql.caseSensitive": "true", "driver.memory": "2g", "log.level": "ERROR",
@@ -96,6 +97,8 @@ class Spark:
         self.session = builder.getOrCreate()
 
     def query(self, query: str) -> Any:
+        import pyarrow
+
         # Python's own types would lose the microseconds and the range of timestamps.
         batches = self.session.sql(query)._collect_as_arrow()
         return pyarrow.Table.from_batches(batches) if batches else pyarrow.table({})

@@ -41,7 +41,7 @@ def child(node: Any, command: str = "node-tables") -> int | None:
 def stored_offsets(properties: dict[str, str], topic: str) -> dict[int, int]:
     """Returns the next offset of each partition, from a table's properties or a snapshot's summary."""
     text = properties.get(f"martlet.offsets.{topic}")
-    return {one["partition"]: one["offset"] for one in json.loads(text)["partitions"]} if text else {}
+    return {index: one[0] for index, one in enumerate(json.loads(text).get("partitions", []))} if text else {}
 
 
 class Lake(contextlib.ExitStack):
