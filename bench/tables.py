@@ -145,7 +145,7 @@ def keys(lake: Lake, options: argparse.Namespace) -> None:
 def commits(lake: Lake, options: argparse.Namespace) -> None:
     """An append and an upsert table each get ten records every 50 ms, and commit every 100 ms."""
     modes, chance, number = ["append", "upsert"], random.Random(1), 0
-    port = int(lake.settings["martlet.admin.listener"].split(":")[1])
+    port = int(str(lake.settings["martlet.admin.listener"]).split(":")[1])
     for mode in modes:
         lake.create(mode, mode)
 

@@ -204,6 +204,11 @@ class Lake(contextlib.ExitStack):
         """Returns pyiceberg's table. The default namespace is `kafka`."""
         return self.catalog.load_table(name if "." in name else f"kafka.{name}")
 
+    def set_properties(self, name: str, properties: dict[str, str]) -> None:
+        body = {"requirements": [], "updates": [{"action": "set-properties", "updates": properties}]}
+        status, response = self.request("POST", f"/iceberg/v1/namespaces/kafka/tables/{name}", body)
+        assert status == 200, response
+
     def rows(self, name: str) -> list[dict[str, Any]]:
         """Returns a topic's table as pyiceberg reads it, in the order of the log."""
         rows = self.table(name).scan().to_arrow().to_pylist()

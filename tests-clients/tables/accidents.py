@@ -42,13 +42,17 @@ class Load(threading.Thread):
             for topic in self.topics:
                 key, value = chance.randrange(20), json.dumps({"n": number, f"field_{number // 150}": "x"})
                 value = chance.choices([value, None, "bad"], [20, 2, 1])[0] if number > 3 else value
-                self.producer.produce(topic, value, str(key), key % PARTITIONS, lambda error, _: self.errors.append(error))
+                self.producer.produce(
+                    topic, value, str(key), key % PARTITIONS, lambda error, _: self.errors.append(error))
             self.producer.poll(0)
             if self.ending.wait(0.05):
                 return
 
     def __enter__(self) -> "Load":
         self.start()
+        self.await_commits()
+        for topic in self.topics:
+            self.lake.set_properties(topic, {"martlet.snapshots.max": "100000"})
         return self
 
     def __exit__(self, failure: Any, *_: object) -> None:
@@ -85,8 +89,9 @@ def expected_rows(log: list[Any], ends: dict[int, int], is_upsert: bool) -> list
 def check_snapshots(lake: Lake, topic: str) -> int:
     """Checks a topic of `Load`. A file that is listed twice would show as repeated rows."""
     log, table, ends = lake.log(topic, PARTITIONS), lake.table(topic), {}
-    assert len({one.parent_snapshot_id for one in table.snapshots()}) == len(table.snapshots()), "the history has forked"
-    for snapshot in sorted(table.snapshots(), key=lambda one: one.sequence_number):
+    snapshots = sorted(table.snapshots(), key=lambda one: one.sequence_number)
+    assert [one.parent_snapshot_id for one in snapshots] == [None, *(one.snapshot_id for one in snapshots[:-1])]
+    for snapshot in snapshots:
         # A snapshot of maintenance has the offsets of its parent.
         before, ends = ends, stored_offsets(snapshot.summary.additional_properties, topic) or ends
         assert all(ends[partition] >= offset for partition, offset in before.items())
@@ -97,7 +102,7 @@ def check_snapshots(lake: Lake, topic: str) -> int:
     bad = [one[:2] for one in log if one.value == b"bad"]
     errors = lake.rows(f"kafka_errors.{topic}") if bad else []
     assert [(row["_kafka_partition"], row["_kafka_offset"]) for row in errors] == bad
-    return len(table.snapshots())
+    return len(snapshots)
 
 
 class CatalogProxy(http.server.ThreadingHTTPServer):

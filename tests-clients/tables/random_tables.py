@@ -20,7 +20,7 @@ PROTOBUF_HEADER = """syntax = "proto3";
 import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto";
 import "google/type/date.proto"; import "google/type/timeofday.proto";
 """
-VERSIONS, ROWS_PER_ROUND = 3, 5
+VERSIONS, ROWS_PER_ROUND = 3, 3
 Path = tuple[str, ...]
 
 
@@ -238,7 +238,7 @@ class RandomTable:
         """
         r, newest = self.random, min(round_number, VERSIONS - 1)
         for index in range(ROWS_PER_ROUND):
-            number = index if index < self.partitions else r.randrange(12)
+            number = index if round_number < VERSIONS else r.randrange(12)
             partition = number % self.partitions
             is_full = self.introduced[partition] <= newest
             version, self.introduced[partition] = newest if is_full else r.randint(0, newest), newest + 1

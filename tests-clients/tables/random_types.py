@@ -58,7 +58,7 @@ def floats(form: str, finite: bool = False) -> Draw:
 
 
 def decimals(low: int, high: int, scale: int) -> Draw:
-    return lambda r: decimal.Decimal(between(low, high)(r) if high > 300 else r.randint(low, high)).scaleb(-scale, EXACT)
+    return lambda r: decimal.Decimal(between(low, high)(r)).scaleb(-scale, EXACT)
 
 
 def boolean(r: random.Random) -> bool:

@@ -13,7 +13,8 @@ from comparison import Filter, cell, differences, position, rows_of
 from random_tables import RandomTable
 
 SCHEMAS, FIRST_SEED = int(os.environ.get("SCHEMAS", "200")), int(os.environ.get("FIRST_SEED", "0"))
-ROUNDS, AT_ONCE = 6, 25
+# Eight small files in a partition are compacted.
+ROUNDS, AT_ONCE = 10, 25
 KINDS = {"boolean", "int", "long", "float", "double", "decimal", "date", "time", "timestamp", "timestamptz", "string",
          "uuid", "fixed", "binary"}
 
@@ -81,7 +82,7 @@ def leaf_types(kind, path=()):
     if hasattr(kind, "fields"):
         inner = [(one.name, one.field_type) for one in kind.fields if not one.name.startswith("_kafka_")]
     else:
-        inner = [(name, getattr(kind, f"{name}_type")) for name in ("element", "value") if hasattr(kind, f"{name}_type")]
+        inner = [(key, getattr(kind, f"{key}_type")) for key in ("element", "value") if hasattr(kind, f"{key}_type")]
     found = {leaf: text for name, one in inner for leaf, text in leaf_types(one, (*path, name)).items()}
     return found if inner else {path: str(kind)}
 

@@ -67,7 +67,6 @@ def test_every_snapshot_equals_the_log_under_kills(new_lake):
 def test_a_frozen_writer_wakes_after_its_successor_has_committed(new_lake):
     lake = new_lake(SHORT_SESSIONS, size=3).start()
     with Load(lake, MANY, interval=1500) as load:
-        load.await_commits()
         topic, node = table_of_another_node(lake)
         writer = child(node)
         os.kill(writer, signal.SIGSTOP)
@@ -89,7 +88,6 @@ def test_a_frozen_writer_wakes_after_its_successor_has_committed(new_lake):
 def test_a_table_moves_during_a_commit_and_the_others_lose_nothing(with_proxy):
     lake, proxy = with_proxy(SHORT_SESSIONS, size=3)
     with Load(lake, MANY, interval=1500) as load:
-        load.await_commits()
         topic, node = table_of_another_node(lake)
         held = proxy.hold(topic)
         node.kill()
@@ -143,7 +141,6 @@ def test_failing_commits_appear_in_the_status(with_proxy):
 def test_a_table_is_dropped_before_a_commit(with_proxy, is_recreated):
     lake, proxy = with_proxy()
     with Load(lake, ["append_0"]) as load:
-        load.await_commits()
         held, old = proxy.hold("append_0"), lake.table("append_0")
         lake.catalog.drop_table("kafka.append_0")
         if is_recreated:
@@ -176,7 +173,6 @@ def test_another_engine_commits_and_expires_the_writers_snapshots(new_lake):
 def test_the_node_replaces_a_frozen_writer(new_lake):
     lake = new_lake().start()
     with Load(lake, ["append_0"], interval=3000) as load:
-        load.await_commits()
         frozen = child(lake.node)
         os.kill(frozen, signal.SIGSTOP)
         wait_for(lambda: child(lake.node) not in (None, frozen), "new writer", TIMEOUT, 0.5)

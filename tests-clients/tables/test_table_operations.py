@@ -74,7 +74,7 @@ def accept_gap(lake):
     assert "table-stopped" in lake.tool("doctor", "--seconds", "1", "--json", code=1)
     assert lake.column("orders", "n") == [*range(5)]
     number = re.findall(r"martlet\.accept\.gap\D+(\d+)", error)[0]
-    lake.table("orders").transaction().set_properties({"martlet.accept.gap": number}).commit_transaction()
+    lake.set_properties("orders", {"martlet.accept.gap": number})
     lake.await_state("orders", "running")
     lake.catch_up("orders")
     return error
@@ -190,7 +190,6 @@ def test_a_warehouse_in_s3(new_lake, tmp_path):
             f"martlet.table.catalog.{key}": value for key, value in (access | {"client.region": "us-east-1"}).items()})
         lake.reader_properties = access | {"s3.region": "us-east-1"}
         with Load(lake.start(), ["append_0", "upsert_0"]) as load:
-            load.await_commits()
             store.close()
             lake.await_state("upsert_0", "failing")
             store.start()
