@@ -235,6 +235,12 @@ let swiftTargets: [Target] = [
             "MartletObjectStore", "MartletParquet", "NIOCore", "PooledHTTP", "SchemaLanguages",
         ]),
     core("Connectors/StompWire", []),
+    core(
+        "Connectors/TableRows",
+        [
+            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText",
+            "MartletParquet", "SchemaLanguages",
+        ]),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",

@@ -1,0 +1,76 @@
+/// Reads Debezium's envelopes.
+extension Values {
+    /// The default of `unavailable.value.placeholder`.
+    private static let placeholder = "__debezium_unavailable_value"
+    /// The placeholder as a string or bytes, in Base64, as a UUID, and as an `hstore` in JSON.
+    private static let placeholders = [
+        placeholder, "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==",
+        "b68a35a7-17ad-35b3-af2a-ae46edb4545a", #"{"\#(placeholder)":"\#(placeholder)"}"#,
+    ]
+
+    /// Returns the effect of an event. For `row`, the event is replaced by its `after`.
+    mutating func unwrap(event: inout Value, _ format: RecordFormat) -> RowOutcome {
+        let (shapes, shape) = (format.shapes, format.shapes[format.root.shape])
+        let op = member("op", of: event, shape, in: shapes)
+        switch op.kind == .string && op.count == 1 ? Unicode.Scalar(bytes[op.start]) : nil {
+        case "c", "r", "u": break
+        case "d": return .delete
+        case "m": return .skip
+        case "t":
+            return .stop(
+                "the source table was truncated, and the event does not list the deleted rows. "
+                    + "Set skipped.operations=t on the connector, and take a new snapshot into a "
+                    + "new topic")
+        case nil where op.kind == .null:
+            let hasOneMember = event.count == (event.kind == .object ? 2 : 1)
+            let isHeartbeat = member("ts_ms", of: event, shape, in: shapes).kind == .integer
+            if hasOneMember, isHeartbeat { return .skip }
+            return .bad(
+                "the value has no field \"op\", so it is not a Debezium envelope; for plain rows, "
+                    + "use martlet.table.mode=upsert")
+        default: return .bad("field \"op\": expected c, r, u, d, t or m, got \(describe(op))")
+        }
+        event = member("after", of: event, shape, in: shapes)
+        guard event.kind == .object || event.kind == .record && format.row != Shapes.any else {
+            return .bad("field \"after\": expected a row, got \(describe(event))")
+        }
+        guard let name = unavailableField(of: event, format) else { return .row }
+        return .stop(
+            "field \(name) has Debezium's placeholder for an unchanged large value, so the row is "
+                + "incomplete. Set REPLICA IDENTITY FULL on the source table, and take a new "
+                + "snapshot into a new topic")
+    }
+
+    private func unavailableField(of row: Value, _ format: RecordFormat) -> String? {
+        if row.kind == .record {
+            guard let index = row.range.first(where: { isPlaceholder(self[$0]) }) else {
+                return nil
+            }
+            let field = format.shapes[format.row].fields.lowerBound + index - row.start
+            return format.shapes.names[field].excerpt
+        }
+        var index = row.start
+        for _ in 0..<row.count / 2 {
+            let value = self[self[index].next]
+            if isPlaceholder(value) { return describe(self[index]) }
+            index = value.next
+        }
+        return nil
+    }
+
+    private func isPlaceholder(_ value: Value) -> Bool {
+        switch value.kind {
+        case .string, .bytes:
+            (28...63).contains(value.count) && Self.placeholders.contains { equals(value, $0) }
+        // An array of numbers has one for each byte.
+        case .list where value.count == 28:
+            children(of: value).elementsEqual(Self.placeholder.utf8) {
+                double(self[$0]) == Double($1)
+            }
+        // An array, an `hstore`, one of its entries, or a Protobuf wrapper starts with it.
+        case .list, .object, .record:
+            (1...2).contains(value.count) && isPlaceholder(self[value.start])
+        default: false
+        }
+    }
+}
