@@ -198,6 +198,7 @@ let swiftTargets: [Target] = [
             "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient",
             "MartletConnect", "MartletHTTPServer", "NIOCore",
         ]),
+    core("Connectors/IcebergTables", ["Iceberg", "KafkaText", "KafkaWire", "MartletParquet"]),
     shell(
         "Connectors/JMSConnector",
         [
@@ -405,6 +406,7 @@ let programs: [Target] = [
 ]
 
 let testTargets: [Target] = [
+    support("TableTestSupport", ["Iceberg", "IcebergTables", "KafkaWire", "MartletParquet"]),
     support("TestSupport", []),
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
     tests("Base/KafkaText", ["KafkaText"], data: ["Golden"]),
@@ -555,6 +557,10 @@ let testTargets: [Target] = [
         "Connectors/ElasticsearchConnector",
         ["ElasticsearchConnector", "MartletConnect", "TestSupport"], data: ["Golden"]),
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
+    tests(
+        "Connectors/IcebergTables",
+        ["Iceberg", "IcebergTables", "KafkaText", "KafkaWire", "MartletParquet", "TableTestSupport"]
+    ),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect", "StompWire"]),
     tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MQTTWire", "MartletConnect"]),
     tests(
