@@ -16,6 +16,7 @@ public final class Gateway: Sendable {
     let listener: HTTPListener
     let api: RESTService
     private let parts: [GatewayPart]
+    private let catalog: CatalogService
     private let address: HTTPListenerAddress
 
     /// Binds the address of `settings` and starts serving.
@@ -38,7 +39,8 @@ public final class Gateway: Sendable {
         let console = GatewayPart.console(api)
         let parts = [registry, console]
         (self.api, self.parts) = (api, parts)
-        let responder = GatewayResponder(settings, prefix, parts, api, log)
+        catalog = CatalogService(api)
+        let responder = GatewayResponder(settings, prefix, parts, catalog, api, log)
         let tls = settings.tls.map { tls in { @Sendable in tls.context(log) } }
         listener = try HTTPListener(
             socket: socket, threads: System.coreCount, tls: tls, responder, logger: log
@@ -100,6 +102,7 @@ public final class Gateway: Sendable {
         do { try listener.close() } catch {
             api.log.warning("Cannot close the gateway's listener: \(error.reason)")
         }
+        await catalog.close()
         await api.stop()
         for part in parts { await part.close() }
     }

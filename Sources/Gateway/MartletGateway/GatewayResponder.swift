@@ -10,17 +10,19 @@ final class GatewayResponder: HTTPResponder {
     private let rules: OriginRules
     private let prefix: PathPrefix
     private let parts: [GatewayPart]
+    private let catalog: CatalogService
     private let api: RESTService
     private let log: Logger
 
     init(
         _ settings: GatewaySettings, _ prefix: PathPrefix, _ parts: [GatewayPart],
-        _ api: RESTService, _ log: Logger
+        _ catalog: CatalogService, _ api: RESTService, _ log: Logger
     ) {
         self.prefix = prefix
         rules = OriginRules(
             allowed: settings.allowedOrigins, isLocal: settings.address.address.isLoopback)
         self.parts = parts
+        self.catalog = catalog
         self.api = api
         self.log = log
     }
@@ -37,7 +39,9 @@ final class GatewayResponder: HTTPResponder {
         var response: Response
         do throws(RESTError) {
             try rules.check(request.method.rawValue, host: request.head.authority, origin: origin)
-            if let rejection = readOnlyRejection(of: request) {
+            if CatalogService.owns(request.uri.path), request.method != .options {
+                response = await catalog.respond(to: request)
+            } else if let rejection = readOnlyRejection(of: request) {
                 response = rejection
             } else if request.method == .options {
                 response = try preflight(request)
@@ -140,7 +144,8 @@ final class GatewayResponder: HTTPResponder {
     /// Responds to a CORS preflight request.
     private func preflight(_ request: Request) throws(RESTError) -> Response {
         let path = try request.pathParts()
-        let isOwned = parts.contains { $0.owns(request.uri.path) }
+        let isOwned =
+            CatalogService.owns(request.uri.path) || parts.contains { $0.owns(request.uri.path) }
         let methods = isOwned ? ["GET", "POST", "PUT", "DELETE"] : Route.methods(of: path)
         guard !methods.isEmpty else { throw .routeNotFound }
         var headers: HTTPFields = [.allow: methods.joined(separator: ", ")]

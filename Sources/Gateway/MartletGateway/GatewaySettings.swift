@@ -1,5 +1,6 @@
 public import KafkaText
 @_exported public import class ServerTLS.ListenerTLS
+import TableCatalog
 
 /// The configuration of a gateway.
 public struct GatewaySettings: Sendable {
@@ -25,6 +26,11 @@ public struct GatewaySettings: Sendable {
     public var idleTimeout = Duration.seconds(300)
     /// The maximum size in bytes of a body, or of one record in a streamed body.
     public var bodyLimit = 16 << 20
+    /// The catalog of the cluster's tables; nil if there is no warehouse.
+    package var tables: CatalogSettings?
+    /// The properties of the Kafka client that reads and writes the catalog's topic. Its credentials
+    /// are never lent to a request for anything else.
+    package var tableClientProperties: [String: String] = [:]
 
     public init(_ address: HTTPListenerAddress, properties: [String: String]) {
         self.address = address

@@ -68,7 +68,7 @@ extension UserClients {
 extension Int32 {
     /// Returns whether these authorized operations (KIP-430) include `operation`; true if the
     /// broker did not report them.
-    fileprivate func allow(_ operation: ACLOperation) -> Bool {
+    func allow(_ operation: ACLOperation) -> Bool {
         self == .min || self & 1 << operation.rawValue != 0
     }
 }

@@ -128,7 +128,8 @@ final class RESTService: Sendable {
         }
     }
 
-    private static func checkType(_ http: Request) throws(RESTError) {
+    /// Throws 415 unless the body is JSON.
+    static func checkType(_ http: Request) throws(RESTError) {
         guard let type = http.headers[.contentType]?.lowercased() else { return }
         guard type.hasPrefix("application/json") || type.hasPrefix("application/vnd.kafka.") else {
             throw RESTError(415, "HTTP 415 Unsupported Media Type: send application/json")

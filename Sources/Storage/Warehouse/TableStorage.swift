@@ -1,0 +1,145 @@
+import Iceberg
+import KafkaText
+import LogStorage
+import PosixFiles
+import Synchronization
+
+/// Opens the files of tables, and keeps the marker that ties a warehouse to one cluster.
+///
+/// The marker is an empty file named `CLUSTER_ID.RANDOM`. The catalog records its name, so a node
+/// that does not find it has the wrong directory or none. All calls block.
+package final class TableStorage: Sendable {
+    /// How long a bucket's marker is trusted. A directory's is checked for each operation.
+    private static let bucketValidity = Duration.seconds(60)
+
+    package let settings: WarehouseSettings
+    private let stores: BucketStores
+    private let verified = Mutex<(marker: String, until: ContinuousClock.Instant)?>(nil)
+
+    /// Creates nothing and sends no request.
+    ///
+    /// - Parameter warn: receives the failures that do not fail an operation.
+    package init(_ settings: WarehouseSettings, warn: @escaping @Sendable (String) -> Void) {
+        self.settings = settings
+        stores = BucketStores(warn: warn)
+    }
+
+    private var markers: String {
+        "\(settings.directory ?? settings.location)/\(WarehouseSettings.ownDirectory)/cluster/"
+    }
+
+    private var bucket: BucketFiles { BucketFiles(stores: stores) { [settings] _ in settings.s3 } }
+
+    /// Returns the name of a marker of the cluster. Creates the warehouse and the marker if needed.
+    ///
+    /// - Throws: if another cluster has a marker there.
+    package func claim(for clusterID: String) throws(TableFileError) -> String {
+        if let own = try ownMarkers(clusterID).first { return own }
+        let name = "\(clusterID).\(randomName())"
+        if settings.directory == nil {
+            try bucket.write([], to: markers + name)
+        } else {
+            try stored {
+                let fileSystem = PosixFileSystem()
+                var top = markers
+                while try fileSystem.status(top) == nil { top = resolved(top + "/..") + "/" }
+                try fileSystem.createDirectory(String(markers.dropLast()))
+                try fileSystem.open(markers + name, .create).sync()
+                try DirectoryFiles.syncParents(of: markers + name, upTo: top)
+            }
+        }
+        // Of two clusters that claim it at the same time, at least one sees the other.
+        _ = try ownMarkers(clusterID)
+        return name
+    }
+
+    /// Returns the files inside the warehouse.
+    ///
+    /// - Throws: unless the warehouse has the marker, or if it has another cluster's.
+    package func files(marker: String, of clusterID: String) throws(TableFileError)
+        -> any TableFiles
+    {
+        let isTrusted = verified.withLock { $0?.marker == marker && $0?.until ?? .now > .now }
+        if settings.directory != nil || !isTrusted {
+            // After a restore, the catalog names the marker with the ID of the former cluster.
+            let name = "\(clusterID).\(Self.parts(ofMarker: marker).random)"
+            guard try ownMarkers(clusterID).contains(name) else {
+                throw TableFileError(
+                    .failed,
+                    "the warehouse \(settings.location) lacks the marker that this cluster wrote "
+                        + "there. Mount it, and check that all nodes with martlet.table.warehouse "
+                        + "share it. If its files are lost for good, create the empty file "
+                        + markers + name)
+            }
+            verified.withLock { $0 = (marker, .now + Self.bucketValidity) }
+        }
+        if let root = settings.directory {
+            let name = "\(clusterID).\(Self.parts(ofMarker: marker).random)"
+            return DirectoryFiles(settings: settings, root: root, evidence: markers + name)
+        }
+        return BucketFiles(stores: stores) { [settings] location throws(TableFileError) in
+            guard settings.names(of: location) != nil else { throw settings.outside(location) }
+            return settings.s3
+        }
+    }
+
+    private static func parts(ofMarker name: String) -> (clusterID: String, random: String) {
+        guard let period = name.lastIndex(of: ".") else { return ("", name) }
+        return (String(name[..<period]), String(name[period...].dropFirst()))
+    }
+
+    private func ownMarkers(_ clusterID: String) throws(TableFileError) -> [String] {
+        var names: [String]
+        if settings.directory == nil {
+            names = try bucket.list(prefix: markers).map {
+                String($0.location.dropFirst(markers.count))
+            }
+        } else {
+            let fileSystem = PosixFileSystem()
+            names = try stored {
+                try fileSystem.status(markers) == nil ? [] : fileSystem.list(markers)
+            }
+        }
+        names.removeAll { Self.parts(ofMarker: $0).clusterID.isEmpty }
+        for name in names {
+            let (owner, random) = Self.parts(ofMarker: name)
+            guard owner != clusterID else { continue }
+            throw TableFileError(
+                .failed,
+                "the warehouse \(settings.location) belongs to cluster \(owner), and this is "
+                    + "cluster \(clusterID). Set another martlet.table.warehouse. If that cluster "
+                    + "is gone for good, rename \(markers)\(name) to \(clusterID).\(random)")
+        }
+        return names
+    }
+
+    /// Returns the files of a table in an external catalog: in any bucket, but on the local file
+    /// system only inside the warehouse.
+    ///
+    /// - Parameter s3: returns the current settings for a location in a bucket.
+    package func files(
+        ofTableAt location: String,
+        s3: @escaping @Sendable (String) throws(TableFileError) -> S3Settings
+    ) throws(TableFileError) -> any TableFiles {
+        if FileLocation(location)?.bucket != nil {
+            return BucketFiles(stores: stores, settings: s3)
+        }
+        guard let root = settings.directory, let names = settings.names(of: location) else {
+            throw settings.outside(location)
+        }
+        // The catalog has written the table's first metadata file there.
+        let evidence = ([root] + names).joined(separator: "/")
+        let files = DirectoryFiles(settings: settings, root: root, evidence: evidence)
+        try files.checkMounted()
+        return files
+    }
+}
+
+extension WarehouseSettings {
+    /// Returns the error for a location that must not be accessed.
+    func outside(_ other: String) -> TableFileError {
+        TableFileError(
+            .failed,
+            "\(other) is not inside the warehouse \(location); check martlet.table.warehouse")
+    }
+}
