@@ -64,6 +64,18 @@ let swiftTargets: [Target] = [
             "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "MartletHTTPClient",
             "MartletObjectStore", "NIOCore", "NIOSSL", "PosixFiles", "RemoteLog",
         ]),
+    shell(
+        "Storage/Warehouse",
+        [
+            "Iceberg", "KafkaConfig", "KafkaText", "LogStorage", "PosixFiles", "RemoteLog",
+            "StoreBackends",
+        ]),
+    shell(
+        "Storage/IcebergClient",
+        [
+            "Iceberg", "KafkaConfig", "KafkaCredentials", "KafkaSASL", "KafkaTLS", "KafkaText",
+            "MartletHTTPClient", "NIOCore", "NIOPosix", "ObjectStoreCore", "Warehouse",
+        ]),
     core(
         "Cluster/ClusterController",
         ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus"]),
@@ -255,10 +267,11 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/MartletGateway",
         [
-            "ClientCore", "Hummingbird", "KafkaProtocol", "KafkaSecurity", "KafkaTLS", "KafkaText",
-            "KafkaWire", "Logging", "MartletClient", "MartletConsole", "MartletHTTPServer",
-            "MartletRegistry", "NIOCore", "RESTCore", "RegistryService", "SchemaLanguages",
-            "ServerTLS", "SharedFetching",
+            "BlockingAdmin", "ClientCore", "Crypto", "Hummingbird", "Iceberg", "KafkaProtocol",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
+            "MartletConsole", "MartletHTTPServer", "MartletRegistry", "NIOCore", "NIOPosix",
+            "RESTCore", "RegistryService", "SchemaLanguages", "ServerTLS", "SharedFetching",
+            "TableCatalog",
         ]),
     core(
         "Gateway/RESTCore",
@@ -268,6 +281,12 @@ let swiftTargets: [Target] = [
         [
             "Hummingbird", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletRegistry",
             "NIOCore", "SchemaLanguages",
+        ]),
+    shell(
+        "Gateway/TableCatalog",
+        [
+            "BlockingAdmin", "Iceberg", "IcebergClient", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "Warehouse",
         ]),
     core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
     core(
