@@ -254,6 +254,12 @@ let swiftTargets: [Target] = [
             "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText",
             "MartletParquet", "SchemaLanguages",
         ]),
+    core(
+        "Connectors/TableWriter",
+        [
+            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
+            "MartletParquet", "TableRows",
+        ]),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",

@@ -1,0 +1,109 @@
+import Iceberg
+import KafkaText
+import KafkaWire
+
+/// The table property `martlet.offsets.TOPIC`: the table's owner, and how much of the topic it has.
+///
+/// Each snapshot of the writer sets the property in the same commit, and repeats it in its summary.
+package struct TableOffsets: Equatable, Sendable {
+    /// The start of the property's name.
+    package static let prefix = "martlet.offsets."
+    /// The maximum length of the property in bytes.
+    package static let maxBytes = 8 << 20
+    /// The maximum length in bytes of the copy in a summary. The metadata file has every summary,
+    /// and each commit rewrites it.
+    static let maxSummaryBytes = 2048
+
+    /// The snapshot that set the offsets.
+    struct Origin: Equatable {
+        let id: Int64
+        let sequenceNumber: Int64
+    }
+
+    /// How the table's current snapshot relates to the offsets.
+    enum Lineage: Equatable {
+        /// It has the rows up to the offsets.
+        case intact
+        /// It does not descend from their snapshot. It has the rows up to these, if they are known.
+        case rolledBack(TableOffsets?)
+    }
+
+    var clusterID: String
+    var topicID: KafkaUUID
+    /// The value of `martlet.table.mode`.
+    var mode: String
+    /// The value of `martlet.table.format`.
+    var format: String
+    /// `nil` until the first commit.
+    var origin: Origin?
+    /// The positions by partition. A partition beyond them was added later.
+    package var positions: [LogPosition] = []
+
+    /// The property's value.
+    package var text: String {
+        let rows = positions.map { position in
+            JSONValue.array(
+                [position.offset, Int64(position.leaderEpoch), position.recordEnd].map {
+                    .integer($0)
+                })
+        }
+        return JSONValue.members([
+            "version": .integer(1), "clusterId": .string(clusterID),
+            "topicId": .string(topicID.description), "mode": .string(mode),
+            "format": .string(format), "snapshotId": origin.map { .integer($0.id) },
+            "sequenceNumber": origin.map { .integer($0.sequenceNumber) },
+            "partitions": origin.map { _ in .array(rows) },
+        ]).description
+    }
+
+    /// Returns how the current snapshot relates to these offsets, which are the property `key`.
+    ///
+    /// Snapshots of other engines and of maintenance have no offsets, and ours may have expired.
+    func lineage(in table: TableMetadata, key: String) -> Lineage {
+        guard let origin else { return .intact }
+        var next = table.currentSnapshot
+        while let snapshot = next {
+            if snapshot.id == origin.id { return .intact }
+            if let text = snapshot.summary[key] { return .rolledBack(TableOffsets(text)) }
+            guard let parent = snapshot.parentID else {
+                // Some catalogs clear the reference to a parent that has expired.
+                let isOrphan = table.snapshot(id: origin.id) == nil
+                return isOrphan && snapshot.sequenceNumber > origin.sequenceNumber
+                    ? .intact : .rolledBack(nil)
+            }
+            if parent == origin.id { return .intact }
+            next = table.snapshot(id: parent)
+            guard let next, next.sequenceNumber < snapshot.sequenceNumber else {
+                // An expired parent that is not ours must have had a number after ours.
+                return snapshot.sequenceNumber - 1 > origin.sequenceNumber
+                    ? .intact : .rolledBack(nil)
+            }
+        }
+        return .rolledBack(nil)
+    }
+}
+
+extension TableOffsets {
+    /// Parses the property. Returns `nil` if it is invalid or of another version.
+    package init?(_ text: String) {
+        guard text.utf8.count <= Self.maxBytes, let json = try? JSONValue(parsing: text),
+            json["version"]?.integer == 1, let clusterID = json["clusterId"]?.string,
+            let topicID = json["topicId"]?.string.flatMap({ KafkaUUID($0) }),
+            let mode = json["mode"]?.string, let format = json["format"]?.string
+        else { return nil }
+        self.init(clusterID: clusterID, topicID: topicID, mode: mode, format: format)
+        if json["snapshotId"] == nil, json["partitions"] == nil { return }
+        guard let id = json["snapshotId"]?.int64, let number = json["sequenceNumber"]?.int64,
+            let rows = json["partitions"]?.array
+        else { return nil }
+        origin = Origin(id: id, sequenceNumber: number)
+        for row in rows {
+            guard let row = row.array, row.count == 3, let offset = row[0].int64,
+                let epoch = row[1].int64.flatMap({ Int32(exactly: $0) }),
+                let recordEnd = row[2].int64, recordEnd >= 0, recordEnd <= offset
+            else { return nil }
+            positions.append(LogPosition(offset: offset, leaderEpoch: epoch))
+            positions[positions.count - 1].recordEnd = recordEnd
+        }
+    }
+}
