@@ -72,19 +72,20 @@ import Testing
         #expect(found == 2000)
     }
 
-    @Test func filesRollAndOpenFilesAreLimited() throws {
+    /// Each row is a row group. In the first case files roll, and in the second they stay open.
+    @Test(arguments: [(1, "1500", 0...1), (4, "999999", 4...4), (5, "999999", 4...4)])
+    func filesRollAndOpenFilesAreLimited(count: Int64, size: String, open: ClosedRange<Int>) throws
+    {
         let properties = [
-            "write.target-file-size-bytes": "1500", "write.parquet.row-group-size-bytes": "1",
+            "write.target-file-size-bytes": size, "write.parquet.row-group-size-bytes": "1",
         ]
         let t = try KeyedTable(properties, by: "key")
         let writer = try DataFileWriter(t.table, schema: KeyedTable.schema)
-        func append(_ key: Int64) throws {
-            try writer.append(ParquetRow([.integer(key), .null], t.layout))
+        for number in 0..<40 * count {
+            try writer.append(ParquetRow([.integer(number / 40), .null], t.layout))
         }
-        for _ in 0..<100 { try append(0) }
-        #expect((2...10).contains(writer.fileCount))
-        for key in 1...6 as ClosedRange<Int64> { for _ in 0..<16 { try append(key) } }
-        #expect(t.files.openWriters == DataFileWriter.maxOpenFiles)
+        #expect(open.contains(t.files.openWriters))
+        #expect((writer.fileCount > count) == (count != 4))
         writer.abandon()
         #expect(t.files.openWriters == 0)
     }

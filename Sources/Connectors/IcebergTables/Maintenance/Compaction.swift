@@ -9,7 +9,7 @@ final class Compaction {
     /// The work of opening a file, in cells.
     private static let fileCost = stepCost / 64
 
-    /// The data file that the compaction was working on last.
+    /// The data file that is being read; nil once all new files are written.
     private(set) var currentPath: String?
     private let table: OpenTable
     private let encoding: FileEncoding
@@ -43,6 +43,7 @@ final class Compaction {
                 remaining.removeFirst()
             }
         }
+        if isWritten { currentPath = nil }
     }
 
     /// Commits the result on top of the table's latest known metadata. Rows that were deleted

@@ -44,6 +44,8 @@ struct MetadataAudit {
         (metadata, currentName) = (table.metadata, table.loaded.metadataLocation.fileName)
         unknown[currentName] = nil
         oldest = claimAncestors(of: metadata).first
+        // The catalog may delete that file with the next commit.
+        _ = try followLog()
     }
 
     /// Reads at most one file. Returns false once the audit has passed.
@@ -51,12 +53,7 @@ struct MetadataAudit {
     /// - Parameter harmless: The names of unknown files that earlier audits have inspected.
     /// - Throws: `DataError` if the directory has a history that the catalog does not know.
     mutating func advance(harmless: inout UTF8Set) throws -> Bool {
-        if let location = oldest {
-            let ancestors = try read(location).map { claimAncestors(of: $0) } ?? []
-            obsolete += ancestors.reversed()
-            oldest = ancestors.first
-            return true
-        }
+        if try followLog() { return true }
         if uninspected == nil {
             harmless = UTF8Set(unknown.keys.filter(harmless.contains))
             uninspected = unknown.valuesSortedByKey().filter { !harmless.contains($0.fileName) }
@@ -74,6 +71,15 @@ struct MetadataAudit {
             }
         }
         harmless.insert(location.fileName)
+        return true
+    }
+
+    /// Reads the oldest known ancestor to find earlier ones. Returns false if there is none.
+    private mutating func followLog() throws -> Bool {
+        guard let location = oldest else { return false }
+        let ancestors = try read(location).map { claimAncestors(of: $0) } ?? []
+        obsolete += ancestors.reversed()
+        oldest = ancestors.first
         return true
     }
 

@@ -15,8 +15,8 @@ package struct MaintenanceStep: Sendable {
 ///
 /// The three kinds of work take turns, and a failure of one does not stop the others.
 package final class TableMaintenance {
-    /// The milliseconds before work that has failed is tried again.
-    static let retryDelay: Int64 = 10_000
+    /// The milliseconds before work that has failed is tried again. They double each time.
+    static let retryDelay: ClosedRange<Int64> = 10_000...600_000
     /// The milliseconds after which a table with few new snapshots is examined again.
     static let planningInterval: Int64 = 10_000
     /// The milliseconds for which a few expired snapshots wait for more, to save commits.
@@ -30,16 +30,22 @@ package final class TableMaintenance {
         let sequenceNumber: Int64
     }
 
+    private struct Failure {
+        let retryUptime: Int64
+        let delay: Int64
+        let message: String
+    }
+
     private let table: OpenTable
     private let removal: FileRemoval
     /// The difference between the two clocks at the start.
     private let clockOffset: Int64
     private var turn = 0
-    private var failures: [Job: (uptime: Int64, message: String)] = [:]
+    private var failures: [Job: Failure] = [:]
     private var pauses: [Job: Pause] = [:]
     private var compaction: Compaction?
     /// Data files that compaction cannot read, with the reasons.
-    private var unreadable = UTF8Dictionary<String>()
+    private var unreadable = UTF8Dictionary<Failure>()
     private var lastExpiry: Int64?
     /// When the table was first seen with each recent sequence number.
     private var sightings: [(uptime: Int64, sequenceNumber: Int64)] = []
@@ -55,7 +61,7 @@ package final class TableMaintenance {
     package var problem: String? {
         let messages =
             Job.allCases.compactMap { failures[$0]?.message }
-            + unreadable.valuesSortedByKey().prefix(1)
+            + unreadable.valuesSortedByKey().prefix(1).map(\.message)
         return messages.isEmpty ? nil : messages.joined(separator: " ")
     }
 
@@ -67,7 +73,7 @@ package final class TableMaintenance {
         for _ in Job.allCases {
             let job = Job.allCases[turn]
             turn = (turn + 1) % Job.allCases.count
-            if let failure = failures[job], uptime - failure.uptime < Self.retryDelay { continue }
+            if let failure = failures[job], uptime < failure.retryUptime { continue }
             do {
                 let result = try run(job, mayMoveRows: mayMoveRows)
                 let isRunning = job == .removal ? removal.isRunning : compaction != nil
@@ -116,16 +122,22 @@ package final class TableMaintenance {
     }
 
     private func fail(_ job: Job, _ error: any Error) {
-        let subject = ["Compaction", "Snapshot expiry", "File deletion"][job.rawValue]
-        let message = "\(subject) is on hold. \(error)"
-        failures[job] = (uptime, message)
-        if job == .removal { removal.abandon() }
-        guard job == .compaction else { return }
-        if error is DataError, compaction?.isWritten == false, let path = compaction?.currentPath {
-            unreadable[path] = "Compaction skips a file. \(error)"
-            failures[job] = nil
+        let longest = Self.retryDelay.upperBound
+        let isPermanent = error is DataError || (error as? TableFileError)?.kind == .missing
+        if job == .compaction, isPermanent, let path = compaction?.currentPath {
+            unreadable[path] = Failure(
+                retryUptime: uptime + longest, delay: longest,
+                message: "Compaction skips a file. \(error)")
+        } else {
+            let subject = ["Compaction", "Snapshot expiry", "File deletion"][job.rawValue]
+            let delay =
+                failures[job].map { min(2 * $0.delay, longest) } ?? Self.retryDelay.lowerBound
+            failures[job] = Failure(
+                retryUptime: uptime + delay, delay: delay,
+                message: "\(subject) is on hold. \(error)")
         }
-        compaction = nil
+        if job == .removal { removal.abandon() }
+        if job == .compaction { compaction = nil }
     }
 
     /// Returns whether a job that found nothing to do should look again.
@@ -148,7 +160,7 @@ package final class TableMaintenance {
         guard let compaction else {
             guard isDue(.compaction, afterSnapshots: CompactionPlan.dataFanIn) else { return nil }
             let files = try SnapshotFiles(of: table.metadata.currentSnapshot, in: table)
-            unreadable = unreadable.filter { files[$0.key] != nil }
+            unreadable = unreadable.filter { uptime < $0.value.retryUptime && files[$0.key] != nil }
             let plan = CompactionPlan(
                 files.live.filter { unreadable[$0.file.path] == nil },
                 targetSize: try table.properties.targetFileSize, now: now)
