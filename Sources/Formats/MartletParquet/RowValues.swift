@@ -51,13 +51,16 @@ extension ParquetRow {
     private mutating func addLeaf(_ value: ParquetValue, _ node: ParquetNode, _ level: Int) -> Bool
     {
         let slot = node.slot
-        if case .compactDecimal(let precision, _) = node.type {
+        switch node.type {
+        case .decimal(let precision, _) where slot.fixedLength > 0,
+            .compactDecimal(let precision, _):
             var number: Int128?
             if case .integer(let integer) = value { number = Int128(integer) }
             if case .bytes(let bytes) = value { number = bytes.signedNumber(bytes.indices) }
             guard let number, number.magnitude < .decimalLimit(precision) else { return false }
             add(decimal: number, slot, repetition: level)
             return true
+        default: break
         }
         switch (slot.storage, value) {
         case (.boolean, .boolean(let flag)): add(boolean: flag, slot, repetition: level)

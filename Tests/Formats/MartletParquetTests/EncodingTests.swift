@@ -25,6 +25,12 @@ import Testing
             #expect(
                 try RLEBitPacking.decode(&cursor, width: width, count: numbers.count) == numbers)
         }
+        for width in 1...32 {
+            let largest = UInt32.max >> (32 - width)
+            let numbers = (0..<99).map { (index: UInt32) in largest / (max(21, index % 40) - 20) }
+            var cursor = ByteCursor(RLEBitPacking.encode(numbers, width: width), origin: 0)
+            #expect(try RLEBitPacking.decode(&cursor, width: width, count: 99) == numbers)
+        }
         // Encodes 7, 5, 3, 1, 2, 3, 4, 5 in blocks of 8 with one miniblock, a minimum delta of -2
         // and two bits per delta.
         var cursor = ByteCursor([8, 1, 8, 14, 3, 2, 0b1100_0000, 0b0011_1111], origin: 0)

@@ -12,7 +12,9 @@ import Testing
 
     private func values(_ number: Int) -> [ParquetValue] {
         let tags: [ParquetValue] = [.null, .list([]), .list([.string("a"), .null, .string("b")])]
-        let price = ParquetValue.group([.string("x"), number % 4 == 0 ? .null : .bytes([1])])
+        let price = ParquetValue.group([
+            .string("x"), number % 4 == 0 ? .null : .bytes([0, 0, 0, 1]),
+        ])
         return [
             .integer(Int64(-number)), tags[number % 3], .list(number % 5 == 0 ? [] : [price]),
             number % 2 == 0 ? .null : .group([.integer(Int64(number)), .double(0.5)]),

@@ -10,54 +10,58 @@ enum RLEBitPacking {
         // The index of the first pending number to be bit-packed.
         var start = 0
         var index = 0
-        while index < numbers.count {
+        // A run can start only after whole groups of eight.
+        while index + 8 <= numbers.count {
+            let number = numbers[index]
             var end = index + 1
-            while end < numbers.count, numbers[end] == numbers[index] { end += 1 }
-            // A bit-packed group needs eight numbers, so take the first `missing` numbers of this
-            // run of equal values to complete the pending group.
-            let missing = (8 - (index - start) % 8) % 8
-            if end - index - missing >= 8 {
-                append(groups: numbers[start..<index + missing], width, to: &bytes)
-                append(run: numbers[index], count: end - index - missing, width, to: &bytes)
-                start = end
+            if numbers[index + 7] == number {
+                while end < numbers.count, numbers[end] == number { end += 1 }
             }
-            index = end
+            if end - index >= 8 {
+                append(groups: start..<index, of: numbers, width, to: &bytes)
+                bytes += run(of: Int(number), count: end - index, width: width)
+                (start, index) = (end, end)
+            } else {
+                index += 8
+            }
         }
-        append(groups: numbers[start...], width, to: &bytes)
+        append(groups: start..<numbers.count, of: numbers, width, to: &bytes)
         return bytes
     }
 
-    private static func append(
-        run number: some FixedWidthInteger, count: Int, _ width: Int, to bytes: inout [UInt8]
-    ) {
+    /// Returns the encoding of `count` equal numbers.
+    static func run(of number: Int, count: Int, width: Int) -> [UInt8] {
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(16)
         bytes.append(variable: UInt64(count) << 1)
         for shift in stride(from: 0, to: width, by: 8) {
             bytes.append(UInt8(truncatingIfNeeded: number >> shift))
         }
+        return bytes
     }
 
     private static func append(
-        groups numbers: ArraySlice<some FixedWidthInteger>, _ width: Int, to bytes: inout [UInt8]
+        groups range: Range<Int>, of numbers: [some FixedWidthInteger], _ width: Int,
+        to bytes: inout [UInt8]
     ) {
-        guard !numbers.isEmpty else { return }
-        let groups = (numbers.count + 7) / 8
+        guard !range.isEmpty else { return }
+        let groups = (range.count + 7) / 8
         bytes.append(variable: UInt64(groups) << 1 | 1)
-        var bits: UInt64 = 0
-        var count = 0
-        for number in numbers {
-            bits |= UInt64(truncatingIfNeeded: number) &<< UInt64(count)
+        // The last group is padded to eight numbers.
+        let end = bytes.count + groups * width
+        var (bits, count): (UInt64, Int) = (0, 0)
+        for index in range {
+            let number = UInt64(truncatingIfNeeded: numbers[index])
+            bits |= number &<< UInt64(truncatingIfNeeded: count)
             count += width
-            while count >= 8 {
-                bytes.append(UInt8(truncatingIfNeeded: bits))
-                bits >>= 8
-                count -= 8
-            }
+            guard count >= 64 else { continue }
+            bytes.append(fixed: bits)
+            count -= 64
+            bits = number &>> UInt64(truncatingIfNeeded: width - count)
         }
-        // Pad the last group to eight numbers.
-        let padding = (groups * 8 - numbers.count) * width + count
-        for _ in 0..<(padding + 7) / 8 {
+        while bytes.count < end {
             bytes.append(UInt8(truncatingIfNeeded: bits))
-            bits = 0
+            bits >>= 8
         }
     }
 }

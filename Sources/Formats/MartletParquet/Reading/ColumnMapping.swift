@@ -35,20 +35,28 @@ struct ColumnMapping {
     }
 
     /// Consumes the reader's next cell, and adds the cells that it stands for.
+    ///
+    /// The method changes nothing, but without `mutating` the mapping is copied for each call.
     @inline(__always)
-    func copyCell(from reader: inout ColumnReader, to row: inout ParquetRow) throws(DataError) {
+    mutating func copyCell(
+        from reader: inout ColumnReader, to row: inout ParquetRow
+    ) throws(DataError) {
         let (repetition, definition) = (reader.repetition, reader.definition)
         let number = reader.take()
-        for field in absentFields where repetition <= field.repetition {
-            let level = field.definitions[min(definition, field.definitions.count - 1)]
+        for index in absentFields.indices where repetition <= absentFields[index].repetition {
+            let last = absentFields[index].definitions.count - 1
+            let level = absentFields[index].definitions[min(definition, last)]
             guard level >= 0 else { throw reader.corrupt("has a null in a required field") }
-            row.addPlaceholders(field.columns, repetition, level)
+            row.addPlaceholders(absentFields[index].columns, repetition, level)
         }
         guard let target else { return }
         guard let number else {
             let level = definitions[definition]
             guard level >= 0 else { throw reader.corrupt("has a null in a required field") }
             return row.addPlaceholders(target.columns, repetition, level)
+        }
+        if case .number = conversion {
+            return row.add(integer: number, target, repetition: repetition)
         }
         guard add(number, reader.values.bytes, target, repetition, reader.column.type, to: &row)
         else { throw reader.corrupt("has a value that the expected type cannot hold exactly") }

@@ -13,7 +13,7 @@ package struct ParquetScan {
 
     private let read: (Range<Int>) throws -> [UInt8]
     private let columns: [ParquetSchema.Column]
-    private let mappings: [ColumnMapping]
+    private var mappings: [ColumnMapping]
     /// The number of bytes of one column that are read at once.
     private let window: Int
     private var groups: ArraySlice<ParquetReader.Group>

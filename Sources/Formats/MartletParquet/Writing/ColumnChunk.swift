@@ -17,6 +17,15 @@ struct ColumnChunk {
         let bounds: (minimum: ColumnStatistics.Bound, maximum: ColumnStatistics.Bound)?
     }
 
+    /// The effects of the cells of one row.
+    struct Tally {
+        /// The change in memory use, in bytes.
+        var growth = 0
+        /// A top-level field needs a cell in all of its columns or, if it is optional, in none.
+        var missingColumns = 0
+        var requiredFields = 0
+    }
+
     /// The values buffered for the next page.
     private struct Page {
         var repetitions: [UInt16] = []
@@ -24,9 +33,9 @@ struct ColumnChunk {
         var definitions: [UInt16] = []
         var count = 0
         /// The PLAIN-encoded values; Booleans take one byte each.
-        var plain: [UInt8] = []
+        var plain = PageBuffer()
 
-        var size: Int { plain.count + (repetitions.count + definitions.count) * 2 }
+        var size: Int { plain.size + (repetitions.count + definitions.count) * 2 }
         var isFull: Bool { plain.count >= 1 << 18 || count >= Self.countLimit }
         static var countLimit: Int { 1 << 16 }
     }
@@ -36,7 +45,7 @@ struct ColumnChunk {
     private var rowCount = 0
     /// The memory used by everything but `page`, in bytes.
     private var retainedSize = 0
-    let column: ParquetLayout.Column
+    private let column: ParquetLayout.Column
     private let codec: ParquetCodec
     /// The headers and bodies of the finished pages.
     private var parts: [[UInt8]] = []
@@ -53,14 +62,19 @@ struct ColumnChunk {
     }
 
     /// The memory in use, in bytes.
-    var size: Int { retainedSize + page.size }
+    private var size: Int { retainedSize + page.size }
 
     /// Adds a cell of the row with index `row`, whose byte values are in `bytes`.
     @inline(__always)
-    mutating func append(_ cell: ParquetRow.Cell, _ bytes: [UInt8], row: Int) throws(DataError) {
+    mutating func append(
+        _ cell: ParquetRow.Cell, _ bytes: [UInt8], row: Int, _ tally: inout Tally
+    ) throws(DataError) {
+        tally.growth &-= size
         if cell.repetition == 0 {
             if rowCount != row || page.isFull { try advance(to: row) }
             rowCount += 1
+            tally.missingColumns &+= column.fieldColumnCount &- 1
+            if column.startsRequiredField { tally.requiredFields &+= 1 }
         } else if rowCount != row + 1 || cell.repetition > column.repetition {
             throw invalid("continues a list that it did not start")
         }
@@ -69,22 +83,19 @@ struct ColumnChunk {
             fillDefinitions()
             page.definitions.append(cell.levels.definition)
             statistics.nullCount += 1
+        } else if !column.storage.isBytes {
+            page.plain.append(UInt64(bitPattern: cell.integer), width: column.width)
         } else {
-            switch column.storage {
-            case .boolean: page.plain.append(cell.integer == 0 ? 0 : 1)
-            case .int32, .float: page.plain.append(fixed: Int32(truncatingIfNeeded: cell.integer))
-            case .int64, .double: page.plain.append(fixed: cell.integer)
-            case .bytes:
-                page.plain.append(fixed: UInt32(cell.range.count))
-                page.plain.append(cell.range, of: bytes)
-            case .fixedBytes, .int96:
-                guard cell.range.count == column.width else {
-                    throw invalid("has \(cell.range.count) bytes instead of \(column.width)")
-                }
-                page.plain.append(cell.range, of: bytes)
+            let range = cell.range
+            if column.width == 0 {
+                page.plain.append(UInt64(range.count), width: 4)
+            } else if range.count != column.width {
+                throw invalid("has \(range.count) bytes instead of \(column.width)")
             }
+            page.plain.append(range, of: bytes)
         }
         page.count += 1
+        tally.growth &+= size
     }
 
     private func invalid(_ problem: String) -> DataError {
@@ -120,7 +131,8 @@ struct ColumnChunk {
     private mutating func endPage() throws(DataError) {
         guard page.count > 0 else { return }
         var content: [UInt8] = []
-        fillDefinitions()
+        page.plain.trim()
+        if !page.definitions.isEmpty { fillDefinitions() }
         appendLevels(page.repetitions, column.repetition, to: &content)
         appendLevels(page.definitions, column.definition, to: &content)
         let known = dictionary.plain.count
@@ -130,9 +142,10 @@ struct ColumnChunk {
         if usesDictionary, column.storage != .float, column.storage != .double {
             statistics.extend(dictionary.plain, from: known)
         } else {
-            statistics.extend(page.plain)
+            statistics.extend(page.plain.bytes)
         }
-        content += indexes ?? (column.storage == .boolean ? Self.bits(page.plain) : page.plain)
+        content +=
+            indexes ?? (column.storage == .boolean ? Self.bits(page.plain.bytes) : page.plain.bytes)
         let (count, encoding) = (page.count, usesDictionary ? 8 : 0)
         parts += try packed(content, type: 0) { header in
             header.structure(5) {
@@ -145,14 +158,16 @@ struct ColumnChunk {
         }
         statistics.valueCount += count
         retainedSize = statistics.storedSize + statistics.size + dictionary.size
-        page = Page()
+        (page.repetitions, page.definitions, page.count) = ([], [], 0)
+        page.plain.removeAll()
     }
 
     /// Returns the page's values as encoded dictionary indices. Returns nil if the dictionary is
     /// full, or does not make the first page smaller.
     private mutating func dictionaryIndexes() -> [UInt8]? {
         let limit = min(ValueDictionary.limit, parts.isEmpty ? page.plain.count * 3 / 4 : .max)
-        if let indexes = dictionary.indexes(of: page.plain, width: column.width, limit: limit) {
+        if let indexes = dictionary.indexes(of: page.plain.bytes, width: column.width, limit: limit)
+        {
             let width = RLEBitPacking.width(max(1, dictionary.count - 1))
             let encoded = [UInt8(width)] + RLEBitPacking.encode(indexes, width: width)
             if !parts.isEmpty || dictionary.plain.count + encoded.count < page.plain.count {
@@ -163,16 +178,21 @@ struct ColumnChunk {
         return nil
     }
 
+    /// - Parameter levels: empty if all cells have the largest level.
     private func appendLevels(_ levels: [UInt16], _ largest: Int, to content: inout [UInt8]) {
         guard largest > 0 else { return }
-        let bytes = RLEBitPacking.encode(levels, width: RLEBitPacking.width(largest))
+        let width = RLEBitPacking.width(largest)
+        let bytes =
+            levels.isEmpty
+            ? RLEBitPacking.run(of: largest, count: page.count, width: width)
+            : RLEBitPacking.encode(levels, width: width)
         content.append(fixed: UInt32(bytes.count))
         content += bytes
     }
 
     private static func bits(_ flags: [UInt8]) -> [UInt8] {
         var bits = [UInt8](repeating: 0, count: (flags.count + 7) / 8)
-        for index in flags.indices { bits[index >> 3] |= flags[index] &<< UInt8(index & 7) }
+        for index in flags.indices { bits[index >> 3] |= min(1, flags[index]) &<< UInt8(index & 7) }
         return bits
     }
 
@@ -201,6 +221,7 @@ struct ColumnChunk {
     mutating func end(rowCount: Int) throws(DataError) -> Summary {
         try advance(to: rowCount)
         try endPage()
+        page = Page()
         let (count, dataSize) = (dictionary.count, statistics.storedSize)
         if count > 0 {
             let front = try packed(dictionary.plain, type: 2) { header in

@@ -132,12 +132,20 @@ package struct ParquetLayout: Sendable {
             children: children)
     }
 
+    /// Returns the fewest bytes that hold a sign and `precision` digits.
+    private static func decimalLength(_ precision: Int) -> Int {
+        (128 - UInt128.decimalLimit(precision).leadingZeroBitCount) / 8 + 1
+    }
+
     private static func storage(
         _ type: ParquetType, of path: [String]
     ) throws(DataError) -> (PhysicalType, width: Int) {
         switch type {
         case .decimal(_, let scale) where scale < 0:
             throw DataError("Parquet does not support decimals with a negative scale (\(scale))")
+        // Spark cannot read short decimals from variable-length bytes, and parquet-avro needs bytes.
+        case .decimal(let precision, _) where (1...18).contains(precision):
+            return (.fixedBytes, decimalLength(precision))
         case .boolean: return (.boolean, 1)
         case .int8, .int16, .int32, .date, .time: return (.int32, 4)
         case .int64, .timestamp, .timeMicros, .timestampMicros: return (.int64, 8)
@@ -149,10 +157,7 @@ package struct ParquetLayout: Sendable {
         case .compactDecimal(let precision, let scale)
         where (1...38).contains(precision) && (0...precision).contains(scale):
             if precision <= 18 { return precision <= 9 ? (.int32, 4) : (.int64, 8) }
-            // One bit is for the sign.
-            return (
-                .fixedBytes, (128 - UInt128.decimalLimit(precision).leadingZeroBitCount) / 8 + 1
-            )
+            return (.fixedBytes, decimalLength(precision))
         default:
             throw DataError(
                 "column \(path.joined(separator: ".")): Parquet does not support the type \(type)")

@@ -50,22 +50,18 @@ package struct ParquetWriter: Sendable {
     /// - Throws: `DataError` if the row's cells do not form one record of the layout.
     package mutating func append(_ row: ParquetRow) throws(DataError) -> [UInt8] {
         if chunks.isEmpty { chunks = footer.layout.columns.map { ColumnChunk($0, footer.codec) } }
-        // A top-level field needs a cell in all of its columns or, if it is optional, in none.
-        var (missingColumns, missingFields) = (0, footer.layout.requiredFieldCount)
+        var tally = ColumnChunk.Tally()
         let bytes = row.bytes
         for cell in row.cells {
             let index = cell.column
             guard index < chunks.count else {
                 throw DataError("a row has column \(index), but the file has only \(chunks.count)")
             }
-            size -= chunks[index].size
-            try chunks[index].append(cell, bytes, row: groupRowCount)
-            size += chunks[index].size
-            guard cell.repetition == 0 else { continue }
-            missingColumns += chunks[index].column.fieldColumnCount - 1
-            if chunks[index].column.startsRequiredField { missingFields -= 1 }
+            try chunks[index].append(cell, bytes, row: groupRowCount, &tally)
         }
-        guard missingColumns == 0, missingFields == 0 else {
+        size += tally.growth
+        guard tally.missingColumns == 0, tally.requiredFields == footer.layout.requiredFieldCount
+        else {
             throw DataError("a row lacks a required field, or some of the columns of a field")
         }
         groupRowCount += 1

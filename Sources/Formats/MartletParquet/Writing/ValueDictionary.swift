@@ -3,7 +3,7 @@ struct ValueDictionary {
     /// All entries, PLAIN-encoded.
     private(set) var plain: [UInt8] = []
     /// The hash of each entry, and its end in `plain`.
-    private var entries: [(hash: UInt32, end: UInt32)] = []
+    private var entries: [(hash: UInt64, end: Int)] = []
     /// A hash table with linear probing, of entry indices plus one.
     private var slots: [UInt32] = []
 
@@ -14,7 +14,7 @@ struct ValueDictionary {
 
     var count: Int { entries.count }
     /// The memory in use, in bytes.
-    var size: Int { plain.count + entries.count * 8 + slots.count * 4 }
+    var size: Int { plain.count + entries.count * 16 + slots.count * 4 }
 
     /// Returns the index of each PLAIN-encoded value, and adds those that are new. Returns nil if
     /// `plain` would exceed `limit` bytes, or too many values collide.
@@ -41,20 +41,22 @@ struct ValueDictionary {
             state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15
             offset += 8
         }
-        let hash = UInt32(
-            truncatingIfNeeded: ((state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15) >> 32)
+        state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15
+        let hash = state ^ state >> 32
         for probe in 0..<Self.probeLimit {
-            let slot = (Int(hash) + probe) & (slots.count - 1)
+            let slot = (Int(truncatingIfNeeded: hash) &+ probe) & (slots.count - 1)
             let index = Int(slots[slot]) - 1
             if index < 0 {
                 guard plain.count + range.count <= limit else { return nil }
                 plain.append(range, of: values)
-                entries.append((hash, UInt32(plain.count)))
+                entries.append((hash, plain.count))
                 slots[slot] = UInt32(entries.count)
                 return UInt32(entries.count - 1)
             }
             guard entries[index].hash == hash else { continue }
-            let known = (index == 0 ? 0 : Int(entries[index - 1].end))..<Int(entries[index].end)
+            // The hash is a bijection on one word, which includes a length prefix if there is one.
+            let known = (index == 0 ? 0 : entries[index - 1].end)..<entries[index].end
+            if range.count <= 8, known.count == range.count { return UInt32(index) }
             if plain.compare(known, values, range) == 0 { return UInt32(index) }
         }
         return nil
@@ -63,7 +65,7 @@ struct ValueDictionary {
     private mutating func grow() {
         slots = Array(repeating: 0, count: max(16, slots.count * 2))
         for index in entries.indices {
-            var slot = Int(entries[index].hash) & (slots.count - 1)
+            var slot = Int(truncatingIfNeeded: entries[index].hash) & (slots.count - 1)
             while slots[slot] != 0 { slot = (slot + 1) & (slots.count - 1) }
             slots[slot] = UInt32(index + 1)
         }
