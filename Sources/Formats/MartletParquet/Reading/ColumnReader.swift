@@ -93,6 +93,11 @@ struct ColumnReader {
             (0...Self.sizeLimit).contains(size)
         else { throw DataError("the page at byte \(fileOffset) has a missing or invalid size") }
         let page = Array(try cursor.take(compressedSize))
+        // DuckDB writes pages of 100 MB, which should not stay in memory as stored too.
+        if compressedSize > cursor.bytes.count / 2 {
+            let origin = cursor.fileOffset
+            cursor = ByteCursor(Array(try cursor.take(cursor.count)), origin: origin)
+        }
         let (kind, remaining) = (header.number(1), budget.remaining)
         do {
             try budget.spend(size)
