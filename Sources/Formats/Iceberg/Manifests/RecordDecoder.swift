@@ -71,13 +71,14 @@ struct RecordDecoder {
 
     /// Returns the records of a container file, each decoded by `read`.
     static func records<Record>(
-        in file: [UInt8], _ read: (inout RecordDecoder, AvroShape) throws -> Record
+        in file: [UInt8], byteLimit: Int = IcebergLimits.manifestBytes,
+        _ read: (inout RecordDecoder, AvroShape) throws -> Record
     ) throws -> [Record] {
         var container = AvroContainer()
         let blocks = try container.blocks(in: file, isLast: true)
         guard let header = container.header else { throw corrupt }
         let shape = try AvroShape(try AvroSchema(header.schema, checks: .structure))
-        var (records, left): ([Record], Int) = ([], IcebergLimits.manifestBytes)
+        var (records, left): ([Record], Int) = ([], byteLimit)
         for block in blocks {
             let input = try AvroFile.decompress(block.bytes, codec: header.codec, limit: left)
             left -= input.count

@@ -12,23 +12,29 @@ package struct IcebergSnapshot: Equatable, Sendable {
     package var schemaID: Int?
     /// The JSON members that Martlet does not interpret.
     package var extra: JSONObject
-    private var pairs = Pairs()
+    private var stored = StoredSummary()
 
-    /// The summary in the order of the file. Summaries are most of a table's metadata and are
-    /// seldom read, so they are neither hashed when parsed nor sorted when written.
-    private struct Pairs: Equatable {
-        var all: [(key: String, value: String)] = []
-        var dictionary: [String: String] { Dictionary(all) { $1 } }
+    /// The summary as a valid JSON object of strings, or no bytes. Summaries are most of a table's
+    /// metadata and are seldom read, so they are copied between files as text.
+    private struct StoredSummary: Equatable {
+        var bytes: [UInt8] = []
 
-        static func == (a: Pairs, b: Pairs) -> Bool {
-            a.all.elementsEqual(b.all, by: ==) || a.dictionary == b.dictionary
+        var dictionary: [String: String] {
+            guard !bytes.isEmpty else { return [:] }
+            do { return try Dictionary(json: try JSONValue(parsing: bytes)) } catch {
+                preconditionFailure("a validated snapshot summary is invalid: \(error)")
+            }
+        }
+
+        static func == (a: Self, b: Self) -> Bool {
+            a.bytes == b.bytes || a.dictionary == b.dictionary
         }
     }
 
-    /// The `operation` and the statistics of the commit. Each access builds the dictionary.
+    /// The `operation` and the statistics of the commit. Each access parses the summary.
     package var summary: [String: String] {
-        get { pairs.dictionary }
-        set { pairs.all = newValue.sorted { UTF8Key($0.key) < UTF8Key($1.key) } }
+        get { stored.dictionary }
+        set { stored.bytes = newValue.isEmpty ? [] : newValue.json.bytes }
     }
 
     package init(
@@ -48,14 +54,15 @@ package struct IcebergSnapshot: Equatable, Sendable {
 
     /// Reads the JSON form.
     init(from reader: inout JSONReader) throws(DataError) {
-        var pairs = Pairs()
+        var stored = StoredSummary()
         let json = try reader.object(streaming: "summary") { reader throws(DataError) in
+            let start = reader.position
             var isFirst = true
-            pairs.all.reserveCapacity(16)
             try reader.open(.brace)
             while try reader.next(until: .closingBrace, isFirst: &isFirst) {
-                pairs.all.append((try reader.name(), try reader.string()))
+                _ = (try reader.name(), try reader.string())
             }
+            stored.bytes = reader.bytes.extracting(start..<reader.position).copied
         }
         let members = try Members(json, of: "a snapshot")
         self.init(
@@ -66,7 +73,7 @@ package struct IcebergSnapshot: Equatable, Sendable {
             timestamp: try members.required("timestamp-ms"),
             manifestList: try members.required("manifest-list"),
             schemaID: try members.optional("schema-id"), extra: members.others(than: Self.names))
-        self.pairs = pairs
+        self.stored = stored
     }
 
     private var jsonWithoutSummary: JSONValue {
@@ -79,16 +86,8 @@ package struct IcebergSnapshot: Equatable, Sendable {
 
     /// Appends the JSON form.
     func write(to bytes: inout [UInt8]) {
-        guard !pairs.all.isEmpty else { return bytes.append(jsonWithoutSummary) }
-        bytes.append(jsonWithoutSummary, streaming: "summary") { bytes in
-            for (index, pair) in pairs.all.enumerated() {
-                bytes.append(index == 0 ? UInt8.brace : .comma)
-                bytes.append(quoted: pair.key)
-                bytes.append(.colon)
-                bytes.append(quoted: pair.value)
-            }
-            bytes.append(.closingBrace)
-        }
+        guard !stored.bytes.isEmpty else { return bytes.append(jsonWithoutSummary) }
+        bytes.append(jsonWithoutSummary, streaming: "summary") { $0 += stored.bytes }
     }
 }
 
@@ -98,7 +97,7 @@ extension IcebergSnapshot: MemberValue {
     }
 
     var json: JSONValue {
-        jsonWithoutSummary.adding(pairs.all.isEmpty ? [:] : ["summary": summary.json])
+        jsonWithoutSummary.adding(stored.bytes.isEmpty ? [:] : ["summary": summary.json])
     }
 }
 

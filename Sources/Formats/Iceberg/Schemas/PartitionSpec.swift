@@ -46,6 +46,12 @@ package struct PartitionSpec: Hashable, Sendable {
             guard let source = schema.field(named: column) else {
                 throw DataError("cannot partition by \"\(column)\": the table has no such column")
             }
+            // Iceberg 1.10 for Java expects a length before such a value, unlike Avro.
+            if case .fixed = source.type, transform == .identity {
+                throw DataError(
+                    "Spark cannot read a table that is partitioned by the fixed column "
+                        + "\(column); use bucket(\(column), N)")
+            }
             fields.append(
                 PartitionField(
                     sourceID: source.id, fieldID: Self.firstFieldID + fields.count,
