@@ -308,7 +308,7 @@ let swiftTargets: [Target] = [
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
             "ClusterController", "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
-            "KafkaConfig",
+            "Iceberg", "KafkaConfig",
             "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
             "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus", "LogStorage", "MQTTWire",
             "MartletParquet",
@@ -440,6 +440,8 @@ let testTargets: [Target] = [
     tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText", "TestSupport"]),
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
+    tests(
+        "Formats/Iceberg", ["AvroFiles", "Iceberg", "KafkaRecords", "KafkaText"], data: ["Golden"]),
     tests("Formats/MartletParquet", ["KafkaText", "MartletParquet"]),
     tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"], data: ["Golden"]),
     tests("Network/CertificateFormats", ["CertificateFormats", "KafkaText"], data: ["Golden"]),

@@ -28,6 +28,7 @@ public struct FuzzTarget: Sendable {
             quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,
+            icebergTargets,
         ].flatMap { $0 }
     #endif
 

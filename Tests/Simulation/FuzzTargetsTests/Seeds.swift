@@ -48,6 +48,9 @@ enum Seeds {
         ] {
             all[name] = try Corpus.inputs(of: name)
         }
+        for name in ["iceberg-metadata", "iceberg-request", "iceberg-manifest"] {
+            all[name] = try Corpus.inputs(of: name)
+        }
         all["log"] = try logs()
         all["append"] = try appends()
         all["follower"] = try followers()

@@ -1,0 +1,75 @@
+import Iceberg
+
+/// The fuzz targets for Iceberg's metadata, catalog requests and manifests.
+let icebergTargets = [
+    FuzzTarget("iceberg-metadata", fuzzMetadata), FuzzTarget("iceberg-request", fuzzRequest),
+    FuzzTarget("iceberg-manifest", fuzzManifest),
+]
+
+private let tableUUID = "00000000-0000-4000-8000-000000000000"
+
+/// A table with the partition types of the manifests in the corpus.
+private let partitionedTable: TableMetadata = {
+    let types: [IcebergType] = [.int, .long, .string, .decimal(precision: 9, scale: 2)]
+    let schema = IcebergSchema(
+        fields: types.enumerated().map { IcebergField(id: $0 + 1, name: "c\($0)", type: $1) })
+    guard let spec = try? PartitionSpec(parsing: "c0, c1, c2, c3", schema: schema),
+        let table = try? TableMetadata(
+            creating: CreateTableRequest(name: "t", schema: schema, spec: spec), location: "/t",
+            uuid: tableUUID, now: 0)
+    else { preconditionFailure("cannot create the table of the fuzz targets") }
+    return table
+}()
+
+/// Checks that metadata can be used, written and read again.
+private func check(_ table: TableMetadata?) {
+    guard let table else { return }
+    require((try? TableMetadata(parsing: table.bytes)) == table, "the metadata changed")
+    _ = try? table.partitionTypes(of: table.spec)
+    let history = table.currentSnapshot.map { table.ancestors(of: $0.id) } ?? []
+    require(history.count <= table.snapshots.count, "a snapshot is its own ancestor")
+}
+
+private func fuzzMetadata(_ bytes: RawSpan) {
+    check((try? LoadTableResponse(parsing: bytes.toArray()))?.metadata)
+    guard let table = try? TableMetadata(parsing: bytes.toArray()) else { return }
+    check(table)
+    let commit = TableCommit(
+        requirements: [], updates: [.addSchema(partitionedTable.schema), .addSpec(PartitionSpec())])
+    check(try? TableMetadata.applying(commit, to: table, at: "/t/0.json", now: 0))
+}
+
+/// Checks that no accepted request leaves a table that cannot be loaded.
+private func fuzzRequest(_ bytes: RawSpan) {
+    let body = bytes.toArray()
+    _ = try? IcebergErrorBody(parsing: body)
+    _ = try? PartitionSpec(
+        parsing: String(decoding: body, as: UTF8.self), schema: partitionedTable.schema)
+    if let request = try? CreateTableRequest(parsing: body) {
+        check(try? TableMetadata(creating: request, location: "/t", uuid: tableUUID, now: 0))
+    }
+    guard let commit = try? TableCommit(parsing: body) else { return }
+    require((try? TableCommit(json: commit.json)) == commit, "the commit changed")
+    for base in [nil, partitionedTable] {
+        check(try? TableMetadata.applying(commit, to: base, at: "/t/0.json", now: 0))
+    }
+}
+
+/// Checks that a rewritten manifest or manifest list has the same files.
+private func fuzzManifest(_ bytes: RawSpan) {
+    if let list = try? ManifestList.read(bytes.toArray()),
+        let copy = try? ManifestList.write(list, snapshotID: 1, parentID: nil, sequenceNumber: -1)
+    {
+        require((try? ManifestList.read(copy)) == list, "the manifest list changed")
+    }
+    let file = ManifestFile(
+        path: "m", length: 0, specID: 0, content: .data, sequenceNumber: 1, minSequenceNumber: 1,
+        addedSnapshotID: 1, addedFiles: 0, existingFiles: 0, deletedFiles: 0, addedRows: 0,
+        existingRows: 0, deletedRows: 0)
+    let table = partitionedTable
+    guard let entries = try? Manifest.read(bytes.toArray(), file: file, table: table),
+        let copy = try? Manifest.write(entries, path: "m", snapshotID: 1, table: table)
+    else { return }
+    let again = try? Manifest.read(copy.bytes, file: copy.file, table: table)
+    require(again?.map(\.file) == entries.map(\.file), "the manifest changed")
+}
