@@ -26,8 +26,8 @@ package indirect enum ParquetType: Sendable, Equatable {
     case fixed(Int)
     /// 16 bytes, big-endian.
     case uuid
-    /// A decimal as Iceberg stores it: in INT32 up to 9 digits, in INT64 up to 18, and in the fewest
-    /// fixed bytes up to 38.
+    /// A decimal as Iceberg stores it: in INT32 up to 9 digits, in INT64 up to 18, and in the
+    /// fewest fixed bytes up to 38.
     case compactDecimal(precision: Int, scale: Int)
     case group([Field])
     case list(ParquetType)

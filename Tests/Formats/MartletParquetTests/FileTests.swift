@@ -71,7 +71,8 @@ import Testing
     }
 
     @Test func limitsDecodedMemory() throws {
-        // A page with three values of 8 bytes, as stored and decoded, and one record with one field.
+        // A page with three values of 8 bytes, as stored and decoded, and one record with one
+        // field.
         let needed = 2 * 3 * 8 + 2 * DecodingBudget.valueBytes
         let values: [ParquetValue] = [.integer(1), .integer(2), .integer(3)]
         #expect(try batches(.int64, values) == [3])

@@ -12,7 +12,8 @@ package struct ParquetColumnSummary: Sendable, Equatable {
     package let nullCount: Int
     /// Nil unless the column has floats or doubles.
     package let nanCount: Int?
-    /// The exact bounds, without NaN and with -0.0 below 0.0; nil without values. Strings are bytes.
+    /// The exact bounds, without NaN and with -0.0 below 0.0; nil without values. Strings are
+    /// bytes.
     package let minimum: ParquetValue?, maximum: ParquetValue?
 }
 

@@ -46,7 +46,8 @@ package struct ParquetLayout: Sendable {
     package var columnCount: Int { columns.count }
 
     /// - Parameter name: the name of the schema's root.
-    /// - Throws: `DataError` for a group without fields, or a decimal or a length that Parquet lacks.
+    /// - Throws: `DataError` for a group without fields, or a decimal or a length that Parquet
+    ///   lacks.
     package init(name: String, fields: [ParquetType.Field]) throws(DataError) {
         elements.append(Element(name: name, repetition: .required, childCount: fields.count))
         self.fields = try nodes(fields, [], 0, 0)
@@ -143,7 +144,8 @@ package struct ParquetLayout: Sendable {
         switch type {
         case .decimal(_, let scale) where scale < 0:
             throw DataError("Parquet does not support decimals with a negative scale (\(scale))")
-        // Spark cannot read short decimals from variable-length bytes, and parquet-avro needs bytes.
+        // Spark cannot read short decimals from variable-length bytes, and parquet-avro needs
+        // bytes.
         case .decimal(let precision, _) where (1...18).contains(precision):
             return (.fixedBytes, decimalLength(precision))
         case .boolean: return (.boolean, 1)
