@@ -215,6 +215,29 @@ groups:
         annotations:
           summary: "The source of link {{ $labels.link }} accepts records for topics that were promoted"
           description: "Both clusters are being written. Move the source's producers to this cluster."
+  - name: martlet-tables
+    rules:
+      - alert: KafkaTableStopped
+        expr: max by (job, table) (martlet_table_state{state="stopped"}) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Table {{ $labels.table }} is no longer written"
+          description: "martlet tables --describe shows the cause and the remedy."
+      - alert: KafkaTableFailing
+        expr: max by (job, table) (martlet_table_state{state=~"failing|silent"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The writer of table {{ $labels.table }} keeps failing"
+          description: "martlet tables --describe shows the last error."
+      - alert: KafkaTableLagging
+        expr: max by (job, table) (martlet_table_lag_seconds - martlet_table_commit_interval_seconds) >= 900
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Table {{ $labels.table }} is {{ $value | humanizeDuration }} late"
+          description: "Queries miss these records, and the table stops if retention deletes them first."
   - name: martlet-self-healing
     rules:
       - alert: KafkaDiskFull

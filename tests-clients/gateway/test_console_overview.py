@@ -29,6 +29,7 @@ def test_empty_pages_say_what_to_do_first(browser, tmp_path):
             "": "Create a topic, then produce a record", "topics": "A topic holds the records",
             "groups": "martlet console-consumer", "schemas": "schema.registry.url=",
             "connectors": "martlet.connect.enabled=true", "access": "authorizer.class.name",
+            "tables": "martlet.table.mode=append",
         }.items():
             expect(user.open(path).get_by_text(advice)).to_be_visible()
             user.shoot(f"light-empty-{path or 'overview'}")

@@ -283,6 +283,25 @@ def test_each_link_alert_fires_only_for_its_link(tmp_path):
     subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
 
 
+@pytest.mark.prometheus
+def test_each_table_alert_fires_only_for_its_table(tmp_path):
+    cases = {"Stopped": ("state", "stopped", 0, 1), "Failing": ("state", "silent", 0, 1),
+             "Lagging": ("lag_seconds", "", 4499, 4500)}
+    series = [
+        {"series": f'martlet_table_{metric}{{table="{table}",state="{state}"}}', "values": f"{value}+0x20"}
+        for alert, (metric, state, good, bad) in cases.items() for table, value in (("healthy", good), (alert, bad))]
+    series += [{"series": f'martlet_table_commit_interval_seconds{{table="{table}"}}', "values": "3600+0x20"}
+               for table in ("healthy", "Lagging")]
+    firing = {
+        "expr": 'count by (alertname, table) (ALERTS{alertstate="firing", alertname=~"KafkaTable.*"})',
+        "eval_time": "20m",
+        "exp_samples": [{"labels": f'{{alertname="KafkaTable{one}",table="{one}"}}', "value": 1} for one in cases]}
+    (tmp_path / "test.yml").write_text(json.dumps({
+        "rule_files": [str(MONITORING / "alerts.yml")],
+        "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [firing]}]}))
+    subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
+
+
 def test_a_healthy_node_reports_zero_for_each_self_healing_alert(watched):
     rules = (MONITORING / "alerts.yml").read_text().split("name: martlet-self-healing")[1]
     names = set(re.findall(r"martlet_\w+", rules))

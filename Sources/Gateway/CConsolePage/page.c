@@ -122,6 +122,9 @@ static const struct {
     {"subject.js", (const unsigned char[]){
 #embed "Page/subject.js" suffix(, 0)
     }},
+    {"tables.js", (const unsigned char[]){
+#embed "Page/tables.js" suffix(, 0)
+    }},
     {"tabs.js", (const unsigned char[]){
 #embed "Page/tabs.js" suffix(, 0)
     }},

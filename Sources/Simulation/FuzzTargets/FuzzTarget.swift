@@ -25,7 +25,7 @@ public struct FuzzTarget: Sendable {
             cacheTargets, followerTargets, manifestTargets, objectStoreTargets, mysqlTargets,
             postgresTargets, parquetTargets, avroTargets, messagingTargets, javaTargets,
             clusterBackupTargets, clusterFileTargets, tierTextTargets, linkTextTargets,
-            quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets,
+            quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets, tableStatusTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,
             icebergTargets,

@@ -207,6 +207,7 @@ import Testing
     static let plants =
         replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
         + TierChecksTests.plants + GaugeChecksTests.plants + LinkChecksTests.plants
+        + TableChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {

@@ -39,6 +39,7 @@ enum Seeds {
         }
         for name in [
             "cluster-backup", "remote-catalog", "tier-text", "link-text", "java-serialization",
+            "table-status",
         ] {
             all[name] = try Corpus.inputs(of: name)
         }

@@ -79,6 +79,20 @@ extension Check {
             needs: .settings
         ) { $0.failingLinks() },
         Check(
+            "table-stopped", "a table that is not written until an operator acts", needs: .groups
+        ) { $0.tables(thatAre: .stopped) },
+        Check(
+            "table-failing", "a table whose writer retries after an error", needs: .groups
+        ) { $0.tables(thatAre: .failing) },
+        Check(
+            "table-silent", "a table without a writer's report in the last two minutes",
+            needs: .groups
+        ) { $0.silentTables() },
+        Check(
+            "table-retention", "a table whose next records will soon be deleted by retention",
+            needs: .groups
+        ) { $0.tablesLosingRecords() },
+        Check(
             "shared-disk", "two log directories on one disk", needs: .metrics
         ) { $0.sharedDisks() },
         Check(

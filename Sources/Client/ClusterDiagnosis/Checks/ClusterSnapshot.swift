@@ -1,5 +1,6 @@
 import KafkaWire
 import LinkInspection
+import TableInspection
 import TierStatus
 
 /// A snapshot of a cluster as seen by a client, and the only input of the checks. Times are
@@ -18,6 +19,7 @@ struct ClusterSnapshot {
     /// The state of the recovery points; `nil` if no broker reports it.
     var recoveryPoint: RecoveryPointStatus?
     var links: [LinkOverview] = []
+    var tables: [TableOverview] = []
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
     /// The configured controller addresses that do not accept connections from this machine. They
@@ -56,6 +58,8 @@ struct ClusterSnapshot {
         var retentionBytes: Int64?
         /// `errors.deadletterqueue.group.enable`
         var takesDeadLetters = false
+        /// Whether `martlet.table.mode` is set.
+        var isTable = false
     }
 
     /// How old the records of a partition are, by their timestamps.

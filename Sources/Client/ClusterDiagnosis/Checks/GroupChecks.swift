@@ -9,6 +9,9 @@ extension ClusterSnapshot {
         UTF8Dictionary((before?.groups ?? []).map { ($0.id, $0) })
     }
 
+    /// The groups of the latest sample, except that of the tables, which has its own checks.
+    private var consumerGroups: [Group] { now.groups.filter { !$0.isOfTables } }
+
     func groupsWithoutCommits() -> [Finding] {
         guard let before else { return [] }
         let earlierGroups = earlierGroups
@@ -45,7 +48,7 @@ extension ClusterSnapshot {
     func growingLags() -> [Finding] {
         guard let before else { return [] }
         let earlierGroups = earlierGroups
-        return now.groups.compactMap { group in
+        return consumerGroups.compactMap { group in
             guard let earlier = earlierGroups[group.id] else { return nil }
             var (then, now) = (Int64(0), Int64(0))
             for (id, committed) in group.committed {
@@ -76,7 +79,7 @@ extension ClusterSnapshot {
 
     func groupsLosingRecords() -> [Finding] {
         let earlierGroups = earlierGroups
-        return now.groups.compactMap { group in
+        return consumerGroups.compactMap { group in
             let earlier = earlierGroups[group.id]
             let endangered = group.committed.keys.filter { isEndangered($0, group, earlier) }
                 .sorted()
@@ -96,7 +99,8 @@ extension ClusterSnapshot {
         }
     }
 
-    private func longerRetention(_ name: String) -> String {
+    /// Returns the configs that double a topic's retention.
+    func longerRetention(_ name: String) -> String {
         let topic = topics[name]
         let texts = [
             topic?.retentionMs.map { "retention.ms=\($0.multipliedOrMax(by: 2))" },
@@ -107,7 +111,7 @@ extension ClusterSnapshot {
 
     /// Returns whether retention will delete the group's next records before it reads them at its
     /// current rate.
-    private func isEndangered(_ id: TopicPartition, _ group: Group, _ earlier: Group?) -> Bool {
+    func isEndangered(_ id: TopicPartition, _ group: Group, _ earlier: Group?) -> Bool {
         guard let committed = group.committed[id], let partition = now.partitions[id],
             let start = partition.start, let end = partition.end, committed >= start,
             committed < end, let topic = topics[id.topic]
@@ -130,7 +134,7 @@ extension ClusterSnapshot {
     }
 
     func offsetsOutOfRange() -> [Finding] {
-        now.groups.flatMap { group in
+        consumerGroups.flatMap { group in
             group.committed.sorted { $0.key < $1.key }.compactMap { id, committed in
                 guard let start = now.partitions[id]?.start, let end = now.partitions[id]?.end,
                     committed < start || committed > end

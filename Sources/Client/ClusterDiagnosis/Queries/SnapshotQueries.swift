@@ -2,6 +2,7 @@ import BlockingAdmin
 import KafkaConfig
 import LinkInspection
 import MartletClient
+import TableInspection
 import TierQueries
 import TierStatus
 
@@ -41,6 +42,7 @@ struct SnapshotQueries {
         snapshot.ages = ages(snapshot)
         addTiers(to: &snapshot)
         snapshot.links = links(snapshot)
+        snapshot.tables = tables(snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
@@ -74,7 +76,7 @@ struct SnapshotQueries {
 
     private static let topicKeys = [
         "min.insync.replicas", "unclean.leader.election.enable", "retention.ms", "retention.bytes",
-        "cleanup.policy", "errors.deadletterqueue.group.enable",
+        "cleanup.policy", "errors.deadletterqueue.group.enable", "martlet.table.mode",
     ]
 
     private func topics(_ sample: ClusterSnapshot.Sample) -> [String: ClusterSnapshot.Topic] {
@@ -100,6 +102,7 @@ struct SnapshotQueries {
         var topic = ClusterSnapshot.Topic(isInternal: isInternal)
         topic.minInSyncReplicas = number("min.insync.replicas") ?? 1
         topic.takesDeadLetters = entry("errors.deadletterqueue.group.enable")?.value == "true"
+        topic.isTable = entry("martlet.table.mode")?.value ?? "none" != "none"
         let unclean = entry("unclean.leader.election.enable")
         topic.allowsUncleanElections = unclean?.value == "true" && unclean?.source == .topic
         if entry("cleanup.policy")?.value?.contains("delete") == true {
@@ -160,6 +163,12 @@ struct SnapshotQueries {
         let keys = snapshot.reachableBrokers.lazy.flatMap(\.settings.keys)
         guard keys.contains(where: { LinkConfigs.split($0) != nil }) else { return [] }
         return session.call(.settings, "links") { try await $0.links() } ?? []
+    }
+
+    private func tables(_ snapshot: ClusterSnapshot) -> [TableOverview] {
+        let topics = Array(snapshot.topics.filter(\.value.isTable).keys)
+        guard !topics.isEmpty else { return [] }
+        return session.call(.groups, "tables") { try await $0.tables(of: topics) } ?? []
     }
 
     // MARK: Transactions and metrics

@@ -36,6 +36,7 @@ const icons = {
     groups: 'M9 4a3.5 3.5 0 100 7 3.5 3.5 0 000-7M2 20c0-8 14-8 14 0M16 4c4 1 4 6 0 7M19 14c2 1 3 3 3 6',
     schemas: 'M9 4C4 4 9 12 4 12c5 0 0 8 5 8M15 4c5 0 0 8 5 8-5 0 0 8-5 8',
     connectors: 'M9 3v5M15 3v5M6 8h12v3a6 6 0 01-12 0zM12 17v5',
+    tables: 'M4 5h16v14H4zM4 10h16M4 14.5h16M10 10v9',
     links: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
     brokers: 'M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.01M8 16.5h.01',
     access: 'M12 3l8 3v6c0 5-4 8-8 9-4-1-8-4-8-9V6zM9 12l2 2 4-4',

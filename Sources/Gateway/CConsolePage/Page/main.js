@@ -14,6 +14,7 @@ import { brokers, broker } from './brokers.js';
 import { access } from './access.js';
 import { connectors, connector } from './connectors.js';
 import { links } from './links.js';
+import { tables } from './tables.js';
 
 /** Each page with its address; a part that begins with a colon is any text. */
 const routes = [
@@ -37,6 +38,7 @@ const routes = [
     ['/console/connectors', connectors],
     ['/console/connectors/:name', connector],
     ['/console/links', links],
+    ['/console/tables', tables],
 ];
 const sections = [
     ['overview', 'Overview'],
@@ -44,6 +46,7 @@ const sections = [
     ['groups', 'Groups'],
     ['schemas', 'Schemas'],
     ['connectors', 'Connectors'],
+    ['tables', 'Tables'],
     ['links', 'Links'],
     ['brokers', 'Brokers'],
     ['access', 'Access'],

@@ -3,12 +3,16 @@ import Hummingbird
 import KafkaText
 import LinkInspection
 import MartletClient
+import TableInspection
 
-/// Routes for the charts, the findings of `martlet doctor`, and links to other clusters.
+/// Routes for the charts, the findings of `martlet doctor`, tables, and links to other clusters.
 extension ConsoleAPI {
     func addOverviewRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "history") { try await history($0) }
         api.json(.get, "findings") { try await doctor.report(isFresh: $0.query["fresh"] == "true") }
+        api.json(.get, "tables") { _ in
+            ["tables": .array(try await admin.tables().map { $0.json(withPartitions: false) })]
+        }
         api.json(.get, "links") { _ in
             ["links": .array(try await admin.links().map { $0.json(withPartitions: false) })]
         }
