@@ -29,7 +29,7 @@ package protocol AddOn: Codable, Sendable {
     func start() throws -> @Sendable () async -> Void
 }
 
-/// The JSON input that a node sends to the child process of an add-on (gateway or Connect worker).
+/// The JSON input that a node sends to the child process of an add-on.
 private struct ChildInput<Settings: AddOn>: Codable {
     var settings: Settings
     var parent: pid_t
@@ -44,15 +44,14 @@ extension AddOn {
     ///   - containerMemory: the memory limit of the node's container in bytes, if it has one. By
     ///     default, the child may use at most half of it.
     ///   - listener: a socket for the child to accept connections from.
+    ///   - dialogue: the node's side of an exchange of messages with the child.
     ///   - clientProperties: returns the current client properties. A change restarts the child.
     package func supervise(
         _ config: BrokerConfig, containerMemory: Int?, listener: BoundSocket? = nil,
+        dialogue: (any ChildDialogue)? = nil,
         clientProperties: @escaping @Sendable () -> [String: String]
     ) throws -> Supervisor {
-        var memoryMax = Int(config.number(Self.memoryKey))
-        if let containerMemory, config.staticConfigs[Self.memoryKey] == nil {
-            memoryMax = min(memoryMax, containerMemory / 2)
-        }
+        let memoryMax = Self.memoryMax(config, containerMemory: containerMemory)
         let input = ChildInput(
             settings: self, parent: getpid(), memoryMax: memoryMax,
             logFormat: config.text(.martletLogFormat))
@@ -65,17 +64,23 @@ extension AddOn {
                 return Array(try JSONEncoder().encode(input))
             },
             listener: listener, memoryMax: input.memoryMax, memoryKey: Self.memoryKey.name,
-            stableAfter: Self.stableAfter)
+            stableAfter: Self.stableAfter, dialogue: dialogue)
         return try Supervisor(job, log: Logger(label: Self.label))
+    }
+
+    /// Returns the child's memory limit in bytes.
+    package static func memoryMax(_ config: BrokerConfig, containerMemory: Int?) -> Int {
+        let limit = Int(config.number(memoryKey))
+        guard let containerMemory, config.staticConfigs[memoryKey] == nil else { return limit }
+        return min(limit, containerMemory / 2)
     }
 
     /// The child's entry point. Returns its exit code.
     package static func runInChild(_ console: Console) -> Int32 {
         let input: ChildInput<Self>
         do {
-            let channel = FileHandle(fileDescriptor: Int32(MT_CHANNEL_DESCRIPTOR))
             input = try JSONDecoder().decode(
-                ChildInput<Self>.self, from: try channel.readToEnd() ?? Data())
+                ChildInput<Self>.self, from: Data(ParentChannel.receive() ?? []))
         } catch {
             console.error(
                 "'martlet \(command)' is an internal command that only a node can start. Run "

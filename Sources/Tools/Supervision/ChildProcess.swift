@@ -24,8 +24,8 @@ struct ChildProcess {
     /// A socket to the child. `poll` reports a hang-up on it when the child exits.
     let channel: Int32
 
-    /// Starts `martlet COMMAND` and sends it `input`. The input may contain secrets, which is why
-    /// it is not passed in arguments or in the environment.
+    /// Starts `martlet COMMAND` and sends it `input`, which is one line. The input may contain
+    /// secrets, which is why it is not passed in arguments or in the environment.
     ///
     /// - Parameter listener: a listening socket for the child to accept connections from.
     init(command: String, input: [UInt8], listener: Int32?) throws(IOError) {
@@ -43,16 +43,10 @@ struct ChildProcess {
         }
         self.pid = pid
         channel = ends[0]
-        var rest = input[...]
-        while !rest.isEmpty {
-            let sent = rest.withUnsafeBytes {
-                Glibc.send(ends[0], $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-            }
-            // A child that does not receive all of its input exits, and `wait` reports that.
-            if sent < 0, errno != EINTR { break }
-            rest = rest.dropFirst(max(0, sent))
-        }
-        shutdown(channel, Int32(SHUT_WR))
+        // A child that does not receive all of its input exits, and `wait` reports that.
+        var lines = LineChannel(channel)
+        lines.enqueue(input)
+        lines.flush(waiting: true)
     }
 
     /// Bytes of heap and stack that the child has in memory or in swap; nil without `/proc`.

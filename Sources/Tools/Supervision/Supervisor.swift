@@ -4,6 +4,8 @@ import KafkaWire
 import Logging
 import MartletHTTPServer
 import NIOCore
+import Synchronization
+import ToolSupport
 
 /// Runs one add-on in a child process, and restarts it with backoff whenever it exits or exceeds
 /// its memory limit (ADR 28). A thread of its own does all the work, so the node never waits for a
@@ -28,6 +30,8 @@ package final class Supervisor: Sendable {
         var memoryKey: String
         /// A child that has run this long resets the backoff.
         var stableAfter: Duration
+        /// With a dialogue, a child runs only while it has work, and is killed if it is silent.
+        var dialogue: (any ChildDialogue)?
     }
 
     /// The shortest and the longest time between two checks of a child's memory, in milliseconds.
@@ -38,12 +42,18 @@ package final class Supervisor: Sendable {
     private static let maxBackoffMs: Int64 = 10_000
     /// How long a child may take to stop before it is killed, in milliseconds.
     private static let stopTimeoutMs: Int32 = 45_000
+    /// How long a child with a dialogue may send nothing before it is killed, in milliseconds.
+    private static let silenceTimeoutMs: Int32 = 20_000
+    /// How long a `refresh` waits for further ones, in milliseconds.
+    private static let debounceMs: Int64 = 50
 
     private let job: Job
     private let log: Logger
-    /// A pipe that the supervisor's thread polls. Closing its write end tells the thread to stop
-    /// the child and exit.
-    private let stopPipe: (read: Int32, write: Int32)
+    /// The read end of a pipe that the supervisor's thread polls. A byte is a `refresh`, and
+    /// closing the write end tells the thread to stop the child and exit.
+    private let requests: Int32
+    /// The write end; nil once it is closed.
+    private let requester: Mutex<Int32?>
     private let finished = DispatchSemaphore(value: 0)
 
     /// Starts the thread that launches, monitors and restarts the child process.
@@ -52,12 +62,14 @@ package final class Supervisor: Sendable {
         guard pipe(&ends) == 0 else { throw IOError(errnoCode: errno, reason: "pipe") }
         self.job = job
         self.log = log
-        stopPipe = (ends[0], ends[1])
+        requests = ends[0]
+        requester = Mutex(ends[1])
+        _ = fcntl(ends[1], F_SETFL, O_NONBLOCK)
         // If the node was started with SIGCHLD ignored, children would leave no exit status.
         signal(SIGCHLD, SIG_DFL)
         let thread = Thread { [self] in
             supervise()
-            close(stopPipe.read)
+            close(requests)
             finished.signal()
         }
         thread.name = "supervisor"
@@ -66,17 +78,26 @@ package final class Supervisor: Sendable {
 
     /// Stops the children of all `supervisors` at the same time, and returns once they have exited.
     package static func stop(_ supervisors: [Supervisor]) {
-        for supervisor in supervisors { close(supervisor.stopPipe.write) }
+        for supervisor in supervisors { _ = supervisor.requester.withLock { $0.take().map(close) } }
         for supervisor in supervisors { supervisor.finished.wait() }
+    }
+
+    /// Signals that the dialogue's message may have changed. It never blocks.
+    package func refresh() {
+        // If the pipe is full, a signal is pending anyway.
+        _ = requester.withLock { $0.map { write($0, "r", 1) } }
     }
 
     private func supervise() {
         if let listener = job.listener?.descriptor {
-            guard wait(for: listener, Int16(POLLIN), timeoutMs: -1) == .ready else { return }
+            guard wait(for: listener, Int16(POLLIN), timeoutMs: -1) != .stopRequested else {
+                return
+            }
         }
         var delays = Backoff(first: 300, longest: Self.maxBackoffMs)
         var random = SystemRandomNumberGenerator()
         while true {
+            guard awaitWork() else { return }
             let start = ContinuousClock.now
             let problem: String
             switch runChild() {
@@ -87,15 +108,30 @@ package final class Supervisor: Sendable {
             if start.duration(to: .now) >= job.stableAfter { delays.reset() }
             let delay = delays.next(using: &random)
             log.error("\(job.name) \(problem); restarting it in \(delay) ms")
-            guard wait(for: -1, 0, timeoutMs: Int32(delay)) == .timedOut else { return }
+            guard pause(ms: delay) else { return }
         }
+    }
+
+    /// Waits until a child is needed. Returns false if the node stops first.
+    private func awaitWork() -> Bool {
+        while job.dialogue?.hasWork == false {
+            guard wait(for: -1, 0, timeoutMs: -1) != .stopRequested, pause(ms: Self.debounceMs)
+            else { return false }
+        }
+        return true
+    }
+
+    /// Waits for a time, and leaves refreshes pending. Returns false if the node stops first.
+    private func pause(ms: Int64) -> Bool {
+        var stop = [pollfd(fd: requests, events: 0, revents: 0)]
+        return !Self.poll(&stop, timeoutMs: Int32(ms))
     }
 
     /// Why a child has ended.
     private enum End {
         /// The node is stopping.
         case stopped
-        /// It was stopped because its client properties have changed.
+        /// It was stopped because its client properties have changed, or it has no more work.
         case outdated
         case failed(String)
     }
@@ -110,29 +146,103 @@ package final class Supervisor: Sendable {
                 listener: job.listener?.descriptor)
         } catch { return .failed("could not be started: \(error.reason)") }
         log.info("started \(job.name) as process \(child.pid)")
-        var intervalMs = Self.checkIntervalMs(freeBytes: 0)
+        var watch = Watch(child: child, properties: properties, lines: LineChannel(child.channel))
+        let end = self.watch(&watch)
+        job.dialogue?.childEnded(crash: watch.crash)
+        return end
+    }
+
+    /// What is known about a running child.
+    private struct Watch {
+        let child: ChildProcess
+        let properties: [String: String]
+        var lines: LineChannel
+        /// The last message to the child.
+        var sent: [UInt8] = []
+        /// The planned length of the waits since the child's last message. Time in which the node
+        /// itself was frozen does not count.
+        var silentMs: Int32 = 0
+        var memory = 0
+        /// How the child ended, if it crashed or ran out of memory.
+        var crash: String?
+    }
+
+    private func watch(_ watch: inout Watch) -> End {
+        var nextCheck = Clocks.monotonic
         while true {
-            switch wait(for: child.channel, 0, timeoutMs: intervalMs) {
-            case .ready:
-                return .failed("\(child.wait())")
-            case .stopRequested:
-                stop(child)
-                return .stopped
-            case .timedOut where job.clientProperties() != properties:
-                log.info("restarting \(job.name), because its listener's configs have changed")
-                stop(child)
-                return .outdated
-            case .timedOut:
-                let memory = child.memory ?? 0
-                intervalMs = Self.checkIntervalMs(freeBytes: job.memoryMax - memory)
-                guard memory > job.memoryMax else { continue }
-                child.send(signal: SIGKILL)
-                _ = child.wait()
-                return .failed(
-                    "was killed because it used \(memory) bytes of memory, more than "
-                        + "\(job.memoryKey)=\(job.memoryMax)")
+            let timeoutMs = Int32(max(0, nextCheck - Clocks.monotonic))
+            let events =
+                job.dialogue == nil ? 0 : POLLIN | (watch.lines.unsent.isEmpty ? 0 : POLLOUT)
+            let wakeup = wait(for: watch.child.channel, Int16(events), timeoutMs: timeoutMs)
+            if wakeup == .timedOut { watch.silentMs &+= timeoutMs }
+            while let dialogue = job.dialogue, let line = watch.lines.next(waiting: false) {
+                watch.silentMs = 0
+                do { try dialogue.receive(line) } catch {
+                    log.error("\(job.name) sent an invalid message: \(error.reason)")
+                }
             }
+            switch wakeup {
+            case .hungUp:
+                let termination = watch.child.wait()
+                // SIGKILL is from an operator, unless it can be from the kernel's OOM killer.
+                if case .signaled(let signal) = termination,
+                    signal != SIGKILL || watch.memory > job.memoryMax / 2
+                {
+                    watch.crash = "\(termination)"
+                }
+                return .failed("\(termination)")
+            case .stopRequested:
+                stop(watch.child)
+                return .stopped
+            case .refreshed: nextCheck = min(nextCheck, Clocks.monotonic + Self.debounceMs)
+            case .ready, .timedOut: break
+            }
+            if Clocks.monotonic >= nextCheck {
+                if let end = check(&watch) { return end }
+                let free = watch.memory == 0 ? 0 : job.memoryMax - watch.memory
+                nextCheck = Clocks.monotonic + Int64(Self.checkIntervalMs(freeBytes: free))
+            }
+            watch.lines.flush(waiting: false)
         }
+    }
+
+    /// Ends a child that is outdated, too large or silent, or else updates its work.
+    private func check(_ watch: inout Watch) -> End? {
+        func kill(_ reason: String) -> End {
+            watch.child.send(signal: SIGKILL)
+            _ = watch.child.wait()
+            return .failed(reason)
+        }
+        let hasWork = job.dialogue?.hasWork ?? true
+        guard hasWork, job.clientProperties() == watch.properties else {
+            log.info(
+                hasWork
+                    ? "restarting \(job.name), because its listener's configs have changed"
+                    : "stopping \(job.name), because it has no more work")
+            stop(watch.child)
+            return .outdated
+        }
+        watch.memory = watch.child.memory ?? 0
+        if watch.memory > job.memoryMax {
+            let reason =
+                "was killed because it used \(watch.memory) bytes of memory, more than "
+                + "\(job.memoryKey)=\(job.memoryMax)"
+            watch.crash = reason
+            return kill(reason)
+        }
+        guard let dialogue = job.dialogue else { return nil }
+        guard watch.silentMs < Self.silenceTimeoutMs else {
+            return kill(
+                "was killed because it sent no status for \(Self.silenceTimeoutMs / 1000) s")
+        }
+        do {
+            let message = try dialogue.currentMessage()
+            if message != watch.sent, watch.lines.unsent.isEmpty {
+                watch.sent = message
+                watch.lines.enqueue(message)
+            }
+            return nil
+        } catch { return kill("could not be given its work: \(error.reason)") }
     }
 
     /// Returns the time until the next check of a child's memory: the time that the child would
@@ -143,25 +253,33 @@ package final class Supervisor: Sendable {
     }
 
     private func stop(_ child: ChildProcess) {
+        // The child must not wait for its messages to be read.
+        shutdown(child.channel, Int32(SHUT_RD))
         child.send(signal: SIGTERM)
+        let timeoutMs = job.dialogue == nil ? Self.stopTimeoutMs : Self.silenceTimeoutMs
         var exit = [pollfd(fd: child.channel, events: 0, revents: 0)]
-        if !Self.poll(&exit, timeoutMs: Self.stopTimeoutMs) {
-            log.error("\(job.name) did not stop within \(Self.stopTimeoutMs) ms; killing it")
+        if !Self.poll(&exit, timeoutMs: timeoutMs) {
+            log.error("\(job.name) did not stop within \(timeoutMs) ms; killing it")
             child.send(signal: SIGKILL)
         }
         _ = child.wait()
     }
 
-    private enum Wakeup { case ready, stopRequested, timedOut }
+    private enum Wakeup { case ready, hungUp, refreshed, stopRequested, timedOut }
 
-    /// Waits for `events` or a hang-up on `descriptor`, or for the stop request.
+    /// Waits for `events` or a hang-up on `descriptor`, or for a request.
     private func wait(for descriptor: Int32, _ events: Int16, timeoutMs: Int32) -> Wakeup {
         var watched = [
-            pollfd(fd: stopPipe.read, events: 0, revents: 0),
+            pollfd(fd: requests, events: Int16(POLLIN), revents: 0),
             pollfd(fd: descriptor, events: events, revents: 0),
         ]
         guard Self.poll(&watched, timeoutMs: timeoutMs) else { return .timedOut }
-        return watched[0].revents != 0 ? .stopRequested : .ready
+        if watched[0].revents & ~Int16(POLLIN) != 0 { return .stopRequested }
+        if watched[1].revents & ~events != 0 { return .hungUp }
+        guard watched[0].revents != 0 else { return .ready }
+        var signals = [UInt8](repeating: 0, count: 4096)
+        _ = read(requests, &signals, signals.count)
+        return .refreshed
     }
 
     /// Returns whether a descriptor became ready before the timeout.
