@@ -5,6 +5,7 @@ import LinkTool
 import MartletDoctor
 import PosixFiles
 import RecordTools
+import TableTool
 import ToolSupport
 
 #if canImport(Glibc)
@@ -19,10 +20,11 @@ import ToolSupport
 @main struct Martlet {
     /// The command table.
     static let tools = ToolList(
-        [services, .admin, .provisioning, .links, .diagnosis, .records, .files],
+        [services, .admin, .provisioning, .links, .tables, .diagnosis, .records, .files],
         hidden: [
             GatewayAddOn.command: { GatewayAddOn.runInChild($0) },
             ConnectAddOn.command: { ConnectAddOn.runInChild($0) },
+            TableAddOn.command: { TableAddOn.runInChild($0) },
         ])
     private static let services = ToolGroup(
         "Run a service",

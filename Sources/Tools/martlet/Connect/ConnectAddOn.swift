@@ -44,13 +44,10 @@ struct ConnectAddOn: AddOn {
     /// and returns nil, and the node keeps running.
     func launch(_ config: BrokerConfig, on server: Server) -> Supervisor? {
         let listeners = server.listeners
-        // Prefer a listener without SASL: the worker has no credentials unless the config file
-        // gives it some.
-        guard let listener = listeners.first(where: { !config.usesSASL($0) }) ?? listeners.first
-        else { return nil }
+        guard !listeners.isEmpty else { return nil }
         do {
             return try supervise(config, containerMemory: ControlGroup.memoryLimit) {
-                (server.securityConfig ?? config).clientProperties(listener)
+                (server.securityConfig ?? config).clientProperties(listeners, [:])
             }
         } catch {
             Logger(label: Self.label).error("cannot start \(Self.name): \(error.reason)")

@@ -10,6 +10,7 @@ import MartletServer
 import RESTCore
 import ServerTLS
 import Supervision
+import TableCatalog
 import ToolSupport
 
 /// A node's gateway (`martlet.gateway.listener`). The node binds the port, and starts the child
@@ -37,6 +38,15 @@ struct GatewayAddOn: AddOn {
     var clientProperties: [String: String] = [:]
     /// The URL of the node's Connect worker, for the console.
     private var connect: String?
+    /// The catalog of the node's tables; nil without a warehouse.
+    var tables: Tables?
+
+    /// The settings that the gateway's catalog shares with the table writer.
+    struct Tables: Codable {
+        var catalog: CatalogSettings
+        /// The node's `martlet.table.client.*` keys, without the prefix.
+        var ownClient: [String: String]
+    }
 
     /// Returns nil for a node without a gateway.
     ///
@@ -78,8 +88,14 @@ struct GatewayAddOn: AddOn {
         }
         let log = Logger(label: Self.label)
         var addOn = self
+        let own = tables?.ownClient
         let clients: @Sendable () -> [String: String] = {
-            var properties = (server.securityConfig ?? config).clientProperties(listener)
+            let current = server.securityConfig ?? config
+            var properties = current.clientProperties(listener)
+            // The catalog connects as the table writer does, which may be to another listener.
+            for (key, value) in own.map({ current.clientProperties(listeners, $0) }) ?? [:] {
+                properties[TableConfigs.clientPrefix + key] = value
+            }
             properties["schema.compatibility.level"] = config.text(.martletSchemaCompatibilityLevel)
             return properties
         }
@@ -109,7 +125,10 @@ struct GatewayAddOn: AddOn {
     }
 
     private func settings() throws -> GatewaySettings {
-        var settings = GatewaySettings(address, properties: clientProperties)
+        var settings = GatewaySettings(
+            address, properties: clientProperties.filter { !$0.key.hasPrefix(TableConfigs.prefix) })
+        settings.tables = tables?.catalog
+        settings.tableClientProperties = clientProperties.keys(under: TableConfigs.clientPrefix)
         settings.allowedOrigins = allowedOrigins
         settings.isReadOnly = isReadOnly
         settings.pathPrefix = pathPrefix

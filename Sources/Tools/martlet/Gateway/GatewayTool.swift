@@ -1,10 +1,13 @@
 import ClientCore
+import Foundation
+import KafkaConfig
 import KafkaText
 import Logging
 import MartletGateway
 import RESTCore
 import ServerTLS
 import Supervision
+import TableCatalog
 import ToolSupport
 
 /// `martlet gateway`: an HTTP gateway to any Kafka cluster.
@@ -41,6 +44,10 @@ enum GatewayTool: Tool {
         .value(
             "--connect", label: "http://host:port",
             help: "The URL of a Connect worker whose connectors the console shows."),
+        .value(
+            "--table-config", label: "file",
+            help: "A properties file with the brokers' martlet.table.* configs, to serve their "
+                + "table catalog under /iceberg."),
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
@@ -62,6 +69,13 @@ enum GatewayTool: Tool {
         settings.pathPrefix = options.value("--path-prefix") ?? ""
         settings.version = Version.text
         settings.connect = options.value("--connect")
+        if let file = options.value("--table-config") {
+            let own = try ClientOptions.properties(file)
+            settings.tables = try CatalogSettings(
+                properties: own, workingDirectory: FileManager.default.currentDirectoryPath)
+            settings.tableClientProperties =
+                properties.merging(own.keys(under: TableConfigs.clientPrefix)) { $1 }
+        }
         if address.isEncrypted {
             let own = try options.value("--listener-config").map {
                 try ClientOptions.properties($0)
@@ -70,6 +84,7 @@ enum GatewayTool: Tool {
         }
         LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
         let log = Logger(label: "martlet.gateway")
+        for warning in settings.tables?.warnings ?? [] { log.warning("\(warning)") }
         yieldToBroker(log)
         let signals = StopSignals()
         let gateway = try Gateway(settings, log: log)

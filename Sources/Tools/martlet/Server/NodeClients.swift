@@ -1,8 +1,9 @@
 import BrokerCore
 import ClientCore
 import KafkaConfig
+import ToolSupport
 
-/// Derives the client configs with which a node's gateway and Connect worker connect to it. They
+/// Derives the client configs with which a node's add-ons connect to it. They
 /// never use the node's own credentials or certificate.
 extension BrokerConfig {
     private func securityProtocol(_ listener: NodeOptions.Listener) -> SecurityProtocol {
@@ -10,6 +11,15 @@ extension BrokerConfig {
     }
 
     func usesSASL(_ listener: NodeOptions.Listener) -> Bool { securityProtocol(listener).usesSASL }
+
+    /// Properties of clients that have no user behind them, overridden by `own`. They prefer a
+    /// listener without SASL, because they have no credentials unless the config file gives some.
+    func clientProperties(
+        _ listeners: [NodeOptions.Listener], _ own: [String: String]
+    ) -> [String: String] {
+        let listener = listeners.first { !usesSASL($0) } ?? listeners.first
+        return (listener.map(clientProperties) ?? [:]).merging(own) { $1 }
+    }
 
     /// Properties of clients that connect to a listener.
     func clientProperties(_ listener: NodeOptions.Listener) -> [String: String] {
@@ -34,5 +44,15 @@ extension BrokerConfig {
             properties[inline.name] = nil
         }
         return properties
+    }
+}
+
+extension [String: String] {
+    /// Returns the entries whose keys start with `prefix`, without it and with trimmed values.
+    func keys(under prefix: String) -> [String: String] {
+        reduce(into: [:]) { found, entry in
+            guard entry.key.hasPrefix(prefix) else { return }
+            found[String(entry.key.dropFirst(prefix.count))] = entry.value.trimmed
+        }
     }
 }

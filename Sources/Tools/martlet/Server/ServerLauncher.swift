@@ -34,22 +34,24 @@ enum ServerLauncher {
         let logger = Logger(label: "martlet")
         let ignored = container?.warnings ?? KafkaVariables(environment).warningsIfIgnored
         for warning in ignored + settings.warnings { logger.warning("\(warning)") }
-        let gateway = try GatewayAddOn(settings, isDefault: config == nil)
+        var gateway = try GatewayAddOn(settings, isDefault: config == nil)
         let connect = try ConnectAddOn(settings)
+        var configuration = try starting {
+            try ServerConfiguration(
+                settings, workingDirectory: FileManager.default.currentDirectoryPath)
+        }
+        let tables = try TableAddOn(settings, configuration.node, isDefault: config == nil, logger)
+        configuration.node.writesTables = tables != nil
+        gateway?.tables = tables.map { .init(catalog: $0.catalog, ownClient: $0.ownClient) }
         for warning in try container?.writeClientFiles() ?? [] { logger.warning("\(warning)") }
         try container?.formatLogDirectories(of: settings, console)
         let signals = StopSignals()
-        let server: Server
-        do {
-            server = try Server.start(
-                ServerConfiguration(
-                    settings, workingDirectory: FileManager.default.currentDirectoryPath),
-                logger: logger, failed: { signals.nodeFailed($0) })
-        } catch {
-            throw Failure("The node failed to start: \(error.reason)")
+        let server = try starting {
+            try Server.start(configuration, logger: logger, failed: { signals.nodeFailed($0) })
         }
         server.whenServing { signals.nodeIsServing() }
         var addOns: [Supervisor] = []
+        var writer: NodeTables?
         let failure = signals.wait {
             console.print("Martlet is ready: \(readyMessage(to: server))")
             if container != nil { console.print(ContainerSetup.readyLine) }
@@ -58,17 +60,23 @@ enum ServerLauncher {
             addOns = [rest, connect?.launch(settings, on: server)].compactMap {
                 $0
             }
+            writer = tables?.launch(settings, on: server)
         }
         if let failure { logger.critical("shutting down the node after a fatal error: \(failure)") }
-        // Stop the gateway and the Connect worker first, because they commit their offsets to this
-        // node.
-        Supervisor.stop(addOns)
+        // Stop the add-ons first, because they commit their offsets to this node.
+        Supervisor.stop(addOns + [writer?.detach()].compactMap { $0 })
         try server.stop()
         return failure == nil ? 0 : 1
     }
 }
 
 extension ServerLauncher {
+    private static func starting<Value>(_ body: () throws -> Value) throws(Failure) -> Value {
+        do { return try body() } catch {
+            throw Failure("The node failed to start: \(error.reason)")
+        }
+    }
+
     private static func readyMessage(to server: Server) -> String {
         let addresses = server.listeners.map { "\(BrokerAddress(host: $0.host, port: $0.port))" }
         return addresses.isEmpty

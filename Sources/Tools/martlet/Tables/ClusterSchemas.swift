@@ -1,0 +1,87 @@
+import Logging
+import MartletClient
+import MartletRegistry
+import RegistryService
+import SchemaLanguages
+import Synchronization
+import TableRows
+import TableWriter
+import ToolSupport
+import TopicTables
+
+/// The cluster's own schema registry, read from its topic, so that tables need no gateway. It reads
+/// only when a table needs a schema, and never creates the topic.
+final class ClusterSchemas: SchemaSource {
+    private struct Copy {
+        var state = RegistryState()
+        var cursor: TopicCursor?
+        /// `state` has every schema that was registered before this monotonic time in ms.
+        var completeMs = Int64.min
+    }
+
+    private static let topic = RegistrySettings.defaultTopic
+    /// The time limit in ms for reading the topic. The next lookup continues after it.
+    private static let timeoutMs = 10_000
+    private static let maxBatchBytes = 64 << 20
+
+    private let queries: TopicQueries
+    private let log: Logger
+    private let copy = Mutex(Copy())
+
+    init(_ network: NetworkSettings, log: Logger) throws(ClientError) {
+        (queries, self.log) = (try TopicQueries(network, log: log), log)
+    }
+
+    func schema(id: Int32, topic: String, sinceMs: Int64) throws -> SchemaLookupResult {
+        let state = try copy.withLock { copy in
+            do {
+                if copy.completeMs <= sinceMs { try catchUp(&copy) }
+            } catch { throw Failure("cannot read the schemas in \(Self.topic): \(error.cause)") }
+            return copy.state
+        }
+        do throws(RegistryError) {
+            let handle = try state.handle(id: Int(id), subject: topic + "-value")
+            return .found(try state.parse(handle, budget: SchemaBudget()))
+        } catch {
+            return .invalid(
+                error.code == 40403
+                    ? "the cluster's schema registry has no schema with ID \(id); for another "
+                        + "registry, set martlet.table.schema.registry.url"
+                    : "schema \(id) is unusable: \(error.message)")
+        }
+    }
+
+    private func catchUp(_ copy: inout Copy) throws {
+        let (startMs, deadline) = (Clocks.monotonic, Deadline(milliseconds: Self.timeoutMs))
+        let view: TopicView
+        do { view = try queries.view(of: Self.topic) } catch let error as ClientError {
+            guard error.kafkaError == .unknownTopicOrPartition, try queries.isMissing(Self.topic)
+            else { throw error }
+            return copy = Copy(completeMs: startMs)
+        }
+        var cursor = try copy.cursor ?? start(view)
+        if !cursor.isWithin(view) { (copy, cursor) = (Copy(), try start(view)) }
+        while true {
+            defer { copy.cursor = cursor }
+            let outcome = try cursor.fetch(view, with: queries) { record, _, _ in
+                let replayed = RegistryRecord(
+                    key: record.key ?? [], value: record.value, timestamp: record.timestamp)
+                do throws(DataError) { try copy.state.replay(replayed) } catch {
+                    log.error("Skipping offset \(record.offset) of \(Self.topic): \(error)")
+                }
+                return true
+            }
+            if outcome == .atEnd { return copy.completeMs = startMs }
+            if outcome == .diverged { (copy, cursor) = (Copy(), try start(view)) }
+            if deadline.hasPassed { throw ClientError.timedOut("loading the topic") }
+        }
+    }
+
+    /// Returns a cursor at the start of partition 0, which has all schemas.
+    private func start(_ view: TopicView) throws -> TopicCursor {
+        let starts = try queries.starts(of: view.topic).prefix(1)
+        return TopicCursor(
+            topicID: view.topic.id, positions: starts.map { .init(offset: $0, leaderEpoch: -1) },
+            maxBatchBytes: Self.maxBatchBytes)
+    }
+}
