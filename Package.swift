@@ -13,6 +13,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
     core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
+    core("Wire/TableStatus", ["KafkaText"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
     core("Formats/AvroFiles", ["CMartletCodecs", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
     core("Formats/Iceberg", ["AvroFiles", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
@@ -139,7 +140,8 @@ let swiftTargets: [Target] = [
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
             "LinkInspection", "LinkStatus", "MartletClient", "MartletHTTPClient", "NIOCore",
-            "NIOPosix", "NIOSSL", "ShareStatus", "TierQueries", "TierStatus",
+            "NIOPosix", "NIOSSL", "ShareStatus", "TableInspection", "TableStatus", "TierQueries",
+            "TierStatus",
         ]),
     core("Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "Yams"]),
     shell(
@@ -158,6 +160,9 @@ let swiftTargets: [Target] = [
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
     shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
+    shell(
+        "Client/TableInspection",
+        ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient", "TableStatus"]),
     shell(
         "Client/TierQueries",
         ["KafkaProtocol", "KafkaText", "KafkaWire", "MartletClient", "TierStatus"]),
@@ -260,6 +265,14 @@ let swiftTargets: [Target] = [
             "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
             "MartletParquet", "TableRows",
         ]),
+    shell(
+        "Connectors/TopicTables",
+        [
+            "BlockingAdmin", "Iceberg", "IcebergTables", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient",
+            "MartletHTTPClient", "MartletRegistryClient", "SchemaLanguages", "TableRows",
+            "TableStatus", "TableWriter",
+        ]),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
@@ -268,7 +281,7 @@ let swiftTargets: [Target] = [
             "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "LinkInspection",
             "Logging", "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore",
             "RESTCore", "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages",
-            "ShareStatus", "SharedFetching", "TierQueries", "TierStatus",
+            "ShareStatus", "SharedFetching", "TableInspection", "TierQueries", "TierStatus",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -313,7 +326,8 @@ let swiftTargets: [Target] = [
             "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus", "LogStorage", "MQTTWire",
             "MartletParquet",
             "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
-            "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TierStatus",
+            "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TableStatus",
+            "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -367,17 +381,20 @@ let swiftTargets: [Target] = [
             "KafkaText", "KafkaWire", "Logging", "MartletHTTPServer", "MartletSignals", "NIOCore",
             "ToolSupport",
         ]),
+    shell("Tools/TableTool", ["KafkaText", "TableInspection", "TableStatus", "ToolSupport"]),
     shell("Tools/ToolSupport", ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient"]),
     executable(
         "Tools/martlet",
         [
-            "AdminTools", "ApplyTool", "BrokerCore", "CProcessCalls", "ClientCore",
+            "AdminTools", "ApplyTool", "BrokerCore", "BrokerMetrics", "CProcessCalls", "ClientCore",
             "ContainerImages", "ElasticsearchConnector", "FileTools", "HTTPConnector",
             "JMSConnector", "KafkaConfig", "KafkaTLS", "KafkaText", "LinkTool", "Logging",
-            "MQTTConnector", "MartletConnect", "MartletDoctor", "MartletGateway",
-            "MartletHTTPServer", "MartletServer", "MartletSignals", "MySQLConnector", "PosixFiles",
-            "PostgresConnector", "RESTCore", "RecordTools", "S3Connector", "ServerTLS",
-            "Supervision", "ToolSupport",
+            "MQTTConnector", "MartletClient", "MartletConnect", "MartletDoctor", "MartletGateway",
+            "MartletHTTPServer", "MartletRegistry", "MartletServer", "MartletSignals",
+            "MySQLConnector", "PosixFiles", "PostgresConnector", "RESTCore", "RecordTools",
+            "RegistryService", "S3Connector", "SchemaLanguages", "ServerTLS", "Supervision",
+            "TableCatalog", "TableRows", "TableStatus", "TableTool", "TableWriter", "ToolSupport",
+            "TopicTables",
         ]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
@@ -534,7 +551,8 @@ let testTargets: [Target] = [
         "Client/ClusterDiagnosis",
         [
             "BlockingAdmin", "ClusterDiagnosis", "KafkaProtocol", "KafkaWire", "LinkInspection",
-            "LinkStatus", "MartletClient", "ShareStatus", "TierStatus", "ToolTestSupport",
+            "LinkStatus", "MartletClient", "ShareStatus", "TableInspection", "TableStatus",
+            "TierStatus", "ToolTestSupport",
         ]),
     tests(
         "Client/MartletClient",
@@ -586,7 +604,10 @@ let testTargets: [Target] = [
     tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
     tests(
         "Connectors/IcebergTables",
-        ["Iceberg", "IcebergTables", "KafkaText", "KafkaWire", "MartletParquet", "TableTestSupport"]
+        [
+            "Iceberg", "IcebergTables", "KafkaText", "KafkaWire", "MartletParquet",
+            "TableTestSupport",
+        ]
     ),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect", "StompWire"]),
     tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MQTTWire", "MartletConnect"]),
@@ -614,6 +635,12 @@ let testTargets: [Target] = [
         ],
         data: ["Golden"]
     ),
+    tests(
+        "Connectors/TopicTables",
+        [
+            "BlockingAdmin", "KafkaProtocol", "KafkaRecords", "KafkaWire", "TableRows",
+            "TableStatus", "TableWriter", "TopicTables",
+        ], data: ["Golden"]),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(
         "Gateway/MartletConsole",
