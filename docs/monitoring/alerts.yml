@@ -85,7 +85,7 @@ groups:
           description: "Move leaders to other brokers, or add cores."
       - alert: KafkaConsumerLagGrows
         expr: >-
-          max by (consumergroup) (kafka_consumergroup_max_lag_seconds) > 300
+          max by (consumergroup) (kafka_consumergroup_max_lag_seconds{consumergroup!="martlet-tables"}) > 300
           and on (consumergroup)
           sum by (consumergroup) (deriv(kafka_consumergroup_lag_sum[10m])) > 0
         for: 10m
