@@ -42,6 +42,8 @@ package final class TableContext: TableMemory, Sendable {
 final class TableRun {
     /// The time after which a table with more to read yields its thread, in ms.
     private static let turnMs: Int64 = 200
+    /// The time between the turns of a table that has every record, in ms.
+    private static let idleMs: Int64 = 10_000
     /// How long a failure that a leader election explains goes unreported, in ms.
     private static let graceMs: Int64 = 10_000
 
@@ -88,7 +90,11 @@ final class TableRun {
         } while isReadable && Clocks.monotonic >= retryMs && read()
             && Clocks.monotonic < end
         printNotices()
-        return min(writer.nextStepMs, isReadable ? retryMs : .max)
+        let (now, next) = (Clocks.monotonic, writer.nextStepMs)
+        let committed = writer.status.committed.map { Optional($0.offset) }
+        // The writer looks for maintenance every second, which is too often for idle tables.
+        if log.isIdle, committed == log.view?.ends, next > now + 500 { return now + Self.idleMs }
+        return min(next, isReadable ? retryMs : .max)
     }
 
     /// Commits what the writer holds, if that is possible, and releases its memory.
@@ -159,7 +165,8 @@ final class TableRun {
     }
 
     private func printNotices() {
-        for notice in writer.takeNotices() {
+        // An error is logged with the table's state.
+        for notice in writer.takeNotices() where notice != writer.status.error {
             context.log.info("table \(writer.status.table): \(notice)")
         }
     }

@@ -92,11 +92,12 @@ struct GatewayAddOn: AddOn {
         let clients: @Sendable () -> [String: String] = {
             let current = server.securityConfig ?? config
             var properties = current.clientProperties(listener)
+            properties["schema.compatibility.level"] = config.text(.martletSchemaCompatibilityLevel)
             // The catalog connects as the table writer does, which may be to another listener.
-            for (key, value) in own.map({ current.clientProperties(listeners, $0) }) ?? [:] {
+            guard let own else { return properties }
+            for (key, value) in current.clientProperties(listeners, own) {
                 properties[TableConfigs.clientPrefix + key] = value
             }
-            properties["schema.compatibility.level"] = config.text(.martletSchemaCompatibilityLevel)
             return properties
         }
         addOn.clientProperties = clients()

@@ -1,3 +1,5 @@
+import KafkaRecords
+import KafkaText
 import Logging
 import MartletClient
 import MartletRegistry

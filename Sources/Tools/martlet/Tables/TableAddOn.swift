@@ -37,9 +37,10 @@ struct TableAddOn: AddOn {
     init?(
         _ config: BrokerConfig, _ node: NodeOptions, isDefault: Bool, _ log: Logger
     ) throws(Failure) {
-        let isAlone =
-            node.isController && node.quorum.staticVoters.count <= 1
-            && node.quorum.bootstrap.count <= 1 && !node.quorum.autoJoin
+        let hasPeers = node.quorum.map {
+            $0.staticVoters.count > 1 || $0.bootstrap.count > 1 || $0.autoJoin
+        }
+        let isAlone = node.isController && hasPeers != true
         let fallback = isDefault && isAlone ? node.logDirectories.first.map { $0 + "-tables" } : nil
         guard node.isBroker, let warehouse = config.text(.martletTableWarehouse) ?? fallback,
             !warehouse.isEmpty
