@@ -42,7 +42,7 @@ package final class TableStorage: Sendable {
             try stored {
                 let fileSystem = PosixFileSystem()
                 var top = markers
-                while try fileSystem.status(top) == nil { top = resolved(top + "/..") + "/" }
+                while try fileSystem.status(top) == nil { top = resolved(top + "..") + "/" }
                 try fileSystem.createDirectory(String(markers.dropLast()))
                 try fileSystem.open(markers + name, .create).sync()
                 try DirectoryFiles.syncParents(of: markers + name, upTo: top)
