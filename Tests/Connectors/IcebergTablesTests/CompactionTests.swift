@@ -7,25 +7,26 @@ import Testing
 @testable import IcebergTables
 
 @Suite struct CompactionTests {
-    /// `TABLE_COMMITS=5000` runs this with the default retention, and prints its figures.
+    /// `TABLE_COMMITS=5000` runs this with the default cap on snapshots, and prints its figures.
     @Test func filesAndSnapshotsStayBounded() throws {
         let long = ProcessInfo.processInfo.environment["TABLE_COMMITS"].flatMap { Int($0) }
         let properties = long == nil ? KeyedTable.eager : ["martlet.files.delete-delay-ms": "20000"]
         let t = try KeyedTable(
             properties.merging(["write.metadata.previous-versions-max": "5"]) { $1 })
-        var (generator, start) = (SplitMix64(seed: 3), ContinuousClock.now)
+        var (generator, start) = (SplitMix64(seed: 3), clock())
         for commit in 1...(long ?? 40) {
             try t.upsert(
                 (0..<4).map { _ in Int64.random(in: 0..<Int64(long ?? 40), using: &generator) })
-            // Commits come between the steps of a compaction.
+            // Commits interleave with the steps of a compaction.
             t.catalog.now += 100
             for _ in 0..<3 { try t.step() }
             guard commit % 500 == 0 else { continue }
             let totals = t.table.metadata.currentSnapshot?.summary ?? [:]
             print(
-                commit, (.now - start) / 500, t.table.metadata.snapshots.count,
+                commit, "\((clock() - start) / 500) µs of CPU each",
+                t.table.metadata.snapshots.count,
                 t.files.contents.count, totals.filter { $0.key.hasSuffix("files") }, t.movedRows)
-            start = .now
+            start = clock()
         }
         try t.verify()
         #expect(

@@ -66,7 +66,7 @@ package final class TableMaintenance {
     }
 
     /// Does one bounded step, which may commit to the table and reload it. Call it after each
-    /// commit, periodically, and again while the result has more. Other commits may come between.
+    /// commit, periodically, and again while the result has more. Commits may interleave.
     ///
     /// - Parameter mayMoveRows: If false, a finished compaction is not committed yet.
     package func step(mayMoveRows: Bool = true) -> MaintenanceStep {
@@ -213,7 +213,7 @@ package final class TableMaintenance {
     }
 
     /// Returns the sequence number that the table had at least `minSnapshotAge` ago. Snapshots'
-    /// timestamps are not used for this, because they come from other clocks.
+    /// timestamps are not used for this, because other clocks have set them.
     private func settledSequenceNumber() throws -> Int64 {
         let (latest, uptime) = (table.metadata.lastSequenceNumber, uptime)
         if sightings.last?.sequenceNumber != latest { sightings.append((uptime, latest)) }

@@ -154,7 +154,7 @@ package final class DataFileWriter {
         if openFiles > Self.maxOpenFiles || output.writtenSize >= targetFileSize { try close(part) }
     }
 
-    /// Frees half of the limit. With less, small parts would come to fill the memory, and each
+    /// Frees half of the limit. With less, small parts would gradually fill the memory, and each
     /// large one would be written earlier than the one before.
     private func shrink() throws {
         let largest = parts.values.sorted { ($1.memory, $0.number) < ($0.memory, $1.number) }
