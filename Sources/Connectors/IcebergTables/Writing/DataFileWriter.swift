@@ -44,10 +44,10 @@ package final class DataFileWriter {
     private let spec: PartitionSpec
     private let memoryLimit: Int
     private let targetFileSize: Int
-    private var encoding: FileEncoding
+    private let encoding: FileEncoding
     private var partitioner: RowPartitioner
     /// An estimate of the bytes that an encoder holds besides its rows.
-    private var encoderSize: Int
+    private let encoderSize: Int
     private var parts: [[IcebergLiteral?]: Part] = [:]
     /// The part of the latest row.
     private var current: Part?
@@ -65,7 +65,7 @@ package final class DataFileWriter {
         encoding = try FileEncoding(
             schema, table: table, maxGroupSize: min(memoryLimit / 2, targetFileSize))
         partitioner = try RowPartitioner(spec, schema: schema, layout: encoding.layout)
-        encoderSize = Self.encoderSize(encoding)
+        encoderSize = 1024 * (1 + encoding.layout.columnCount)
     }
 
     /// The layout that rows must have.
@@ -95,15 +95,6 @@ package final class DataFileWriter {
         return location
     }
 
-    /// Finishes the open files, and continues with another schema.
-    package func change(to schema: IcebergSchema) throws {
-        try release()
-        encoding = try FileEncoding(
-            schema, table: table, maxGroupSize: min(memoryLimit / 2, targetFileSize))
-        partitioner = try RowPartitioner(spec, schema: schema, layout: encoding.layout)
-        encoderSize = Self.encoderSize(encoding)
-    }
-
     /// Finishes the open files, which frees all memory.
     package func release() throws {
         for part in parts.values.sorted(by: { $0.number < $1.number }) { try close(part) }
@@ -119,10 +110,6 @@ package final class DataFileWriter {
 
     /// Discards the open files. Finished files are left to orphan removal.
     package func abandon() { (parts, current, memory, openFiles) = ([:], nil, 0, 0) }
-
-    private static func encoderSize(_ encoding: FileEncoding) -> Int {
-        1024 * (1 + encoding.layout.columnCount)
-    }
 
     private func selectPart() -> Part {
         current = parts[partitioner.tuple]
