@@ -1,5 +1,6 @@
 import Foundation
 import Iceberg
+import TablePointers
 import KafkaText
 import Synchronization
 import Warehouse
@@ -96,7 +97,7 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
                 try log.write { state throws(CatalogError) in
                     guard state.claim?.location != location else { return [] }
                     try state.checkMayClaim(location)
-                    return [CatalogRecord(CatalogState.Claim(location: location, marker: marker))]
+                    return [CatalogRecord(warehouse: location, marker: marker)]
                 }
             } catch { throw CatalogError(.unavailable, error.description) }
             return try files(try log.read())

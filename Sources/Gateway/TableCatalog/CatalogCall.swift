@@ -1,4 +1,5 @@
 import Iceberg
+import TablePointers
 import KafkaText
 import Warehouse
 

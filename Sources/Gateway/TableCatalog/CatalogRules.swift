@@ -1,20 +1,7 @@
 import Iceberg
+import TablePointers
 import KafkaText
 import Warehouse
-
-extension CatalogState.Table {
-    /// The prefix of the table properties that hold a topic's offsets, and thus name it.
-    private static let offsetsPrefix = "martlet.offsets."
-
-    init(_ identifier: TableIdentifier, _ metadata: TableMetadata, at file: String) {
-        let topics = metadata.properties.keys.compactMap {
-            $0.droppingBytePrefix(Self.offsetsPrefix).map(String.init)
-        }
-        self.init(
-            identifier: identifier, uuid: metadata.uuid, location: metadata.location,
-            metadataLocation: file, topics: UTF8Set(topics).sortedByBytes())
-    }
-}
 
 /// The conditions under which the catalog may change.
 extension CatalogState {

@@ -1,6 +1,7 @@
 import BlockingAdmin
 import Foundation
 import Iceberg
+import TablePointers
 import KafkaProtocol
 import KafkaRecords
 import KafkaText
@@ -14,7 +15,7 @@ import Synchronization
 /// It reads past open transactions and applies each at its marker, so a frozen writer delays no
 /// reader.
 final class CatalogTopic: Sendable {
-    static let name = "_martlet_tables"
+    static let name = CatalogRecord.topic
     private static let partition = TopicPartition(topic: name, partition: 0)
     /// The time without a read after which the topic is replayed from its start, because compaction
     /// may have removed tombstones since. It must be well below `delete.retention.ms`.

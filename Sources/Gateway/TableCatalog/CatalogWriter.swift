@@ -1,5 +1,6 @@
 import Foundation
 import Iceberg
+import TablePointers
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
@@ -37,7 +38,7 @@ final class CatalogWriter: CatalogLog {
     /// The maximum number of changes in a transaction. Their records fit `max.message.bytes`.
     private static let maxChanges = 20
 
-    private typealias Outcome = Result<Void, CatalogError>
+    typealias Outcome = Result<Void, CatalogError>
 
     private final class Job: Sendable {
         let change: Change
@@ -180,7 +181,7 @@ final class CatalogWriter: CatalogLog {
     }
 
     /// Evaluates each change against the state that those before it have left.
-    private static func decide(_ changes: [Change], _ state: CatalogState) -> (
+    static func decide(_ changes: [Change], _ state: CatalogState) -> (
         [CatalogRecord], [Outcome]
     ) {
         var (state, all) = (state, [CatalogRecord]())
@@ -188,10 +189,7 @@ final class CatalogWriter: CatalogLog {
             Outcome { () throws(CatalogError) in
                 try state.check()
                 let records = try change(state)
-                guard
-                    records.allSatisfy({
-                        $0.key.count + ($0.value?.count ?? 0) <= CatalogRecord.maxBytes
-                    })
+                guard records.allSatisfy({ $0.size <= CatalogRecord.maxBytes })
                 else {
                     throw CatalogError(
                         .rejected,

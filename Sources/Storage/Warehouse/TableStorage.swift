@@ -41,8 +41,9 @@ package final class TableStorage: Sendable {
         } else {
             try stored {
                 let fileSystem = PosixFileSystem()
-                var top = markers
-                while try fileSystem.status(top) == nil { top = resolved(top + "..") + "/" }
+                var existing = markers.split(separator: "/")
+                var top: String { "/" + existing.joined(separator: "/") }
+                while try fileSystem.status(top) == nil { existing.removeLast() }
                 try fileSystem.createDirectory(String(markers.dropLast()))
                 try fileSystem.open(markers + name, .create).sync()
                 try DirectoryFiles.syncParents(of: markers + name, upTo: top)

@@ -138,6 +138,7 @@ func resolved(_ path: String) -> String {
     }
     guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return path }
     let parent = resolved(String(path[..<slash]))
+    if path[slash...] == "/" || path[slash...] == "/." { return parent }
     guard path[slash...] == "/.." else { return parent + path[slash...] }
     return String(parent[..<(parent.lastIndex(of: "/") ?? parent.startIndex)])
 }

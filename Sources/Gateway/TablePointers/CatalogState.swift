@@ -1,94 +1,45 @@
 import Iceberg
 import KafkaText
 
-/// A record of the catalog's topic. The key and the value are JSON objects.
-struct CatalogRecord: Sendable, Equatable {
-    /// The maximum size in bytes of a key and its value.
-    static let maxBytes = 16 << 10
-    /// The version of the values that this release writes and reads.
-    static let version = 1
-
-    let key: [UInt8]
-    /// Nil for a tombstone.
-    let value: [UInt8]?
-}
-
-extension CatalogRecord {
-    static let warehouseKey = JSONValue.members(["type": .string("warehouse")]).bytes
-
-    static func key(ofNamespace levels: [String]) -> [UInt8] {
-        JSONValue.members(["type": .string("namespace"), "namespace": .strings(levels)]).bytes
-    }
-
-    static func key(of table: TableIdentifier) -> [UInt8] {
-        JSONValue.members([
-            "type": .string("table"), "namespace": .strings(table.namespace),
-            "name": .string(table.name),
-        ]).bytes
-    }
-
-    private init(_ key: [UInt8], _ members: KeyValuePairs<String, JSONValue>) {
-        let all =
-            [("version", JSONValue.integer(Self.version))] + members.map { ($0.key, $0.value) }
-        self.init(key: key, value: JSONValue.object(JSONObject(all)).bytes)
-    }
-
-    init(_ claim: CatalogState.Claim) {
-        self.init(
-            Self.warehouseKey,
-            ["location": .string(claim.location), "marker": .string(claim.marker)])
-    }
-
-    init(_ namespace: CatalogState.Namespace) {
-        self.init(
-            Self.key(ofNamespace: namespace.levels), ["properties": .object(namespace.properties)])
-    }
-
-    init(_ table: CatalogState.Table) {
-        self.init(
-            Self.key(of: table.identifier),
-            [
-                "uuid": .string(table.uuid), "location": .string(table.location),
-                "metadata-location": .string(table.metadataLocation),
-                "topics": .strings(table.topics),
-            ])
-    }
-}
-
 /// The contents of the built-in catalog, built by replaying the committed records of its topic.
 package struct CatalogState: Sendable {
     /// The warehouse that holds the tables, and the name of the cluster's marker in it.
-    struct Claim: Sendable, Equatable {
-        let location: String
-        let marker: String
+    package struct Claim: Sendable, Equatable {
+        package let location: String
+        package let marker: String
     }
 
-    struct Namespace: Sendable {
-        let levels: [String]
-        var properties = JSONObject()
+    /// A namespace that was created explicitly, or with its first table.
+    package struct Namespace: Sendable {
+        package let levels: [String]
+        package let properties: JSONObject
+
+        package init(levels: [String], properties: JSONObject = JSONObject()) {
+            (self.levels, self.properties) = (levels, properties)
+        }
     }
 
     /// The pointer to a table's current metadata.
-    struct Table: Sendable, Equatable {
-        var identifier: TableIdentifier
-        let uuid: String
-        let location: String
-        let metadataLocation: String
+    package struct Table: Sendable, Equatable {
+        package var identifier: TableIdentifier
+        package let uuid: String
+        package let location: String
+        package let metadataLocation: String
         /// The topics whose records the table holds. Loading it requires READ on each.
-        let topics: [String]
+        package let topics: [String]
     }
 
-    private(set) var claim: Claim?
-    private(set) var namespaces: [[UInt8]: Namespace] = [:]
-    private(set) var tables: [[UInt8]: Table] = [:]
+    package private(set) var claim: Claim?
+    package private(set) var namespaces: [[UInt8]: Namespace] = [:]
+    package private(set) var tables: [[UInt8]: Table] = [:]
     /// The reason for each key whose latest value is not understood.
     private var unreadable: [[UInt8]: String] = [:]
 
     package init() {}
 
-    subscript(table: TableIdentifier) -> Table? { tables[CatalogRecord.key(of: table)] }
+    package subscript(table: TableIdentifier) -> Table? { tables[CatalogRecord.key(of: table)] }
 
-    subscript(namespace levels: [String]) -> Namespace? {
+    package subscript(namespace levels: [String]) -> Namespace? {
         namespaces[CatalogRecord.key(ofNamespace: levels)]
     }
 
@@ -136,35 +87,41 @@ package struct CatalogState: Sendable {
         throw CatalogError(
             .unavailable,
             "cannot read the record \(String(decoding: key.prefix(300), as: UTF8.self)) of topic "
-                + "\(CatalogTopic.name): \(reason). Upgrade this node if a newer version wrote it, "
+                + "\(CatalogRecord.topic): \(reason). Upgrade this node if a newer version wrote it, "
                 + "and otherwise write a tombstone for its key")
     }
 
     // MARK: Namespaces
 
     /// Returns whether a namespace exists by itself or as the parent of another.
-    func hasNamespace(_ levels: [String]) -> Bool {
+    package func hasNamespace(_ levels: [String]) -> Bool {
         self[namespace: levels] != nil || namespaces.values.contains { $0.levels.isWithin(levels) }
     }
 
     /// Returns the pointers of the tables in a namespace and in those below it.
-    func tables(within levels: [String]) -> [Table] {
+    package func tables(within levels: [String]) -> [Table] {
         tables.values.filter { $0.identifier.namespace.isWithin(levels) }
     }
 }
 
 extension [String] {
     /// Returns whether this namespace or path equals another or lies below it, by UTF-8 bytes.
-    func isWithin(_ parent: [String]) -> Bool { starts(with: parent) { $0.hasSameBytes(as: $1) } }
+    package func isWithin(_ parent: [String]) -> Bool {
+        starts(with: parent) { $0.hasSameBytes(as: $1) }
+    }
 }
 
-extension JSONValue {
-    static func strings(_ texts: [String]) -> JSONValue { .array(texts.map { .string($0) }) }
+extension CatalogState.Table {
+    /// The prefix of the table properties that hold a topic's offsets, and thus name it.
+    private static let offsetsPrefix = "martlet.offsets."
 
-    /// The elements of an array of strings; nil for any other value.
-    var strings: [String]? {
-        guard let array, case let texts = array.compactMap(\.string), texts.count == array.count
-        else { return nil }
-        return texts
+    /// Creates the pointer to a metadata file.
+    package init(_ identifier: TableIdentifier, _ metadata: TableMetadata, at file: String) {
+        let topics = metadata.properties.keys.compactMap {
+            $0.droppingBytePrefix(Self.offsetsPrefix).map(String.init)
+        }
+        self.init(
+            identifier: identifier, uuid: metadata.uuid, location: metadata.location,
+            metadataLocation: file, topics: UTF8Set(topics).sortedByBytes())
     }
 }
