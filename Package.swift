@@ -305,8 +305,10 @@ let swiftTargets: [Target] = [
         "Gateway/TableCatalog",
         [
             "BlockingAdmin", "Iceberg", "IcebergClient", "KafkaConfig", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "Warehouse",
+            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "TablePointers",
+            "Warehouse",
         ]),
+    core("Gateway/TablePointers", ["Iceberg", "KafkaText"]),
     core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
     core(
         "Simulation/ClusterSimulator",
@@ -499,6 +501,10 @@ let testTargets: [Target] = [
             "KafkaConfig", "KafkaWire", "LogStorage", "MartletObjectStore", "NIOCore", "NIOHTTP1",
             "NIOPosix", "PosixFiles", "RemoteLog", "StoreBackends",
         ]),
+    tests("Storage/Warehouse", ["Iceberg", "Warehouse"]),
+    tests(
+        "Storage/IcebergClient",
+        ["Iceberg", "IcebergClient", "NIOCore", "NIOHTTP1", "NIOPosix", "Warehouse"]),
     tests(
         "Cluster/ClusterController",
         [
@@ -663,6 +669,12 @@ let testTargets: [Target] = [
             "Logging", "MartletClient", "MartletHTTPServer", "MartletTesting", "RegistryService",
             "TestSupport",
         ]),
+    tests(
+        "Gateway/TableCatalog",
+        [
+            "Iceberg", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire", "TableCatalog",
+            "TablePointers", "Warehouse",
+        ], data: ["Golden"]),
     tests("Gateway/MartletRegistry", ["KafkaText", "MartletRegistry", "SchemaLanguages"]),
     tests(
         "Simulation/ClusterSimulator",
