@@ -642,6 +642,12 @@ let testTargets: [Target] = [
         data: ["Golden"]
     ),
     tests(
+        "Connectors/TableWriter",
+        [
+            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaWire",
+            "MartletParquet", "TableRows", "TableTestSupport", "TableWriter",
+        ], data: ["Golden"]),
+    tests(
         "Connectors/TopicTables",
         [
             "BlockingAdmin", "KafkaProtocol", "KafkaRecords", "KafkaWire", "TableRows",

@@ -35,7 +35,7 @@ final class OwnedTable {
     static let acceptKey = "martlet.accept.gap"
     /// The remedy for a table that the topic cannot use.
     static let otherTable = "Set another martlet.table.name, or drop the table."
-    private static let topicKey = "martlet.topic", maintenanceKey = "martlet.maintenance"
+    private static let maintenanceKey = "martlet.maintenance"
     /// The attempts of a commit that follow each other without a pause.
     private static let maxAttempts = 4
 
@@ -91,7 +91,7 @@ final class OwnedTable {
         topic id: KafkaUUID, _ context: WriterContext
     ) throws(CatalogError) -> OwnedTable {
         var properties = [
-            context.offsetsKey: context.offsets([], of: id).text, topicKey: context.topic,
+            context.offsetsKey: context.offsets([], of: id).text,
             maintenanceKey: "\(context.catalog.isBuiltIn)", "format-version": "2",
             "write.parquet.compression-codec": "zstd",
         ]
@@ -255,7 +255,7 @@ final class OwnedTable {
         // If a mount was swapped meanwhile, the new files or the table's are in the other one.
         for (path, size) in needed { _ = try table.loaded.files.read(path, range: size - 1..<size) }
         commit.updates.append(
-            .setProperties([context.offsetsKey: offsets.text, Self.topicKey: context.topic]))
+            .setProperties([context.offsetsKey: offsets.text]))
         if table.metadata.properties[Self.acceptKey] != nil {
             commit.updates.append(.removeProperties([Self.acceptKey]))
         }
