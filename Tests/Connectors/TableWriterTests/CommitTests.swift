@@ -135,6 +135,10 @@ import Testing
         #expect(shell.writer.takeNotices().contains { $0.contains("rolled back") })
         try lake.update(.removeRef("main"))
         shell.expectStopped("rolled back or replaced", "martlet.accept.gap")
+        try lake.applyRemedy(of: shell)
+        lake.produce(1..<2)
+        shell.run()
+        #expect(try lake.rows() == ["0@6 n=1"] && shell.status.state == .running)
     }
 
     @Test(arguments: [".parquet", "snapshot.avro"])

@@ -105,21 +105,21 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
         )
     }
 
-    /// Reads the rows from the Parquet files, and describes each by its offset and integer fields.
-    func rows(_ name: TableIdentifier = Lake.name, of snapshot: IcebergSnapshot? = nil) throws
-        -> [String]
-    {
+    /// Reads the current rows from the Parquet files, as `describe` shows them.
+    func rows(_ name: TableIdentifier = Lake.name) throws -> [String] {
         guard catalog.tables[name] != nil else { return [] }
         let table = try table(name)
-        let names = table.metadata.schema.fields.map(\.name)
-        return try table.rows(of: snapshot).map { values in
-            var fields: [String: Int] = [:]
-            for case (let name, .integer(let value)) in zip(names, values) {
-                fields[name] = Int(value)
-            }
-            return "\(fields[KafkaColumns.partition] ?? -1)@\(fields[KafkaColumns.offset] ?? -1)"
-                + Self.describe(fields.filter { !$0.key.hasPrefix("_kafka") })
-        }.sorted()
+        return try table.rows().map { Self.describe($0, table.metadata.schema) }.sorted()
+    }
+
+    /// Describes a row by its partition, its offset and its integer fields.
+    static func describe(_ row: [ParquetValue], _ schema: IcebergSchema) -> String {
+        var fields: [String: Int] = [:]
+        for case (let field, .integer(let value)) in zip(schema.fields, row) {
+            fields[field.name] = Int(value)
+        }
+        return "\(fields[KafkaColumns.partition] ?? -1)@\(fields[KafkaColumns.offset] ?? -1)"
+            + describe(fields.filter { !$0.key.hasPrefix("_kafka") })
     }
 
     /// Checks that both tables equal the whole log.

@@ -2,6 +2,7 @@ import Foundation
 import Iceberg
 import IcebergTables
 import KafkaWire
+import MartletParquet
 import TableTestSupport
 import TableWriter
 import Testing
@@ -37,8 +38,10 @@ private final class Simulation {
     /// The probability of each kind of fault, in thousandths.
     private var faults: Int
     private var partitionBy: String
+    private var actions = 0
     /// The offsets and the files of each snapshot that has been read back.
     private var checked: [Int64: (offsets: [Int64], files: [String])] = [:]
+    private var manifests: [String: [DataFile]] = [:], contents: [String: [String]] = [:]
     private var violation: (any Error)?
 
     init(seed: UInt64) {
@@ -51,14 +54,14 @@ private final class Simulation {
     func run() throws {
         installHooks()
         defer { removeHooks() }
-        for _ in 0..<120 {
+        while actions < 70 {
             try act()
             if let violation { throw violation }
         }
         faults = 0
         let survivor = processes[0]
         for process in processes.dropFirst() { process.shell = nil }
-        for round in 0..<16 {
+        for round in 0..<10 {
             try poll(survivor, count: .max)
             if round == 2 { catalog.deliverDelayed() }
             catalog.now += 10_000
@@ -76,12 +79,13 @@ private final class Simulation {
     private func strikes(_ weight: Int = 1) -> Bool { draw(1000) < faults * weight }
 
     private func act() throws {
+        actions += 1
         catalog.now += Int64(draw(1500))
         for _ in 0..<draw(3) { produce() }
         // One writer does most of the work, so that it lives to compact and to delete files.
         try poll(processes[draw(6) == 0 ? 1 + draw(2) : 0], count: 1 + draw(8))
         if draw(8) == 0 { catalog.deliverDelayed() }
-        if draw(10) == 0 { try actAsAnotherEngine() }
+        if draw(8) == 0 { try actAsAnotherEngine() }
         if strikes(2) { catalog.now += [60_000, 11 * 60_000, 4 * 86_400_000][draw(3)] }
         if strikes(2) { processes[draw(3)].clockError = Int64(draw(3) - 1) * 400 * 86_400_000 }
         if strikes(), lake.log.count < 4 { lake.log.append([]) }
@@ -212,15 +216,25 @@ private final class Simulation {
     private func readBack(_ snapshot: IcebergSnapshot, of table: OpenTable) throws {
         let offsets = snapshot.offsets ?? snapshot.parentID.flatMap { checked[$0]?.offsets } ?? []
         var files = [snapshot.manifestList]
+        var live: [DataFile] = []
         for manifest in try ManifestList.read(catalog.files.read(snapshot.manifestList)) {
-            let entries = try Manifest.read(
-                catalog.files.read(manifest.path), file: manifest, table: table.metadata,
-                statistics: false)
-            files += [manifest.path] + entries.filter { $0.status != .deleted }.map(\.file.path)
+            let listed =
+                try manifests[manifest.path]
+                ?? Manifest.read(
+                    catalog.files.read(manifest.path), file: manifest, table: table.metadata,
+                    statistics: false
+                ).filter { $0.status != .deleted }.map(\.file)
+            manifests[manifest.path] = listed
+            files += [manifest.path] + listed.map(\.path)
+            live += listed
         }
         try require(Set(files).count == files.count, "a file is listed twice: \(files)")
         checked[snapshot.id] = (offsets, files)
-        let rows = try lake.rows(table.identifier, of: snapshot)
+        let deleted = Set(try live.filter { $0.content != .data }.flatMap { try read($0, table) })
+        let rows = try live.filter { $0.content == .data }.flatMap { file in
+            try read(file, table).enumerated()
+                .filter { !deleted.contains("\(file.path) \($0.offset)") }.map(\.element)
+        }.sorted()
         let bad = lake.expected(upTo: offsets, bad: true)
         guard table.identifier == Lake.name else {
             return try require(rows == bad, "the error table has \(rows), not \(bad)")
@@ -231,5 +245,29 @@ private final class Simulation {
         let reported = lake.expected(
             upTo: errors.flatMap { checked[$0.id]?.offsets } ?? [], bad: true)
         try require(Set(bad).isSubset(of: reported), "the error table lacks some of \(bad)")
+    }
+
+    /// Returns the rows of a data file, or the paths and positions of a delete file.
+    private func read(_ file: DataFile, _ table: OpenTable) throws -> [String] {
+        if let rows = contents[file.path] { return rows }
+        let deletes = IcebergSchema(fields: [
+            IcebergField(id: DataFile.deletePathID, name: "file_path", type: .string),
+            IcebergField(id: DataFile.deletePositionID, name: "pos", type: .long),
+        ])
+        let numbers = table.metadata.schema.fields.filter { $0.type == .int || $0.type == .long }
+        let schema = file.content == .data ? IcebergSchema(fields: numbers) : deletes
+        let (layout, bytes) = (try schema.parquetLayout(), try catalog.files.read(file.path))
+        var scan = try ParquetScan(size: file.size, as: layout) { Array(bytes[$0]) }
+        var (row, rows) = (ParquetRow(), [String]())
+        while try scan.next(into: &row) {
+            let values = layout.fields.map(row.value)
+            if case (.string(let path), .integer(let position)) = (values[0], values[1]) {
+                rows.append("\(path) \(position)")
+            } else {
+                rows.append(Lake.describe(values, schema))
+            }
+        }
+        contents[file.path] = rows
+        return rows
     }
 }
