@@ -329,7 +329,7 @@ let swiftTargets: [Target] = [
             "MartletParquet",
             "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
             "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TableStatus",
-            "TierStatus",
+            "TableWriter", "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(

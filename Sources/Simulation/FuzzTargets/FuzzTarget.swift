@@ -28,7 +28,7 @@ public struct FuzzTarget: Sendable {
             quorumTargets, quorumMemberTargets, peerTargets, coordinatorTargets, tableStatusTargets,
             textTargets, securityTargets, clientTargets, metricsTargets, connectTargets,
             certificateTargets, restTargets, schemaTargets, amqpTargets, streamsTargets,
-            icebergTargets,
+            icebergTargets, tableOffsetsTargets,
         ].flatMap { $0 }
     #endif
 

@@ -49,7 +49,7 @@ enum Seeds {
         ] {
             all[name] = try Corpus.inputs(of: name)
         }
-        for name in ["iceberg-metadata", "iceberg-request", "iceberg-manifest"] {
+        for name in ["iceberg-metadata", "iceberg-request", "iceberg-manifest", "table-offsets"] {
             all[name] = try Corpus.inputs(of: name)
         }
         all["log"] = try logs()
