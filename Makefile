@@ -62,7 +62,7 @@ JOBS ?= $(shell nproc)
 # thousands of CPU-bound tests they would time out.
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
     ClusterFile ClusterLinks ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore \
-    KafkaCoordinators DiskStates FuzzTargets Iceberg IcebergTables TableWriter \
+    KafkaCoordinators DiskStates FuzzTargets Iceberg IcebergTables TableRows TableWriter \
     HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
     Layering LogStorage MetadataQuorum MySQLOffsets MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire \
     RESTCore Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \

@@ -323,13 +323,13 @@ let swiftTargets: [Target] = [
         [
             "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
             "ClusterController", "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
-            "Iceberg", "KafkaConfig",
+            "Iceberg", "IcebergTables", "KafkaConfig",
             "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
             "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus", "LogStorage", "MQTTWire",
             "MartletParquet",
             "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
-            "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TableStatus",
-            "TableWriter", "TierStatus",
+            "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TableRows",
+            "TableStatus", "TableWriter", "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
@@ -653,6 +653,12 @@ let testTargets: [Target] = [
             "BlockingAdmin", "KafkaProtocol", "KafkaRecords", "KafkaWire", "TableRows",
             "TableStatus", "TableWriter", "TopicTables",
         ], data: ["Golden"]),
+    tests(
+        "Connectors/TableRows",
+        [
+            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
+            "MartletParquet", "SchemaLanguages", "TableRows",
+        ]),
     tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
     tests(
         "Gateway/MartletConsole",

@@ -31,7 +31,10 @@ extension Values {
         default: return .bad("field \"op\": expected c, r, u, d, t or m, got \(describe(op))")
         }
         event = member("after", of: event, shape, in: shapes)
-        guard event.kind == .object || event.kind == .record && format.row != Shapes.any else {
+        guard
+            shapes.isJSON
+                ? event.kind == .object : event.kind == .record && format.row != Shapes.any
+        else {
             return .bad("field \"after\": expected a row, got \(describe(event))")
         }
         guard let name = unavailableField(of: event, format) else { return .row }

@@ -56,16 +56,29 @@ package struct RowMapper {
     package mutating func map(
         _ record: Record, partition: Int32, schemas: some SchemaLookup, into row: inout ParquetRow
     ) -> RowOutcome {
-        guard let input = record.value else { return keyed(.delete, record) }
+        let outcome = mapValue(record, partition, schemas, &row)
+        return switch outcome {
+        case .delete where mode == .append: .skip
+        case .row, .delete, .evolve:
+            mode == .append || record.key != nil
+                ? outcome : .bad("the record has no key, which martlet.table.mode=\(mode) needs")
+        default: outcome
+        }
+    }
+
+    private mutating func mapValue(
+        _ record: Record, _ partition: Int32, _ schemas: some SchemaLookup, _ row: inout ParquetRow
+    ) -> RowOutcome {
+        guard let input = record.value else { return .delete }
         if isRaw {
             filler.values.reset(to: input)
             filler.values[0] = Value(.bytes, input.indices)
-            return keyed(place(Value(.record, 0..<1), raw, record, partition, &row), record)
+            return place(Value(.record, 0..<1), raw, record, partition, &row)
         }
         var (value, format): (Value, RecordFormat)
         do {
             guard let decoded = try formats.decode(input, schemas: schemas, into: &filler.values)
-            else { return keyed(.delete, record) }
+            else { return .delete }
             (value, format) = decoded
         } catch {
             switch error {
@@ -75,14 +88,14 @@ package struct RowMapper {
         }
         if mode == .cdc {
             let outcome = filler.values.unwrap(event: &value, format)
-            guard outcome == .row else { return keyed(outcome, record) }
+            guard outcome == .row else { return outcome }
         } else if format.isWrapped {
             filler.values[0] = value
             value = Value(.record, 0..<1)
         } else if value.kind != .record, value.kind != .object {
             return .bad("expected a record or an object, got \(filler.values.describe(value))")
         }
-        return keyed(place(value, format, record, partition, &row), record)
+        return place(value, format, record, partition, &row)
     }
 
     /// Maps a bad record to a row of the error table. Returns `row`, `evolve` or `stop`.
@@ -95,17 +108,6 @@ package struct RowMapper {
         let outcome = place(Value(.record, 0..<2), errors, record, partition, &row)
         if case .bad(let reason) = outcome { return Self.altered(reason) }
         return outcome
-    }
-
-    /// Applies the mode to an outcome: only `upsert` and `cdc` delete, and they need a key.
-    private func keyed(_ outcome: RowOutcome, _ record: Record) -> RowOutcome {
-        switch outcome {
-        case .delete where mode == .append: .skip
-        case .row, .delete, .evolve:
-            mode == .append || record.key != nil
-                ? outcome : .bad("the record has no key, which martlet.table.mode=\(mode) needs")
-        default: outcome
-        }
     }
 
     private static func altered(_ reason: String) -> RowOutcome {
@@ -131,7 +133,9 @@ package struct RowMapper {
                 }
                 format.version = version
             }
-            guard let plan = format.plan else { return try evolve(value, format, &row) }
+            // Moving the plan out and back is cheaper than a copy, which retains each of its arrays.
+            guard let plan = format.plan.take() else { return try evolve(value, format, &row) }
+            defer { format.plan = plan }
             do throws(Misfit) {
                 try filler.fill(value, plan, &row, maxCells: RowLimits.cells)
             } catch {
@@ -178,7 +182,10 @@ package struct RowMapper {
     private mutating func addMetadata(_ record: Record, _ partition: Int32, _ row: inout ParquetRow)
         -> RowOutcome
     {
-        guard let (plan, isMissing) = metadata else { preconditionFailure("place plans metadata") }
+        guard let (plan, isMissing) = metadata.take() else {
+            preconditionFailure("place plans metadata")
+        }
+        defer { metadata = (plan, isMissing) }
         let value = filler.values.metadata(of: record, partition: partition)
         do throws(Misfit) { try filler.fill(value, plan, &row, maxCells: .max) } catch {
             if case .bad(let reason) = error { return Self.altered(reason) }

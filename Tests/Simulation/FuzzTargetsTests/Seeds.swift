@@ -45,7 +45,7 @@ enum Seeds {
         }
         for name in [
             "parquet", "avro-container", "postgres-messages", "postgres-text", "mqtt", "stomp",
-            "java-host", "cluster-file",
+            "java-host", "cluster-file", "table-rows",
         ] {
             all[name] = try Corpus.inputs(of: name)
         }

@@ -86,7 +86,9 @@ struct RowFiller {
         case (.structure, .object),
             (.structure, .record) where shape.meaning == .plain:
             try structure(value, index, repetition: repetition, plan, &row)
-        case (.list, .list), (.map, .object):
+        // Undeclared nulls need no column, so their keys must not be judged by a later one.
+        case (.list, .list),
+            (.map, .object) where shape.kind == .map || value.count == 0 || !values.isVoid(value):
             if value.count == 0 { return row.addEmptyList(column.slot, repetition: repetition) }
             if column.kind == .map { values.markDuplicates(in: value) }
             var (next, repetition) = (value.start, repetition)
@@ -151,7 +153,7 @@ struct RowFiller {
             guard let number = values.double(value) else { return false }
             row.add(double: number, slot, repetition: repetition)
         case (.string, .string), (.string, .bytes):
-            guard values.isUTF8(value) else { return false }
+            guard values.bytes.span.extracting(value.range).isUTF8 else { return false }
             fallthrough
         case (.binary, .bytes), (.binary, .string),
             (.uuid, .bytes) where value.count == 16,
@@ -217,16 +219,5 @@ struct RowFiller {
         let isText = field.type == .string && (value.kind == .string || value.kind == .bytes)
         let problem = isText ? "is not valid UTF-8" : "does not fit a column of type \(field.type)"
         return .bad("field \(path.excerpt): \(values.describe(value)) \(problem)")
-    }
-}
-
-extension Values {
-    @inline(__always) fileprivate func isUTF8(_ value: Value) -> Bool {
-        let text = bytes.span.extracting(value.range)
-        var union: UInt8 = 0
-        for index in text.indices { union |= text[index] }
-        if union < 0x80 { return true }
-        do { _ = try UTF8Span(validating: text) } catch { return false }
-        return true
     }
 }

@@ -54,10 +54,7 @@ extension Values {
     {
         if reader.peek() == .quote {
             let start = reader.position + 1
-            var end = start
-            while end < reader.bytes.count, case let byte = reader.bytes[end], byte != .quote,
-                byte != .backslash, byte >= 0x20
-            { end += 1 }
+            let end = reader.bytes.endOfPlainText(from: start)
             if end < reader.bytes.count, reader.bytes[end] == .quote {
                 reader.position = end + 1
                 return Value(.string, start..<end)

@@ -27,8 +27,9 @@ extension Values {
             guard scale.kind == .integer else { throw DataError("a decimal has no scale") }
             return try decimal(member("value", of: value, shape, in: shapes), scale: scale.bits)
         case (.symbol, .integer):
+            let symbol = store(.string, shapes.symbol(value.bits, of: shape).utf8)
             try checkSize()
-            return store(.string, shapes.symbol(value.bits, of: shape).utf8)
+            return symbol
         case (.wrapper, .record): return self[value.start]
         case (.base64, .string): return try base64(value)
         case (.real, .string):
@@ -145,6 +146,8 @@ extension Values {
         case .float, .double: value.real
         case .number: value.real.isFinite ? value.real : nil
         case .integer: Double(exactly: value.bits)
+        // It is bad without a column, and must stay so if a later record adds one.
+        case .bigInteger: nil
         default: unscaled(value, scale: 0).flatMap { Double(exactly: $0) }
         }
     }

@@ -78,7 +78,7 @@ struct RecordFormats {
     mutating func decode(_ input: [UInt8], schemas: some SchemaLookup, into values: inout Values)
         throws(Failure) -> (Value, RecordFormat)?
     {
-        if count >= RowLimits.schemas { self = RecordFormats(isChange: isChange) }
+        if count > RowLimits.schemas { self = RecordFormats(isChange: isChange) }
         values.reset(to: input)
         guard input.first == 0 else {
             do { return try json(input, &values) } catch { throw .bad(error) }
@@ -170,7 +170,9 @@ struct RecordFormats {
     {
         var (reader, schemaText) = (JSONReader(input.span), Range<Int>?.none)
         // JsonConverter repeats the schema in each value, where it is most of the bytes.
-        if let (prefix, format) = lastEnvelope, reader.starts(with: prefix) {
+        if let (prefix, format) = lastEnvelope,
+            input.span.extracting(first: prefix.count).equals(prefix.span)
+        {
             reader.position = prefix.count
             let payload = try values.json(&reader, depth: 1, schemaText: &schemaText)
             if reader.peek() == .closingBrace, reader.position == input.count - 1 {

@@ -132,22 +132,22 @@ struct Values {
     }
 
     /// Returns whether a value is null, or a container of nothing but such values.
-    func isVoid(_ value: Value) -> Bool {
-        switch value.kind {
-        case .null: true
-        case .list, .record: children(of: value).allSatisfy { isVoid(all[$0]) }
-        case .object:
-            children(of: value).enumerated().allSatisfy { $0 % 2 == 0 || isVoid(all[$1]) }
-        default: false
+    mutating func isVoid(_ value: Value) -> Bool {
+        guard [.list, .record, .object].contains(value.kind) else { return value.kind == .null }
+        if value.kind == .object, value.count > 0 {
+            // The last member usually decides, and no duplicate can replace it.
+            guard isVoid(all[Int(value.bits)]) else { return false }
+            markDuplicates(in: value)
+            return children(of: value).dropLast().enumerated().allSatisfy {
+                $0 % 2 == 0 || isVoid(all[$1])
+            }
         }
+        return children(of: value).allSatisfy { isVoid(all[$0]) }
     }
 
     /// Returns whether a string or bytes has this content.
     @inline(__always) func equals(_ value: Value, _ other: Span<UInt8>) -> Bool {
-        guard value.count == other.count else { return false }
-        let own = bytes.span.extracting(value.range)
-        for index in other.indices where own[index] != other[index] { return false }
-        return true
+        bytes.span.extracting(value.range).equals(other)
     }
 
     /// Returns whether a value is a string or bytes with this text.

@@ -105,7 +105,10 @@ struct JSONShapes {
     private mutating func choice(among parts: [Int]) -> Int {
         let typed = parts.filter { shapes[$0].kind != .null }
         guard let first = typed.first else { return Shapes.any }
-        if typed.allSatisfy({ shapes[$0] == shapes[first] }) { return first }
+        let isPrimitive = shapes[first].primitive != nil
+        if typed.allSatisfy({ $0 == first || isPrimitive && shapes[$0] == shapes[first] }) {
+            return first
+        }
         let kinds = Set(typed.map { shapes[$0].kind })
         if kinds.contains(.any) || kinds == [.list] || kinds.isSubset(of: [.record, .map]) {
             return Shapes.any

@@ -1,0 +1,49 @@
+import Iceberg
+import IcebergTables
+import KafkaConfig
+import KafkaRecords
+import MartletParquet
+import SchemaLanguages
+import TableRows
+
+/// The fuzz target for records that become rows of a table.
+let rowTargets = [FuzzTarget("table-rows", fuzzRows)]
+
+/// A registry that has the same schema under every ID.
+private struct OneSchema: SchemaLookup {
+    let schema: ParsedSchema?
+
+    func schema(id: Int32) -> SchemaLookupResult { schema.map { .found($0) } ?? .invalid("none") }
+}
+
+/// Reads a mode, a language, a schema and values. Checks that one evolution is enough for a record,
+/// that rows are well-formed, and that a row is still a row under the final schema.
+private func fuzzRows(_ bytes: RawSpan) {
+    var input = FuzzInput(bytes)
+    var mapper = RowMapper(mode: input.pick([TableSettings.Mode.append, .cdc]))
+    let language = input.pick(SchemaLanguage.allCases)
+    let text = String(decoding: input.piece(), as: UTF8.self)
+    let registry = OneSchema(schema: try? ParsedSchema(language, text, checks: .structure))
+    var (row, rows) = (ParquetRow(), [Record]())
+    for _ in 0..<8 where !input.isAtEnd {
+        let record = Record(key: [], value: input.piece())
+        var outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)
+        if case .evolve(let schema) = outcome {
+            mapper.use(schema, lastColumnID: schema.highestFieldID)
+            outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)
+            require(outcome == .row, "a record does not fit the schema that it asked for")
+        }
+        guard outcome == .row else { continue }
+        rows.append(record)
+        do {
+            try mapper.schema.validate()
+            let layout = try mapper.schema.parquetLayout()
+            var writer = ParquetWriter(layout, .none, createdBy: "fuzz", groupSize: .max)
+            _ = try writer.append(row)
+        } catch { require(false, "a row or its schema is malformed: \(error)") }
+    }
+    for record in rows {
+        let outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)
+        require(outcome == .row, "a replay changes a row to \(outcome)")
+    }
+}
