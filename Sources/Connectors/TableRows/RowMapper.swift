@@ -133,7 +133,7 @@ package struct RowMapper {
                 }
                 format.version = version
             }
-            // Moving the plan out and back is cheaper than a copy, which retains each of its arrays.
+            // The plan is moved out and back, because a copy would retain each of its arrays.
             guard let plan = format.plan.take() else { return try evolve(value, format, &row) }
             defer { format.plan = plan }
             do throws(Misfit) {

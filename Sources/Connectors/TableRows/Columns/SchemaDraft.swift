@@ -203,8 +203,8 @@ struct SchemaDraft {
             {
                 throw DataError(
                     "field \((isNew ? path : other).excerpt) conflicts with the column or partition "
-                        + "field \((isNew ? other : path).excerpt), because SQL engines ignore case "
-                        + "and join nested names with periods; rename the field")
+                        + "field \((isNew ? other : path).excerpt), because SQL engines ignore "
+                        + "case and join nested names with periods; rename the field")
             }
             try checkNames(field.type.children, prefix: path + ".", &paths)
         }

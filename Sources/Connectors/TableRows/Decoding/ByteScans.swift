@@ -37,7 +37,7 @@ extension Span<UInt8> {
         return true
     }
 
-    /// Returns the index of the next quote, backslash or control character; `count` if none follows.
+    /// Returns the index of the next quote, backslash or control character, or else `count`.
     @inline(__always) func endOfPlainText(from start: Int) -> Int {
         let ones: UInt64 = 0x0101_0101_0101_0101
         var index = start
