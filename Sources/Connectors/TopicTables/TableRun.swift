@@ -147,7 +147,8 @@ final class TableRun {
             }
             if outcome == .diverged {
                 checkLog()
-                throw ClientError.disconnected("the log does not continue at the table's offsets")
+                let reason = "the log does not continue at the table's offsets"
+                throw ClientError.broker(.offsetNotAvailable, message: reason)
             }
             (readError, failingSinceMs) = (nil, nil)
             delays.reset()

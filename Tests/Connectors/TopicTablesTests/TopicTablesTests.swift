@@ -5,9 +5,9 @@ import KafkaRecords
 import KafkaWire
 import TableRows
 import TableStatus
-import TableWriter
 import Testing
 
+@testable import TableWriter
 @testable import TopicTables
 
 /// Tests the parts of the table writer's process that need no cluster.
