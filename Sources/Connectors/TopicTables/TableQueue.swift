@@ -3,7 +3,7 @@ import Foundation
 import KafkaConfig
 import TableStatus
 
-/// The tables of a process, which threads take in turns: the one that has waited longest first.
+/// The tables of a process, queued for turns on its threads in the order of their due times.
 ///
 /// Sendable: `condition` guards the properties and the entries, except for an entry's `run`, which
 /// belongs to the thread that has taken the entry.

@@ -12,8 +12,8 @@ import TableRows
 package protocol SchemaSource: Sendable {
     /// Returns the schema of a value of `topic`. It blocks, and throws if the registry is unusable.
     ///
-    /// - Parameter sinceMs: a monotonic time at which the value existed. The result must cover every
-    ///   schema that was registered before it.
+    /// - Parameter sinceMs: a monotonic time at which the value existed. The result must cover
+    ///   every schema that was registered before it.
     func schema(id: Int32, topic: String, sinceMs: Int64) throws -> SchemaLookupResult
 }
 
@@ -126,7 +126,7 @@ package struct ExternalSchemas: SchemaSource {
             }
             // `SchemaRequests` reports a body that is not JSON.
             if url.hasSuffix("/schemas/ids/\(id)"), let json = try? JSONValue(parsing: body) {
-                // Another 404 may come from a wrong URL, which must not make records bad.
+                // A wrong URL may cause another 404, which must not make records bad.
                 if status == 404, json["error_code"]?.integer == 40403 { throw UnknownID() }
                 type.name.withLock { $0 = json["schemaType"]?.string ?? $0 }
             }

@@ -2,7 +2,7 @@ import BlockingAdmin
 import MartletClient
 import TableWriter
 
-/// Answers a writer's questions about its topic, on the connections of the thread that runs it.
+/// Runs a writer's queries about its topic, on the connections of the thread that runs it.
 final class WatchedLog: TopicLog {
     /// The age in ms up to which the watcher's view confirms that an idle topic is unchanged.
     private static let freshMs: Int64 = 2000

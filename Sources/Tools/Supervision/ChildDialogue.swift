@@ -3,7 +3,7 @@ import Foundation
 import Synchronization
 
 /// The node's side of an exchange of messages with a child that runs only while it has work. A
-/// message is one line. All calls come from the supervisor's thread.
+/// message is one line. Only the supervisor's thread calls it.
 package protocol ChildDialogue: Sendable {
     /// Whether a child is needed. It is read after each `Supervisor.refresh`.
     var hasWork: Bool { get }

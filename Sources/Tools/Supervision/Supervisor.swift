@@ -50,7 +50,7 @@ package final class Supervisor: Sendable {
     private let job: Job
     private let log: Logger
     /// The read end of a pipe that the supervisor's thread polls. A byte is a `refresh`, and
-    /// closing the write end tells the thread to stop the child and exit.
+    /// closing the write end makes the thread stop the child and exit.
     private let requests: Int32
     /// The write end; nil once it is closed.
     private let requester: Mutex<Int32?>
@@ -152,7 +152,7 @@ package final class Supervisor: Sendable {
         return end
     }
 
-    /// What is known about a running child.
+    /// The state of a running child.
     private struct Watch {
         let child: ChildProcess
         let properties: [String: String]

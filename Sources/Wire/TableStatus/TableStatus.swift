@@ -73,7 +73,8 @@ package struct TableStatus: Equatable, Sendable {
         var kept = Self.maxBytes / 2
         while text.utf8.count > Self.maxBytes, kept > 0 {
             kept = min(kept, error.count / 2) * 3 / 4
-            text = json(error: "\(Substring(error.prefix(kept)))…\(Substring(error.suffix(kept)))")
+            let (start, end) = (Substring(error.prefix(kept)), Substring(error.suffix(kept)))
+            text = json(error: "\(start)…\(end)")
         }
         return text
     }
