@@ -123,6 +123,8 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
             creating: request, location: location, uuid: uuid, now: Self.now)
         let files = try admit(metadata, as: table, in: try log.read())
         if request.isStaged {
+            // DuckDB writes the manifests of a staged table without creating their directory.
+            try storing { try files.prepare(directory: location + "/metadata") }
             return LoadedTable(metadata: metadata, metadataLocation: "", files: files)
         }
         return try publish(metadata, as: table, replacing: nil, files)

@@ -1,9 +1,10 @@
 import Iceberg
+import TablePointers
 
 /// The fuzz targets for Iceberg's metadata, catalog requests and manifests.
 let icebergTargets = [
     FuzzTarget("iceberg-metadata", fuzzMetadata), FuzzTarget("iceberg-request", fuzzRequest),
-    FuzzTarget("iceberg-manifest", fuzzManifest),
+    FuzzTarget("iceberg-manifest", fuzzManifest), FuzzTarget("table-pointers", fuzzPointer),
 ]
 
 private let tableUUID = "00000000-0000-4000-8000-000000000000"
@@ -72,4 +73,18 @@ private func fuzzManifest(_ bytes: RawSpan) {
     else { return }
     let again = try? Manifest.read(copy.bytes, file: copy.file, table: table)
     require(again?.map(\.file) == entries.map(\.file), "the manifest changed")
+}
+
+/// Checks that a record of the catalog's topic, as a key and a value with a tab between them, either
+/// becomes one entry or makes the catalog fail, and that its tombstone undoes both.
+private func fuzzPointer(_ bytes: RawSpan) {
+    let parts = bytes.toArray().split(separator: 9, maxSplits: 1).map { Array($0) }
+    guard parts.count == 2 else { return }
+    var state = CatalogState()
+    for (value, expected) in [(parts[1], 1), (nil, 0)] as [([UInt8]?, Int)] {
+        state.replay(key: parts[0], value: value)
+        let entries = state.tables.count + state.namespaces.count + (state.claim == nil ? 0 : 1)
+        let failures = (try? state.check()) == nil ? 1 : 0
+        require(entries + failures == expected, "a record was skipped or outlived its tombstone")
+    }
 }

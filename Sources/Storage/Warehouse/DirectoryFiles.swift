@@ -99,6 +99,12 @@ struct DirectoryFiles: TableFiles, Sendable {
         }
     }
 
+    func createDirectory(_ location: String) throws(TableFileError) {
+        let path = try path(of: location)
+        try checkMounted()
+        try stored { try fileSystem.createDirectory(path) }
+    }
+
     private func removeAbandonedFiles(in directory: String) throws {
         let now = Int64(Date().timeIntervalSince1970 * 1000)
         let isDue = Self.nextCleanup.withLock { times in

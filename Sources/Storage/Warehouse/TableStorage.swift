@@ -144,3 +144,10 @@ extension WarehouseSettings {
             "\(other) is not inside the warehouse \(location); check martlet.table.warehouse")
     }
 }
+
+extension TableFiles {
+    /// Creates a directory for an engine that does not create it itself. Buckets need none.
+    package func prepare(directory location: String) throws(TableFileError) {
+        try (self as? DirectoryFiles)?.createDirectory(location)
+    }
+}

@@ -49,7 +49,10 @@ enum Seeds {
         ] {
             all[name] = try Corpus.inputs(of: name)
         }
-        for name in ["iceberg-metadata", "iceberg-request", "iceberg-manifest", "table-offsets"] {
+        for name in [
+            "iceberg-metadata", "iceberg-request", "iceberg-manifest", "table-pointers",
+            "table-offsets",
+        ] {
             all[name] = try Corpus.inputs(of: name)
         }
         all["log"] = try logs()
