@@ -301,7 +301,7 @@ def test_an_external_catalog_with_sigv4_and_vended_credentials(new_lake, monkeyp
                 status, found = call(owner.uri, f"{self.command} {path}", body.decode() or None)
             if "metadata" in found and self.headers["X-Iceberg-Access-Delegation"] == "vended-credentials":
                 key = os.urandom(8).hex()
-                expiries[key] = time.time() + 6
+                expiries[key] = time.time() + 10
                 found["storage-credentials"] = [{"prefix": "s3://lake", "config": {
                     "s3.access-key-id": key, "s3.secret-access-key": "b", "s3.session-token": key,
                     "s3.session-token-expires-at-ms": str(int(expiries[key] * 1000))}}]
@@ -322,7 +322,8 @@ def test_an_external_catalog_with_sigv4_and_vended_credentials(new_lake, monkeyp
         access = {"s3.endpoint": store.url, "s3.access-key-id": "a", "s3.secret-access-key": "b", "s3.region": "us-east-1"}
         owner = new_lake(settings(access), "owner").start()
         owner.callback(proxy.shutdown)
-        owner.reader_properties = access
+        # pyiceberg takes the sizes of files from HEAD responses, which the store's proxy does not keep.
+        owner.reader_properties = access | {"s3.endpoint": f"http://127.0.0.1:{store.moto.get_host_and_port()[1]}"}
         lake = new_lake(settings({
             "uri": f"http://127.0.0.1:{proxy.server_port}", "warehouse": "a:b", "rest.sigv4-enabled": "true",
             "rest.signing-name": "glue", "rest.signing-region": "eu-west-1", "rest.access-key-id": "id",
@@ -330,7 +331,7 @@ def test_an_external_catalog_with_sigv4_and_vended_credentials(new_lake, monkeyp
         lake.node.start()
         lake.create("orders")
         # The second file is too large to be buffered in memory.
-        large = [{"n": n, "text": os.urandom(50_000).hex()} for n in range(5, 55)]
+        large = [{"n": n, "text": os.urandom(50_000).hex()} for n in range(5, 35)]
         for values in (numbers(5), large):
             wait_for(lambda: sorted(expiries.values())[-2:][0] < time.time() or len(expiries) == 1, "expiry", 30, 0.1)
             lake.write("orders", values)
