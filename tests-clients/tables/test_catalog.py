@@ -31,8 +31,9 @@ def call(uri, line, body=None, **headers):
     method, path = line.split()
     data = body if body is None else (body if isinstance(body, str) else json.dumps(body)).encode()
     headers = {"Content-Type": "application/json"} | {name.replace("_", "-"): value for name, value in headers.items()}
+    request = urllib.request.Request(f"{uri}/v1/{path}", data, headers, method=method)
     try:
-        response = urllib.request.urlopen(urllib.request.Request(f"{uri}/v1/{path}", data, headers, method=method), timeout=TIMEOUT)
+        response = urllib.request.urlopen(request, timeout=TIMEOUT)
     except urllib.error.HTTPError as error:
         response = error
     with response:
@@ -41,7 +42,8 @@ def call(uri, line, body=None, **headers):
 
 def create(uri, name, properties=None, **headers):
     assert call(uri, "POST namespaces", {"namespace": ["shop"]}, **headers)[0] in (200, 409)
-    status, body = call(uri, f"POST {TABLES}", {"name": name, "schema": SCHEMA, "properties": properties or {}}, **headers)
+    request = {"name": name, "schema": SCHEMA, "properties": properties or {}}
+    status, body = call(uri, f"POST {TABLES}", request, **headers)
     assert status == 200, body
     return body
 
@@ -96,7 +98,8 @@ def test_the_rest_api(new_lake):
         ("POST namespaces", {"namespace": ["shop"]}, 409, "AlreadyExistsException"),
         ("POST namespaces", {"namespace": ["shop", "eu"], "properties": {"a": "1"}}, 200, "eu"),
         ("GET namespaces?parent=shop", None, 200, '[["shop", "eu"]]'),
-        ("POST namespaces/shop%1Feu/properties", {"removals": ["a", "x"], "updates": {"b": "2"}}, 200, '"missing": ["x"]'),
+        ("POST namespaces/shop%1Feu/properties", {"removals": ["a", "x"], "updates": {"b": "2"}}, 200,
+         '"missing": ["x"]'),
         ("GET namespaces/shop%1Feu", None, 200, '"properties": {"b": "2"}'),
         ("DELETE namespaces/shop%1Feu", None, 204, ""),
         ("HEAD namespaces/shop%1Feu", None, 404, ""),
@@ -115,7 +118,8 @@ def test_the_rest_api(new_lake):
         (f"GET {table}", None, 404, "NoSuchTableException"),
         (f"DELETE {TABLES}/t?purgeRequested=True", None, 400, "does not purge"),
         (f"DELETE {TABLES}/t", None, 204, ""),
-        ("POST namespaces/shop/register", {"name": "t", "metadata-location": first["metadata-location"]}, 200, "00000-"),
+        ("POST namespaces/shop/register", {"name": "t", "metadata-location": first["metadata-location"]}, 200,
+         "00000-"),
         ("GET namespaces/shop/views", None, 404, "lists its endpoints"),
     ]:
         found = call(uri, line, body)
@@ -141,7 +145,8 @@ def test_other_engines_create_and_change_tables(new_lake, tmp_path):
     with lake.catalog.create_table_transaction("shop.staged", rows.schema) as staged:
         staged.append(rows)
     lake.duckdb.run("INSERT INTO m.shop.plain SELECT n + 2 FROM m.shop.staged")
-    lake.duckdb.run("CREATE TABLE m.shop.total AS SELECT sum(n)::BIGINT AS n FROM m.shop.plain; DROP TABLE m.shop.staged")
+    lake.duckdb.run("CREATE TABLE m.shop.total AS SELECT sum(n)::BIGINT AS n FROM m.shop.plain")
+    lake.duckdb.run("DROP TABLE m.shop.staged")
     assert lake.catalog.list_tables("shop") == [("shop", "plain"), ("shop", "total")]
     assert lake.table("shop.total").scan().to_arrow()["n"].to_pylist() == [10]
 
@@ -207,7 +212,8 @@ def test_the_wrong_warehouse_or_record_is_an_error(new_lake):
     create(lake.uri, "t")
     other = new_lake({"martlet.table.warehouse": lake.warehouse}, "other").start()
     assert call(other.uri, "POST namespaces", {"namespace": ["shop"]})[0] == 200
-    for uri, expected in [(other.uri, "belongs to cluster"), (gateway(lake, warehouse=lake.folder / "x")[0], "same location")]:
+    elsewhere, _ = gateway(lake, warehouse=lake.folder / "x")
+    for uri, expected in [(other.uri, "belongs to cluster"), (elsewhere, "same location")]:
         status, body = call(uri, f"POST {TABLES}", {"name": "u", "schema": SCHEMA})
         assert status == 503 and expected in body["error"]["message"]
     assert not (lake.folder / "x").exists()
@@ -233,7 +239,8 @@ def test_users_tokens_and_acls(new_lake):
     uri = lake.start().uri
     lake.create("orders", mode=None)
     for user, *rest in map(str.split, [
-            "admin Alter --cluster", "reader Read --topic=orders --topic=deleted", "viewer Describe --topic=orders --topic=deleted"]):
+            "admin Alter --cluster", "reader Read --topic=orders --topic=deleted",
+            "viewer Describe --topic=orders --topic=deleted"]):
         lake.tool("acls", "--add", f"--allow-principal=User:{user}", "--operation", *rest)
     basic = {name: {"Authorization": "Basic " + base64.b64encode(f"{name}:{name}-secret".encode()).decode()}
              for name in ("admin", "reader", "viewer", "unknown")}
@@ -243,7 +250,8 @@ def test_users_tokens_and_acls(new_lake):
 
     for user, allowed in {"admin": ["plain"], "reader": ["deleted", "orders"], "viewer": []}.items():
         for table in ("orders", "deleted", "salaries", "plain"):
-            assert call(uri, f"GET {TABLES}/{table}", **basic[user])[0] == (200 if table in allowed else 403), (user, table)
+            status, _ = call(uri, f"GET {TABLES}/{table}", **basic[user])
+            assert status == (200 if table in allowed else 403), (user, table)
         assert [one["name"] for one in call(uri, f"GET {TABLES}", **basic[user])[1].get("identifiers", [])] == allowed
         assert call(uri, "GET namespaces", **basic[user])[1] == {"namespaces": [["shop"]] if allowed else []}
     for line in (f"POST {TABLES}/orders", f"POST {TABLES}/plain", f"DELETE {TABLES}/orders", "POST tables/rename"):
@@ -258,7 +266,8 @@ def test_users_tokens_and_acls(new_lake):
     assert token(f"{grant}&client_id=reader&client_secret=wrong")[1]["error"] == "invalid_client"
     assert token("grant_type=password", **basic["reader"])[1]["error"] == "unsupported_grant_type"
     first = token(grant, **basic["reader"])[1]["access_token"]
-    renewed = token(f"grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token={first}")[1]["access_token"]
+    exchange = "grant_type=urn:ietf:params:oauth:grant-type:token-exchange"
+    renewed = token(f"{exchange}&subject_token={first}")[1]["access_token"]
     bearer = {"Authorization": f"Bearer {renewed}"}
     assert [call(uri, f"GET {TABLES}/{table}", **bearer)[0] for table in ("orders", "plain")] == [200, 403]
     client = rest_catalog(uri, credential="reader:reader-secret", **{"oauth2-server-uri": f"{uri}/v1/oauth/tokens"})
@@ -282,7 +291,8 @@ def test_an_external_catalog_with_sigv4_and_vended_credentials(new_lake, monkeyp
 
     def signer(method, path, headers, body):
         key = re.search("Credential=(.+?)/", headers["Authorization"])[1]
-        return key if time.time() < expiries.get(key, 0) and (key == "a" or headers["x-amz-security-token"] == key) else None
+        has_token = key == "a" or headers["x-amz-security-token"] == key
+        return key if has_token and time.time() < expiries.get(key, 0) else None
 
     class Proxy(http.server.BaseHTTPRequestHandler):
         def respond(self):
@@ -315,11 +325,14 @@ def test_an_external_catalog_with_sigv4_and_vended_credentials(new_lake, monkeyp
             """Tests print what they need."""
 
     def settings(catalog):
-        return {"martlet.table.warehouse": "s3://lake/t"} | {f"martlet.table.catalog.{k}": v for k, v in catalog.items()}
+        own = {f"martlet.table.catalog.{key}": value for key, value in catalog.items()}
+        return own | {"martlet.table.warehouse": "s3://lake/t"}
 
-    with contextlib.closing(ObjectStore(signer)) as store, http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+    proxy = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy)
+    with proxy, contextlib.closing(ObjectStore(signer)) as store:
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
-        access = {"s3.endpoint": store.url, "s3.access-key-id": "a", "s3.secret-access-key": "b", "s3.region": "us-east-1"}
+        access = {"s3.endpoint": store.url, "s3.access-key-id": "a", "s3.secret-access-key": "b",
+                  "s3.region": "us-east-1"}
         owner = new_lake(settings(access), "owner").start()
         owner.callback(proxy.shutdown)
         # pyiceberg takes the sizes of files from HEAD responses, which the store's proxy does not keep.

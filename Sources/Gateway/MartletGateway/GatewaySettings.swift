@@ -26,10 +26,10 @@ public struct GatewaySettings: Sendable {
     public var idleTimeout = Duration.seconds(300)
     /// The maximum size in bytes of a body, or of one record in a streamed body.
     public var bodyLimit = 16 << 20
-    /// The catalog of the cluster's tables; nil if there is no warehouse.
+    /// The catalog of the cluster's tables; nil without a warehouse.
     package var tables: CatalogSettings?
-    /// The properties of the Kafka client that reads and writes the catalog's topic. Its credentials
-    /// are never lent to a request for anything else.
+    /// The properties of the Kafka client that reads and writes the catalog's topic. HTTP users
+    /// cannot use its credentials for anything else.
     package var tableClientProperties: [String: String] = [:]
 
     public init(_ address: HTTPListenerAddress, properties: [String: String]) {

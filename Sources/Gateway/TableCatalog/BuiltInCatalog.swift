@@ -215,7 +215,7 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
             }
         }
         throw CatalogError(
-            .conflict, "other commits to table \(table) came first; load it and retry")
+            .conflict, "table \(table) keeps changing concurrently; load it and retry")
     }
 
     private func apply(_ commit: TableCommit, to base: LoadedTable?, of table: TableIdentifier)

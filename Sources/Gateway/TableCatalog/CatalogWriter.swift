@@ -25,7 +25,7 @@ protocol CatalogLog: Sendable {
 ///
 /// All of them use one transactional ID. To write, a process (1) initializes that ID, which ends
 /// the transactions of earlier writers and fences them; (2) reads the topic to its end; (3) decides
-/// its waiting changes, and commits their records if they landed directly behind what it has read.
+/// its waiting changes, and commits their records if no other record was written since step 2.
 ///
 /// The schema registry's writers fence each other at once, which would starve processes that commit
 /// several times a second. So a process first waits until the ID has no open transaction, or until

@@ -87,8 +87,8 @@ package struct CatalogState: Sendable {
         throw CatalogError(
             .unavailable,
             "cannot read the record \(String(decoding: key.prefix(300), as: UTF8.self)) of topic "
-                + "\(CatalogRecord.topic): \(reason). Upgrade this node if a newer version wrote it, "
-                + "and otherwise write a tombstone for its key")
+                + "\(CatalogRecord.topic): \(reason). Upgrade this node if a newer version wrote "
+                + "it, and otherwise write a tombstone for its key")
     }
 
     // MARK: Namespaces

@@ -75,7 +75,7 @@ private func fuzzManifest(_ bytes: RawSpan) {
     require(again?.map(\.file) == entries.map(\.file), "the manifest changed")
 }
 
-/// Checks that a record of the catalog's topic, as a key and a value with a tab between them, either
+/// Checks that a record of the catalog's topic, as a key and a value with a tab between them,
 /// becomes one entry or makes the catalog fail, and that its tombstone undoes both.
 private func fuzzPointer(_ bytes: RawSpan) {
     let parts = bytes.toArray().split(separator: 9, maxSplits: 1).map { Array($0) }

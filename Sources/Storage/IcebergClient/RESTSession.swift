@@ -174,7 +174,7 @@ final class RESTSession: Sendable {
             error?["message"]?.string ?? String(decoding: reply.body, as: UTF8.self), bearer)
         let message = "\(url) responded with status \(reply.status): \(cause)"
         switch reply.status {
-        // A proxy's own 404 is no evidence that a table is missing.
+        // A proxy's own 404 does not prove that a table is missing.
         case 404 where error?.object != nil: return CatalogError(.notFound, message)
         case 409:
             return CatalogError(

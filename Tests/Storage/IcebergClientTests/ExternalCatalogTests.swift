@@ -103,7 +103,8 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
 
     @Test func followsTheConfigAndRenewsItsToken() throws {
         let config =
-            #"{"defaults":{"header.X-A":"default","header.X-B":"b"},"overrides":{"prefix":"p/q%20"}}"#
+            #"{"defaults":{"header.X-A":"default","header.X-B":"b"},"#
+            + #""overrides":{"prefix":"p/q%20"}}"#
         let server = ScriptedCatalog([
             (200, #"{"access_token":"old","expires_in":0}"#), (200, config),
             (200, #"{"access_token":"one"}"#), (401, ""), (200, #"{"access_token":"two"}"#),
