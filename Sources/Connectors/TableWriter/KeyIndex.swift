@@ -10,7 +10,7 @@ struct KeyIndex {
         fileprivate let words: (UInt32, UInt32, UInt32)
     }
 
-    /// The location of a row, and the record that it came from. 32-bit fields avoid padding.
+    /// The location of a row, and the origin of its record. 32-bit fields avoid padding.
     struct Row: Equatable {
         /// The number of the row's file, from 1; 0 marks an empty slot.
         var file: UInt32 = 0

@@ -90,7 +90,7 @@ final class LiveKeys {
 
     /// Returns the change that a record causes, or `nil` if its key's row is from a newer record.
     ///
-    /// - Throws: `WriterFailure` if there is no memory for a new key.
+    /// - Throws: `WriterFailure` if a new key exceeds the memory for indexes.
     func change(by record: Record, partition: Int32) throws(WriterFailure) -> Change? {
         let key = record.key ?? []
         let hash = index.hash(key, key.indices)
