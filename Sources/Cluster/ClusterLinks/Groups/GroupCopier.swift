@@ -124,7 +124,8 @@ final class GroupCopier {
         let settings = context.settings
         return (listed + unlisted).filter {
             seen.insert($0.id).inserted && round.shards.contains(context.shard(of: $0.id))
-                && settings.selects(group: $0.id)
+                // The source's table writers report in this group, as this cluster's do.
+                && settings.selects(group: $0.id) && $0.id != "martlet-tables"
         }
     }
 

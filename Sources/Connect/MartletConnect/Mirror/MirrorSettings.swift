@@ -258,8 +258,15 @@ extension MirrorSettings {
         }
     }
 
+    /// Returns whether a topic config is replicated. Those of tables are not, nor are their topic
+    /// and group, because two clusters must not write the same files (ADR 68).
+    func mirrors(config name: String) -> Bool {
+        !name.hasPrefix("martlet.table.") && !name.matchesAny(configsExclude)
+    }
+
     /// Returns whether a topic is replicated.
     func mirrors(_ topic: String) -> Bool {
+        guard topic != "_martlet_tables" else { return false }
         let policy = replicationPolicy
         let isWanted = topic.matchesAny(topics) && !topic.matchesAny(topicsExclude)
         return (isWanted || mirrorsHeartbeats && policy.isHeartbeats(topic))
@@ -267,7 +274,7 @@ extension MirrorSettings {
     }
 
     func follows(group: String) -> Bool {
-        group.matchesAny(groups) && !group.matchesAny(groupsExclude)
+        group.matchesAny(groups) && !group.matchesAny(groupsExclude) && group != "martlet-tables"
     }
 
     /// Returns a client's properties, resolved as Kafka's connectors do.
