@@ -2,7 +2,7 @@ import BrokerMetrics
 import ClusterController
 import NIOConcurrencyHelpers
 
-/// The supervisor of a node's table writer, as the node sees it (ADR 67).
+/// The supervisor of a node's table writer, as the node sees it (ADR 68).
 package protocol TableObserver: Sendable {
     /// Called whenever `Server.tables` may have changed, and never while no topic is a table. It
     /// runs on the controller's thread, so it must only signal another.

@@ -4,7 +4,7 @@ import KafkaSecurity
 import KafkaWire
 
 extension SupportedFeatures {
-    /// Registered by the brokers that write tables (ADR 67). Never finalized.
+    /// Registered by the brokers that write tables (ADR 68). Never finalized.
     package static let tableWriter = "martlet.table.writer"
 }
 
