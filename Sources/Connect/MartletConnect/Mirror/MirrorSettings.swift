@@ -260,7 +260,7 @@ extension MirrorSettings {
 
     /// Returns whether a topic config is replicated. Those of tables are not, nor are their topic
     /// and group, because two clusters must not write the same files (ADR 68).
-    func mirrors(config name: String) -> Bool {
+    func copies(config name: String) -> Bool {
         !name.hasPrefix("martlet.table.") && !name.matchesAny(configsExclude)
     }
 

@@ -48,7 +48,7 @@ struct MirrorTopics {
             let entries = try replies[.topic(topic)]?.get() ?? []
             configs[topic] = [:]
             for entry in entries where entry.source == .topic && !entry.isSensitive {
-                guard settings.mirrors(config: entry.name) else { continue }
+                guard settings.copies(config: entry.name) else { continue }
                 configs[topic]?[entry.name] = entry.value
             }
         }
@@ -100,7 +100,7 @@ struct MirrorTopics {
             var own: [String: MartletClient.ConfigChange] = [:]
             let set = try (old[resource]?.get() ?? []).filter { $0.source == .topic }
             for entry in set where wanted[entry.name] == nil {
-                guard settings.mirrors(config: entry.name) else { continue }
+                guard settings.copies(config: entry.name) else { continue }
                 own[entry.name] = .delete
             }
             for (name, value) in wanted

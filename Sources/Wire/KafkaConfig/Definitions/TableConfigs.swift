@@ -1,4 +1,4 @@
-/// The config keys that turn topics into Apache Iceberg tables (ADR 67).
+/// The config keys that turn topics into Apache Iceberg tables (ADR 68).
 package enum TableConfigs {
     /// The prefix of every key, on a topic and on a node.
     package static let prefix = "martlet.table."
