@@ -65,13 +65,18 @@ def seeds(name: str, flags: str, count: int, chunk: int) -> Iterator[Stage]:
         yield Stage(f"seeds/{name}/{first}", command, ("build-simulate",))
 
 
-def planted_bugs(parts: int) -> Iterator[Stage]:
+def simulated_bugs() -> list[str]:
+    """The planted bugs that the simulator must find, here and in `make planted`."""
     # No seed is known for these. The power cuts among the debug build's unit tests find them.
     by_power_cuts = {
         "unnamed-journal", "unjournaled-roll", "replayed-truncation", "dropped-journal-entries",
         "replayed-closed-segment"}
     source = (ROOT / "Sources/Base/KafkaWire/PlantedBug.swift").read_text()
-    bugs = [bug for bug in re.findall(r'case \w+ = "(.*)"', source) if bug not in by_power_cuts]
+    return [bug for bug in re.findall(r'case \w+ = "(.*)"', source) if bug not in by_power_cuts]
+
+
+def planted_bugs(parts: int) -> Iterator[Stage]:
+    bugs = simulated_bugs()
     for part in range(parts):
         names = ",".join(bugs[part::parts])
         command = f".build/planted/release/simulate --planted {names} --seeds 1...10000 --minutes 30"
