@@ -269,7 +269,8 @@ build-planted: libraries
 
 ## planted: which planted bugs the simulator finds, and after how many seeds (docs/internals/testing.md)
 planted: build-planted
-	.build/planted/release/simulate --planted all --seeds 1...1000 --times 3 --minutes 5
+	.build/planted/release/simulate --seeds 1...10000 --times 3 --minutes 30 --planted \
+	    "$$(cd scripts && python3 -c 'from release_stages import simulated_bugs; print(*simulated_bugs(), sep=",")')"
 
 ## marks: which rare paths the simulator takes; fails when one is not taken (docs/internals/testing.md)
 marks: build-planted
