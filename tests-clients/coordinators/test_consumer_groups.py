@@ -87,6 +87,7 @@ def test_members_come_go_and_crash(client, new_group, admin, request):
 
 def test_thirty_members_and_a_node_that_is_killed(node, new_group):
     group, feed = new_group("thirty", 60)
+    group.commit_start_offsets()
     members = [group.start("confluent", **NEW) for _ in range(30)]
     group.settle(120)
     for member in members[:5]:
@@ -110,6 +111,7 @@ def test_a_rolling_change_of_the_protocol(client, strategy, new_group, admin, ti
     }
     classic = {"partition_assignment_strategy": names[client, strategy]}
     group, feed = new_group(f"{client}-{strategy}", 6)
+    group.commit_start_offsets()
     for _ in range(3):
         group.start(client, **classic)
     group.settle()
@@ -167,6 +169,7 @@ def test_a_pattern_that_is_none_is_refused(new_group):
 
 def test_static_members_keep_their_partitions(new_group):
     group, feed = new_group("static", 6)
+    group.commit_start_offsets()
     first = group.start("confluent", **NEW, group_instance_id="one")
     group.start("confluent", **NEW, group_instance_id="two")
     group.settle()

@@ -69,6 +69,7 @@ def test_members_come_go_and_crash(kind, new_group, request):
 
 def test_thirty_members_and_a_node_that_is_killed(node, new_group):
     group, feed = new_group("thirty", 40)
+    group.commit_start_offsets()
     members = [group.start("confluent", partition_assignment_strategy="cooperative-sticky")
                for _ in range(30)]
     group.settle(120)

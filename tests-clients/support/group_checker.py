@@ -108,6 +108,20 @@ class Group:
         self.partitions, self.folder, self.java = partitions, folder, java
         self.members = []
 
+    def commit_start_offsets(self):
+        """Commits offset 0 of each partition. Call it before librdkafka members start together.
+
+        If a rebalance interrupts its ListOffsets for `auto.offset.reset`, librdkafka (2.16) repeats
+        the request at once and also starts a retry timer, which the response does not stop. The
+        timer's request then rewinds a partition that the member has already read and committed.
+        """
+        consumer = confluent_kafka.Consumer({"bootstrap.servers": self.bootstrap, "group.id": self.group})
+        starts = [confluent_kafka.TopicPartition(self.topic, p, 0) for p in range(self.partitions)]
+        # This also waits until the coordinator has loaded.
+        assert {one.offset for one in consumer.committed(starts, 60)} == {confluent_kafka.OFFSET_INVALID}
+        assert not any(one.error for one in consumer.commit(offsets=starts, asynchronous=False))
+        consumer.close()
+
     def start(self, client, **settings):
         dotted = client in ("confluent", "java", "swift")
         pairs = [f"{key.replace('_', '.') if dotted else key}={value}"
