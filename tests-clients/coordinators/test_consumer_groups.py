@@ -55,6 +55,12 @@ def described(admin, group):
     return admin.describe_consumer_groups([group.group])[group.group].result(30)
 
 
+def configure(admin, group_id, configs):
+    resource = ConfigResource(ResourceType.GROUP, group_id, incremental_configs=[
+        ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET) for key, value in configs.items()])
+    admin.incremental_alter_configs([resource])[resource].result(30)
+
+
 def finish(group, feed, seconds=60):
     """Reads to the end, has all members leave, and checks what they told."""
     ends = feed.stop()
@@ -85,8 +91,11 @@ def test_members_come_go_and_crash(client, new_group, admin, request):
     assert [one.group_id for one in admin.list_consumer_groups().result(30).valid] == []
 
 
-def test_thirty_members_and_a_node_that_is_killed(node, new_group):
+def test_thirty_members_and_a_node_that_is_killed(node, new_group, admin):
     group, feed = new_group("thirty", 60)
+    # librdkafka (2.16) abandons a heartbeat after one interval, and does not request the assignment
+    # again that the response may have had. The group then waits for the rebalance timeout.
+    configure(admin, group.group, {"consumer.heartbeat.interval.ms": "2000", "consumer.session.timeout.ms": "10000"})
     group.commit_start_offsets()
     members = [group.start("confluent", **NEW) for _ in range(30)]
     group.settle(120)
@@ -182,13 +191,8 @@ def test_static_members_keep_their_partitions(new_group):
 
 
 def test_a_group_sets_its_own_times(admin):
-    resource = ConfigResource(ResourceType.GROUP, "group")
-
     def alter(value):
-        resource.incremental_configs = [
-            ConfigEntry("consumer.heartbeat.interval.ms", value,
-                        incremental_operation=AlterConfigOpType.SET)]
-        admin.incremental_alter_configs([resource])[resource].result(30)
+        configure(admin, "group", {"consumer.heartbeat.interval.ms": value})
 
     alter("250")
     described = admin.describe_configs([ConfigResource(ResourceType.GROUP, "group")])
