@@ -58,8 +58,8 @@ MINUTES ?= 3
 # `simulate-seeds` runs so many times as many.
 TIMES ?= 1
 JOBS ?= $(shell nproc)
-# The test targets without sockets, timers or `await` (TestPhaseTests). All others run afterwards: beside
-# thousands of CPU-bound tests they would time out.
+# The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
+# of their own: behind thousands of CPU-bound tests they would time out.
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
     ClusterFile ClusterLinks ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore \
     KafkaCoordinators DiskStates FuzzTargets Iceberg IcebergTables TableRows TableWriter \
@@ -73,7 +73,7 @@ FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8
 # Spares a sub-make the time that SwiftPM takes to find that nothing needs building.
 BUILT := --assume-old=build --assume-old=build-tests --assume-old=programs
 # Prints how long a stage took. Stages that run side by side share the cores.
-timed = TIMEFORMAT='Stage $(or $1,$@): %0R s, with %0U + %0S s of CPU'; time
+timed = TIMEFORMAT='Stage $(@:stage-%=%): %0R s, with %0U + %0S s of CPU'; time
 # Client tests mostly wait, so more of them run at once than there are cores.
 CLIENT_WORKERS := 8
 CLIENT_TESTS ?= -n $(CLIENT_WORKERS)
@@ -89,8 +89,9 @@ MAKEFLAGS += --no-print-directory
 .PHONY: build start cluster test test-swift test-debug test-clients $(SUITES:%=test-%) verify format lint \
     generate check-generated check-docs check-released bench scale link-order chaos coverage docs site screenshots \
     simulate simulate-seeds planted marks power-cuts fuzz fuzz-smoke soak install package package-test clean \
-    libraries all-libraries clients servers programs build-products build-tests test-planted test-suites build-in-background \
-    checks-in-background checks-in-foreground build-debug-tests debug lint-swift lint-scripts \
+    libraries all-libraries clients servers programs build-products build-tests test-planted test-suites \
+    stage-clients stage-suites stage-waiting-tests stage-released stage-build stage-cpu-bound-tests stage-docs \
+    stage-seeds test-cpu-bound test-waiting build-debug-tests debug lint-swift lint-scripts \
     release-check all-features build-tsan test-tsan test-tsan-swift test-tsan-clients build-simulate build-planted \
     previous-release
 
@@ -113,24 +114,40 @@ test:
 	@scripts/install-clients --plan $(LIBRARIES) liblmdb-dev
 	$(MAKE) all-libraries
 	$(MAKE) -j $(if $(VERIFYING),--assume-old=build-products) build-products clients
-	$(MAKE) -j --assume-old=programs test-clients build-in-background CLIENT_WORKERS=5
-	$(call timed,test-swift) $(MAKE) $(BUILT) test-swift
+	$(MAKE) -j $(STAGES_OF_TEST)
 	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
 	    "$(SUITES:%=make test-%;) make verify runs them all."
 
-# Client tests mostly wait, so CPU-bound work runs beside them at idle priority. It fills the cores,
-# so fewer workers suffice, and their processes stall less.
-build-in-background:
-	$(call timed,build-tests) chrt --idle 0 $(MAKE) build-tests >.build/tests.log 2>&1 \
-	    || { tail -n 100 .build/tests.log; exit 1; }
+# The stages of `test` and `verify`, in two lanes. Tests with real servers and timers mostly wait, and
+# run one stage at a time. CPU-bound work fills the cores beside them, at idle priority.
+STAGES_OF_TEST := stage-waiting-tests stage-cpu-bound-tests $(if $(VERIFYING),stage-released stage-docs stage-seeds)
+IDLE := chrt --idle 0
 
-checks-in-background:
-	$(call timed,checks and seeds) chrt --idle 0 $(MAKE) $(BUILT) check-generated check-docs simulate-seeds
+# Beside the build, fewer workers suffice, and their processes stall less.
+stage-clients:
+	$(MAKE) $(BUILT) test-clients CLIENT_WORKERS=5
 
-# The checks of earlier releases start servers, whose requests would time out at idle priority.
-checks-in-foreground:
+stage-suites: stage-clients
 	$(MAKE) $(BUILT) test-suites
-	$(call timed,check-released) $(MAKE) $(BUILT) check-released
+
+stage-waiting-tests: stage-build $(if $(VERIFYING),stage-suites,stage-clients)
+	$(timed) $(MAKE) $(BUILT) test-waiting
+
+stage-released: stage-waiting-tests
+	$(timed) $(MAKE) $(BUILT) check-released
+
+stage-build:
+	$(timed) $(IDLE) $(MAKE) build-tests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
+
+stage-cpu-bound-tests: stage-build
+	$(timed) $(IDLE) $(MAKE) $(BUILT) --output-sync test-cpu-bound
+
+stage-docs: stage-build
+	$(timed) $(IDLE) $(MAKE) $(BUILT) check-generated check-docs
+
+# The build ends with its largest module, on one core. The seeds start late and take the other.
+stage-seeds: stage-suites
+	$(timed) $(IDLE) $(MAKE) $(BUILT) simulate-seeds JOBS=$$((($(JOBS) + 1) / 2))
 
 # In one build, other products occupy the cores that wait for the broker's large modules.
 build-products: all-libraries
@@ -144,9 +161,15 @@ test-swift: $(if $(TARGET),build-debug-tests,build-tests)
 ifneq ($(FILTER)$(filter-out all,$(TARGET)),)
 	$(FEW_AT_A_TIME) $(UNIT_TESTS) $(if $(FILTER),--filter '$(FILTER)')
 else
-	$(UNIT_TESTS) --filter '$(CPU_BOUND_TESTS)'
-	$(FEW_AT_A_TIME) $(UNIT_TESTS) --skip '$(CPU_BOUND_TESTS)'
+	$(MAKE) $(BUILT) test-cpu-bound
+	$(MAKE) $(BUILT) test-waiting
 endif
+
+test-cpu-bound: build-tests
+	$(UNIT_TESTS) --filter '$(CPU_BOUND_TESTS)'
+
+test-waiting: build-tests
+	$(FEW_AT_A_TIME) $(UNIT_TESTS) --skip '$(CPU_BOUND_TESTS)'
 
 # SwiftPM does not notice that the variable changes the manifest, so a new selection discards its build plan.
 build-debug-tests: all-libraries
@@ -186,7 +209,6 @@ verify: export STRICT = 1
 verify: all-libraries
 	$(MAKE) -j build-products lint servers
 	$(MAKE) test VERIFYING=1
-	$(MAKE) -j checks-in-foreground checks-in-background
 	@echo "Not run: make release-check and make bench."
 	@test -n "$$KAFKA_HOME" || echo "Skipped: the mixed cluster with Apache Kafka (set KAFKA_HOME)."
 
@@ -302,7 +324,8 @@ simulate-seeds: build-tests
 	$(call seeds,30,--links)
 	$(call seeds,35)
 	$(call seeds,120,--alone)
-seeds = .build/release/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
+# A build beside them makes the link `release` anew.
+seeds = $(realpath .build/release)/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
 
 ## fuzz: all fuzz targets, with libFuzzer and the address sanitizer, for so many minutes in all
 fuzz: libraries
