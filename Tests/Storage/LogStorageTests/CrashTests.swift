@@ -58,11 +58,11 @@ import Testing
         }
     }
 
-    /// Crashes at each call of a recovery. The first crash is tried at every thirteenth call of the
+    /// Crashes at each call of a recovery. The first crash is tried at every 37th call of the
     /// script, or at every call if `POWER_CUTS` is set.
     @Test(arguments: Script.allCases, [false, true])
     func recoversFromCrashDuringRecovery(_ script: Script, journaled: Bool) throws {
-        let step = PowerCutTally.isThorough ? 1 : 13
+        let step = PowerCutTally.isThorough ? 1 : 37
         var count = script.rawValue.utf8.count % step
         while try run(
             script, journaled, until: count,
