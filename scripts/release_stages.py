@@ -113,6 +113,7 @@ STAGES = [
     tests("soak/connectors", "connectors !connectors/test_connector_soak.py", conda="minio opensearch"),
     *in_parts(11, tests(
         "soak/connector-kills", "connectors/test_connector_soak.py", variables=MILLION, conda="seaweedfs opensearch")),
+    tests("soak/coordinators", "coordinators"),
     *in_parts(8, tests("soak/databases", "databases", variables=MYSQL, conda="mysql")),
     tests("soak/deployments", "deployments"),
     tests("soak/gateway", "gateway"),
@@ -144,6 +145,7 @@ STAGES = [
           marker="not slow", needs=APACHE),
 
     Stage("seeds/all-kinds", "make --assume-old=build-tests simulate-seeds TIMES=5", ("build-simulate",)),
+    *seeds("short", "--short", 1_000, 1_000),
     *seeds("streams", "--streams", 20_000, 10_000),
     *seeds("shares", "--shares", 20_000, 20_000),
     *seeds("tiers", "--tiers", 20_000, 10_000),

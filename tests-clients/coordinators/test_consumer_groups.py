@@ -110,8 +110,9 @@ def test_thirty_members_and_a_node_that_is_killed(node, new_group, admin):
     finish(group, feed, 120)
 
 
-@pytest.mark.parametrize("client", ["confluent", "java"])
-@pytest.mark.parametrize("strategy", ["range", "cooperative"])
+@pytest.mark.parametrize("strategy, client", [
+    ("range", "confluent"), pytest.param("range", "java", marks=pytest.mark.slow),
+    pytest.param("cooperative", "confluent", marks=pytest.mark.slow), ("cooperative", "java")])
 def test_a_rolling_change_of_the_protocol(client, strategy, new_group, admin, timed):
     names = {
         ("confluent", "range"): "range", ("confluent", "cooperative"): "cooperative-sticky",

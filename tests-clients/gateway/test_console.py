@@ -514,7 +514,8 @@ def shown(server):
     return {"topic": topic, "group": group}
 
 
-@pytest.mark.parametrize("look", ["light", pytest.param("dark", marks=pytest.mark.slow), "phone"])
+@pytest.mark.parametrize("look", [
+    pytest.param("light", marks=pytest.mark.slow), pytest.param("dark", marks=pytest.mark.slow), "phone"])
 def test_each_page_can_be_read_by_everybody(browser, gateway, shown, look):
     user = User(
         browser, gateway, color_scheme="dark" if look == "dark" else "light",
