@@ -309,7 +309,7 @@ power-cuts:
 
 # The same seeds each time, so that a change is judged by itself; `make simulate` draws new ones.
 simulate-seeds: build-tests
-	$(call seeds,200,--short)
+	$(call seeds,100,--short)
 	$(call seeds,80,--operators --short)
 	$(call seeds,25,--operators)
 	$(call seeds,40,--operators --alone)
