@@ -75,7 +75,8 @@ let swiftTargets: [Target] = [
         "Storage/IcebergClient",
         [
             "Iceberg", "KafkaConfig", "KafkaCredentials", "KafkaSASL", "KafkaTLS", "KafkaText",
-            "MartletHTTPClient", "NIOCore", "NIOPosix", "ObjectStoreCore", "Warehouse",
+            "MartletHTTPClient", "MartletObjectStore", "NIOCore", "NIOPosix", "ObjectStoreCore",
+            "Warehouse",
         ]),
     core(
         "Cluster/ClusterController",

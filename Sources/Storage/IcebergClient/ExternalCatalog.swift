@@ -59,7 +59,7 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
     /// Creates the catalog without sending a request.
     package init(_ settings: RESTSettings, _ storage: TableStorage) {
         (self.settings, self.storage) = (settings, storage)
-        session = RESTSession(settings)
+        session = RESTSession(settings, warn: storage.warn)
     }
 
     package var isBuiltIn: Bool { false }

@@ -2,6 +2,7 @@ import Foundation
 import Iceberg
 import KafkaText
 import MartletHTTPClient
+import MartletObjectStore
 import NIOCore
 import NIOPosix
 import ObjectStoreCore
@@ -16,8 +17,16 @@ final class RESTSession: Sendable {
 
     private let settings: RESTSettings
     private let token = Mutex<Token?>(nil)
+    private let supply: CredentialSupply
+    /// The session token of the last signature.
+    private let sessionToken = Mutex<String?>(nil)
 
-    init(_ settings: RESTSettings) { self.settings = settings }
+    init(_ settings: RESTSettings, warn: @escaping @Sendable (String) -> Void) {
+        self.settings = settings
+        supply = CredentialSupply(
+            settings.signingProvider, region: settings.signing?.region ?? "", proxy: settings.proxy,
+            warn: warn)
+    }
 
     /// Sends a GET request, or a POST request if there is a body. Returns the body of a 2xx.
     ///
@@ -58,12 +67,7 @@ final class RESTSession: Sendable {
         else { throw CatalogError(.rejected, "the catalog's URL \(url) is not valid") }
         var fields = headers.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
         if isSigned, let signing = settings.signing {
-            guard let credentials = settings.signingCredentials() else {
-                throw CatalogError(
-                    .rejected,
-                    "SigV4 needs martlet.table.catalog.rest.access-key-id and rest.secret-access-key, "
-                        + "or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-            }
+            let credentials = try signingCredentials()
             let authority = HostPort(host: resource.host, port: resource.port).description
             let usual = resource.isEncrypted ? ":443" : ":80"
             let host =
@@ -84,6 +88,20 @@ final class RESTSession: Sendable {
         call.tls = settings.tls
         call.proxy = settings.proxy(endpoint)
         return call
+    }
+
+    private func signingCredentials() throws(CatalogError) -> AWSCredentials {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        do {
+            let current = try loop.makeFutureWithTask { try await self.supply.current() }.wait()
+            sessionToken.withLock { $0 = current.sessionToken }
+            return current
+        } catch {
+            throw CatalogError(
+                .unavailable,
+                "cannot sign a request to the catalog: \(error); give the node an IAM role, or set "
+                    + "martlet.table.catalog.rest.access-key-id and rest.secret-access-key")
+        }
     }
 
     private static func reply(to call: HTTPCall) throws(HTTPFailure) -> HTTPReply {
@@ -196,7 +214,7 @@ final class RESTSession: Sendable {
     private func hidden(_ text: String, _ bearer: String? = nil) -> String {
         let secrets =
             settings.secrets
-            + [bearer, settings.signingCredentials()?.sessionToken].compactMap(\.self)
+            + [bearer, sessionToken.withLock { $0 }].compactMap(\.self)
         let start = String(text.prefix(20_000))
         return String(
             secrets.reduce(start) { $1.isEmpty ? $0 : $0.replacing($1, with: "[hidden]") }.prefix(

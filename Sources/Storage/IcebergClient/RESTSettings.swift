@@ -58,6 +58,14 @@ package struct RESTSettings: Sendable {
         guard let isSigned = Bool(flag.lowercased()) else {
             throw Self.invalid("rest.sigv4-enabled", flag, "expected true or false")
         }
+        guard
+            (properties["rest.access-key-id"] == nil)
+                == (properties["rest.secret-access-key"] == nil)
+        else {
+            throw .conflict(
+                "\(TableConfigs.catalogPrefix)rest.access-key-id and rest.secret-access-key must "
+                    + "be set together")
+        }
         let environment = ProcessInfo.processInfo.environment
         if isSigned || type == "sigv4" {
             let region = properties["rest.signing-region"] ?? properties["client.region"]
@@ -127,15 +135,13 @@ package struct RESTSettings: Sendable {
         } catch { throw invalid("ssl.truststore.location", path, "\(error)") }
     }
 
-    /// Returns the credentials for SigV4: the configured ones, or else those of the environment.
-    func signingCredentials() -> AWSCredentials? {
-        let environment = ProcessInfo.processInfo.environment
-        let (source, keys) =
-            properties["rest.access-key-id"] != nil
-            ? (properties, ["rest.access-key-id", "rest.secret-access-key", "rest.session-token"])
-            : (environment, ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"])
-        guard let key = source[keys[0]], let secret = source[keys[1]] else { return nil }
-        return AWSCredentials(accessKey: key, secretKey: secret, sessionToken: source[keys[2]])
+    /// The source of the credentials for SigV4.
+    var signingProvider: CredentialProvider {
+        guard let key = properties["rest.access-key-id"] else { return .defaultChain }
+        return .keys(
+            AWSCredentials(
+                accessKey: key, secretKey: properties["rest.secret-access-key"] ?? "",
+                sessionToken: properties["rest.session-token"]))
     }
 
     /// The values that no message may contain, even if a server repeats them.

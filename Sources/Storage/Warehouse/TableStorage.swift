@@ -13,14 +13,14 @@ package final class TableStorage: Sendable {
     private static let bucketValidity = Duration.seconds(60)
 
     package let settings: WarehouseSettings
+    /// Receives the failures that do not fail an operation.
+    package let warn: @Sendable (String) -> Void
     private let stores: BucketStores
     private let verified = Mutex<(marker: String, until: ContinuousClock.Instant)?>(nil)
 
     /// Creates nothing and sends no request.
-    ///
-    /// - Parameter warn: receives the failures that do not fail an operation.
     package init(_ settings: WarehouseSettings, warn: @escaping @Sendable (String) -> Void) {
-        self.settings = settings
+        (self.settings, self.warn) = (settings, warn)
         stores = BucketStores(warn: warn)
     }
 

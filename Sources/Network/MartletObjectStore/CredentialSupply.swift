@@ -1,0 +1,43 @@
+import Foundation
+import KafkaText
+import MartletHTTPClient
+import ObjectStoreCore
+
+/// Provides current AWS credentials, for signing the requests to a service other than S3.
+package struct CredentialSupply: Sendable {
+    private struct Transport: HTTPTransport {
+        let proxy: @Sendable (HTTPEndpoint) -> HostPort?
+
+        func send(
+            _ method: String, _ url: String, headers: [(String, String)], body: [UInt8]
+        ) async throws(HTTPFailure) -> HTTPReply {
+            // `HTTPCall` adds the Host header itself.
+            let headers = headers.filter { $0.0 != "host" }
+            var call = try HTTPCall(method, url: url, headers: headers, body: body)
+            call.proxy = HTTPEndpoint(url).flatMap(proxy)
+            return try await call.send()
+        }
+    }
+
+    private let cache: CredentialCache
+
+    /// - Parameters:
+    ///   - proxy: returns the HTTP proxy for a request to STS.
+    ///   - warn: receives the failures of renewals that do not fail a request yet.
+    package init(
+        _ provider: CredentialProvider, region: String,
+        proxy: @escaping @Sendable (HTTPEndpoint) -> HostPort?,
+        warn: @escaping @Sendable (String) -> Void
+    ) {
+        let retriever = CredentialRetriever(
+            provider: provider, region: region, environment: ProcessInfo.processInfo.environment,
+            sts: Transport(proxy: proxy))
+        cache = CredentialCache(
+            retriever, now: { Int64(Date().timeIntervalSince1970 * 1000) }, warn: warn)
+    }
+
+    /// Returns credentials that have not expired.
+    package func current() async throws(ObjectStoreError) -> AWSCredentials {
+        try await cache.credentials()
+    }
+}
