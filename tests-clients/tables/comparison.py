@@ -48,6 +48,22 @@ def rows_of(table: Any) -> list[dict[str, Any]]:
     return list(table.cast(schema).to_pylist())
 
 
+def blurred(value: Any, kind: Any) -> Any:
+    """Returns a value of a pyiceberg type, with null for each empty list or map of structs.
+
+    pyiceberg 0.12 rebuilds such containers without their null mask (`ArrowProjectionVisitor.list` and `.map`), so it
+    returns null as empty. The other readers check the difference.
+    """
+    if value is None or kind.is_primitive:
+        return value
+    if kind.is_struct:
+        return value | {one.name: blurred(value.get(one.name), one.field_type) for one in kind.fields}
+    is_list = hasattr(kind, "element_type")
+    inner = kind.element_type if is_list else kind.value_type
+    items = [blurred(one, inner) if is_list else (one[0], blurred(one[1], inner)) for one in value]
+    return None if inner.is_struct and not items else items
+
+
 def position(row: dict[str, Any]) -> tuple[int, int]:
     return row["_kafka_partition"], row["_kafka_offset"]
 

@@ -126,7 +126,7 @@ def protobuf(node: Node, value: Any) -> tuple[int, bytes]:
 def transforms(iceberg: str) -> list[str]:
     """Returns the transforms of a type. With these widths, no truncated value leaves the type's range."""
     kind = iceberg.split("(")[0].split("[")[0]
-    width = {"int": 64, "long": 1 << 40, "decimal": 9, "string": 2, "binary": 2}.get(kind)
+    width = {"int": 64, "long": 1 << 30, "decimal": 9, "string": 2, "binary": 2}.get(kind)
     units = ["year", "month", "day", "hour"][:{"date": 3, "timestamp": 4, "timestamptz": 4}.get(kind, 0)]
     return ["{}", *(f"{unit}({{}})" for unit in units), *[f"truncate({{}},{width})"] * bool(width),
             *["bucket({},3)"] * (kind not in ("boolean", "float", "double"))]

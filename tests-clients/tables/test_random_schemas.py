@@ -9,7 +9,7 @@ import os
 
 import pytest
 
-from comparison import Filter, cell, differences, position, rows_of
+from comparison import Filter, blurred, cell, differences, position, rows_of
 from random_tables import RandomTable
 
 SCHEMAS, FIRST_SEED = int(os.environ.get("SCHEMAS", "200")), int(os.environ.get("FIRST_SEED", "0"))
@@ -87,13 +87,16 @@ def leaf_types(kind, path=()):
     return found if inner else {path: str(kind)}
 
 
-def problems_of(lake, table, reader, chosen):
+def problems_of(lake, table, schema, reader, chosen):
     try:
         whole, *filtered = READERS[reader](lake, table, chosen)
     except Exception as failure:  # reported with the other tables' problems
         yield f"{type(failure).__name__}: {str(failure)[:600]}"
         return
-    yield from differences(whole, [*table.rows.values()])[:2]
+    model = [*table.rows.values()]
+    if reader == "pyiceberg":
+        whole, model = ([blurred(row, schema.as_struct()) for row in rows] for rows in (whole, model))
+    yield from differences(whole, model)[:2]
     for one, rows in zip(chosen, filtered, strict=True):
         found, expected = sorted(map(position, rows)), sorted(map(position, filter(one.matches, table.rows.values())))
         if found != expected:
@@ -113,10 +116,12 @@ def check(lake, seeds, readers, filter_count):
             for reader in readers:
                 if reader != "Spark" or "time" not in table.leaf_types().values():
                     operations[reader] += 1
-                    problems += [f"{table}, {reader}: {text}" for text in problems_of(lake, table, reader, chosen)]
+                    found = problems_of(lake, table, loaded.schema(), reader, chosen)
+                    problems += [f"{table}, {reader}: {text}" for text in found]
             lake.configure(table.topic, mode="none")
     print(f"Filters: {dict(used)}\nTables: {dict(operations)}")
-    assert not problems, "\n".join(problems)
+    if problems:
+        pytest.fail("\n".join(problems), pytrace=False)
     return used, operations
 
 

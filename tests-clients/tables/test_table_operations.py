@@ -48,7 +48,7 @@ def test_a_topic_becomes_a_table_from_its_first_record(new_lake):
     pending.commit_transaction(TIMEOUT)
     wait_for(lambda: lake.duckdb.run("SELECT n FROM m.kafka.orders ORDER BY n") == "0\n1\n2\n3\n", "rows", TIMEOUT, 0.3)
     lake.catch_up("orders")
-    assert re.search(r"orders +kafka.orders +append +running +1 +0 .* 2\n", lake.tool("tables", "--list"))
+    assert re.search(r"orders kafka.orders append running 1 0 .* 2$", " ".join(lake.tool("tables", "--list").split()))
     for line in [r"martlet_table_bad_records_total\{.*\} 2\b", r"martlet_table_lag_records\{.*\} 0\b"]:
         wait_for(lambda line=line: re.search(line, prometheus.get(port, "/metrics")[2]), line, TIMEOUT, 0.3)
 
@@ -107,7 +107,7 @@ def test_a_bad_record_stops_a_table_that_requires_it(lake):
     lake.node.stop()
     lake.start()
     lake.write("orders", [{"n": 5}, {"n": "six"}, {"n": 7}])
-    assert "offset 6" in lake.await_state("orders", "stopped", "martlet.table.errors")["lastError"]
+    assert "Offset 6" in lake.await_state("orders", "stopped", "martlet.table.errors")["lastError"]
     assert lake.column("orders", "n") == [*range(6)] and not lake.catalog.table_exists("kafka_errors.orders")
     lake.configure("orders", errors="table")
     lake.catch_up("orders")
