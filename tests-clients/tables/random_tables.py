@@ -145,6 +145,7 @@ class RandomTable:
         self.versions = [self.new_node(0, "struct", nullable=False)]
         while len(self.versions) < VERSIONS:
             self.versions.append(self.evolved(self.versions[-1]))
+        self.terms: list[str] = []
         self.configs = {"retention.ms": -1} | self.partitioning()
         self.prefixes = [b""] * VERSIONS
         self.ends: collections.Counter[int] = collections.Counter()
@@ -197,8 +198,8 @@ class RandomTable:
         if r.random() < 0.2:
             return {}
         chosen = r.sample(columns, min(len(columns), r.choice([0, 1, 1, 1, 2])))
-        return {"partition_by": ",".join(r.choice(transforms(one.iceberg)).format(".".join(path))
-                                         for path, one in chosen)}
+        self.terms = [r.choice(transforms(one.iceberg)).format(".".join(path)) for path, one in chosen]
+        return {"partition_by": ",".join(self.terms)}
 
     def register(self, lake: Any) -> None:
         for index, root in enumerate(self.versions if self.format else ()):
