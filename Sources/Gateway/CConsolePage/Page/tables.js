@@ -55,7 +55,7 @@ const problem = (row) =>
     );
 
 /** @param {string} text */
-const identifier = (text) => `"${text.replaceAll('"', '""')}"`;
+const identifier = (text) => `"${text.replace(/"/g, '""')}"`;
 
 /**
  * Returns DuckDB's statements that attach the built-in catalog and read a table.
@@ -63,7 +63,7 @@ const identifier = (text) => `"${text.replaceAll('"', '""')}"`;
  * @param {boolean} hasUsers whether the gateway authenticates its users
  */
 function statements(name, hasUsers) {
-    const endpoint = `${location.origin}${prefix}/iceberg`.replaceAll("'", "''");
+    const endpoint = `${location.origin}${prefix}/iceberg`.replace(/'/g, "''");
     const login = hasUsers
         ? "CLIENT_ID 'USER', CLIENT_SECRET 'PASSWORD', " +
           `OAUTH2_SERVER_URI '${endpoint}/v1/oauth/tokens'`
