@@ -159,8 +159,9 @@ def commits(lake: Lake, options: argparse.Namespace) -> None:
     for target in (options.commits * fifth // 5 for fifth in range(1, 6)):
         begun, used, before = time.monotonic(), cpu_seconds(pid), sum(counts())
         while number % 200 or min(counts()) < target:
+            rows = [{"n": number + one, "key": chance.randrange(10_000)} for one in range(10)]
             for mode in modes:
-                lake.write(mode, ({"n": number + one, "key": chance.randrange(10_000)} for one in range(10)), "key")
+                lake.write(mode, rows, "key")
             number += 10
             time.sleep(0.05)
         done = sum(counts()) - before

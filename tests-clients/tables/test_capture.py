@@ -50,8 +50,8 @@ def lake(new_lake, tmp_path):
 def pgbench(postgres, *arguments):
     return subprocess.Popen(
         [postgres.programs / "pgbench", "-h", "127.0.0.1", "-p", str(postgres.port), "-U", "postgres", *arguments],
-        env=postgres.environment | {"PGPASSWORD": PASSWORD}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-        text=True)
+        env=postgres.environment | {"PGPASSWORD": PASSWORD, "PGDATABASE": "postgres"}, stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT, text=True)
 
 
 def finish(process):

@@ -118,7 +118,8 @@ def test_commits_with_unknown_outcomes(with_proxy):
 
     proxy.on_commit = on_commit
     with Load(lake, BOTH) as load:
-        wait_for(lambda: min(seen.values()) >= 4, "commits of each kind", TIMEOUT, 0.1)
+        for count in range(1, 5):
+            wait_for(lambda count=count: min(seen.values()) >= count, f"{count} commits of each kind", TIMEOUT, 0.1)
         proxy.heal()
     load.check()
 
