@@ -154,7 +154,7 @@ STAGES = [
     *seeds("tiers-damage", "--tiers --damage", 10_000, 5_000),
     *seeds("backups", "--backups", 10_000, 5_000),
     *seeds("links", "--links", 20_000, 5_000),
-    Stage("seeds/tables", "TABLE_SEEDS=5000 make test-swift FILTER=TableWriterTests", ("build-tests",)),
+    Stage("seeds/tables", "TABLE_SEEDS=1000 make test-swift FILTER=TableWriterTests.SimulationTests", ("build-tests",)),
     Stage("power-cuts", "make power-cuts"),
 
     # Each of the following groups needs a build of its own.

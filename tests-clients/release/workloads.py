@@ -479,7 +479,7 @@ class Table(Workload):
         command = [BINARY, "tables", "--describe", "--json", "--bootstrap-server", self.cluster.bootstrap]
         done = subprocess.run(command + self.cluster.tool_options, capture_output=True, timeout=TIMEOUT, check=False)
         for table in json.loads(done.stdout or "[]"):
-            self.offset = max([self.offset, *(one["offset"] or 0 for one in table["partitions"])])
+            self.offset = max([self.offset, *(one["offset"] or 0 for one in table["partitions"] or ())])
         return [self.offset]
 
     def faults(self):
