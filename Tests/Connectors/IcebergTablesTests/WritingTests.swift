@@ -35,6 +35,15 @@ import Testing
         #expect(file.recordCount == 2 && file.size == t.files.contents[file.path]?.count)
     }
 
+    @Test func uuidsHaveNoBounds() throws {
+        let t = try KeyedTable(
+            schema: IcebergSchema(fields: [.init(id: 1, name: "u", type: .uuid)]))
+        let writer = try DataFileWriter(t.table, schema: t.table.metadata.schema)
+        try writer.append(ParquetRow([.bytes(Array(0..<16))], t.layout))
+        let file = try #require(writer.finish().first)
+        #expect(file.lowerBounds.isEmpty && file.upperBounds.isEmpty && file.nullCounts == [1: 0])
+    }
+
     @Test(arguments: [
         ("write.parquet.compression-codec", "brotli"), ("write.format.default", "orc"),
         ("write.metadata.metrics.column.key", "truncate(0)"), ("encryption.key-id", "k"),

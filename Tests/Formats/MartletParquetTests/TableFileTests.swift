@@ -81,6 +81,7 @@ import Testing
             ),
             (.bytes, [.bytes(bytes(255, 128))], [bytes(255, 128), bytes(255, 128)]),
             (.bytes, [.bytes(bytes(255, 129))], []),
+            (.uuid, [.bytes(bytes(0, 16)), .bytes(bytes(255, 16))], []),
             (.bytes, [.bytes([1] + bytes(255, 128))], [[1] + bytes(255, 127), [2]]),
             (.string, [.bytes(text + "ÿ€".utf8)], [text + "ÿ".utf8, bytes(97, 124) + [98]]),
         ]
@@ -97,6 +98,18 @@ import Testing
         let rows = Rows(repeating: [.double(.nan)], count: 20) + [[.double(3)]]
         let column = try write(rows, layout(.double)).writer.columns[0]
         #expect(column.nanCount == 20 && column.maximum == .double(3))
+    }
+
+    @Test func manyNullColumnsCanBeScanned() throws {
+        let layout = try ParquetLayout(name: "t", fields: (1...256).map { Self.field($0, .int64) })
+        var writer = ParquetWriter(layout, .none, createdBy: "test", groupSize: 1 << 30)
+        var row = ParquetRow()
+        for _ in 0..<40_000 { _ = try writer.append(row) }
+        let file = try ParquetWriter.magic + writer.end()
+        var scan = try ParquetScan(size: file.count, as: layout, memoryLimit: 33 << 20) {
+            Array(file[$0])
+        }
+        #expect(try scan.next(into: &row))
     }
 
     /// Spark rejects variable-length bytes for up to 18 digits.

@@ -73,7 +73,8 @@ struct FileEncoding {
             file.valueCounts[id] = summary.valueCount
             file.nullCounts[id] = summary.nullCount
             file.nanCounts[id] = summary.nanCount
-            guard case .bounds(let length) = metrics else { continue }
+            // Java orders UUIDs as signed numbers, so correct bounds would hide rows from Spark.
+            guard case .bounds(let length) = metrics, type != .uuid else { continue }
             file.lowerBounds[id] = try Self.literal(summary.minimum, type)?
                 .lowerBound(as: type, length: length)
             file.upperBounds[id] = try Self.literal(summary.maximum, type)?

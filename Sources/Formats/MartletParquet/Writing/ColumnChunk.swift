@@ -36,11 +36,11 @@ struct ColumnChunk {
         var plain = PageBuffer()
 
         var size: Int { plain.size + (repetitions.count + definitions.count) * 2 }
-        var isFull: Bool { plain.count >= 1 << 18 || count >= Self.countLimit }
-        static var countLimit: Int { 1 << 16 }
     }
 
     private var page = Page()
+    /// The number of cells at which a page is full.
+    private let countLimit: Int
     /// The number of rows that have a cell in this chunk.
     private var rowCount = 0
     /// The memory used by everything but `page`, in bytes.
@@ -55,7 +55,10 @@ struct ColumnChunk {
     /// Whether new pages are still dictionary-encoded.
     private var usesDictionary: Bool
 
-    init(_ column: ParquetLayout.Column, _ codec: ParquetCodec) {
+    /// - Parameter columnCount: the number of columns in the file.
+    init(_ column: ParquetLayout.Column, _ codec: ParquetCodec, columnCount: Int = 1) {
+        // A reader decodes a page of each column at once, also of those that are all null.
+        countLimit = min(1 << 16, max(1 << 10, (1 << 23) / columnCount))
         (self.column, self.codec, statistics) = (column, codec, ColumnStatistics(column))
         // Java's writer has no dictionaries of fixed bytes by default, so readers rarely see them.
         usesDictionary = column.storage != .boolean && column.storage != .fixedBytes
@@ -63,6 +66,7 @@ struct ColumnChunk {
 
     /// The memory in use, in bytes.
     private var size: Int { retainedSize + page.size }
+    private var isPageFull: Bool { page.plain.count >= 1 << 18 || page.count >= countLimit }
 
     /// Adds a cell of the row with index `row`, whose byte values are in `bytes`.
     @inline(__always)
@@ -71,7 +75,7 @@ struct ColumnChunk {
     ) throws(DataError) {
         tally.growth &-= size
         if cell.repetition == 0 {
-            if rowCount != row || page.isFull { try advance(to: row) }
+            if rowCount != row || isPageFull { try advance(to: row) }
             rowCount += 1
             tally.missingColumns &+= column.fieldColumnCount &- 1
             if column.startsRequiredField { tally.requiredFields &+= 1 }
@@ -113,8 +117,8 @@ struct ColumnChunk {
     private mutating func advance(to row: Int) throws(DataError) {
         guard rowCount <= row else { throw invalid("has two values") }
         while true {
-            if page.isFull { try endPage() }
-            let count = min(row - rowCount, Page.countLimit - page.count)
+            if isPageFull { try endPage() }
+            let count = min(row - rowCount, countLimit - page.count)
             guard count > 0 else { return }
             fillDefinitions()
             page.definitions += repeatElement(0, count: count)

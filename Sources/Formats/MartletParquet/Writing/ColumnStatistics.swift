@@ -22,7 +22,7 @@ struct ColumnStatistics {
     /// A PLAIN-encoded bound for the footer.
     typealias Bound = (bytes: [UInt8], isExact: Bool)
 
-    private enum Order { case unsigned, text, signed }
+    private enum Order { case unsigned, text, signed, uuid }
 
     private let storage: PhysicalType
     private let order: Order
@@ -45,6 +45,7 @@ struct ColumnStatistics {
         switch column.type {
         case .decimal, .compactDecimal: order = .signed
         case .string: order = .text
+        case .uuid: order = .uuid
         default: order = .unsigned
         }
     }
@@ -149,6 +150,8 @@ struct ColumnStatistics {
 
     /// The bounds for the footer; nil if there are none that every reader can rely on.
     var footerBounds: (minimum: Bound, maximum: Bound)? {
+        // Iceberg's Java library compares UUIDs as signed numbers, and would skip matching rows.
+        guard order != .uuid else { return nil }
         if let (low, high) = bytes {
             guard let minimum = shortened(low, isUpper: false),
                 let maximum = shortened(high, isUpper: true)

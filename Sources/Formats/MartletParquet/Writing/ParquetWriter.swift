@@ -49,7 +49,10 @@ package struct ParquetWriter: Sendable {
     ///
     /// - Throws: `DataError` if the row's cells do not form one record of the layout.
     package mutating func append(_ row: ParquetRow) throws(DataError) -> [UInt8] {
-        if chunks.isEmpty { chunks = footer.layout.columns.map { ColumnChunk($0, footer.codec) } }
+        if chunks.isEmpty {
+            let columns = footer.layout.columns
+            chunks = columns.map { ColumnChunk($0, footer.codec, columnCount: columns.count) }
+        }
         var tally = ColumnChunk.Tally()
         let bytes = row.bytes
         for cell in row.cells {
