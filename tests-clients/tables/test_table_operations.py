@@ -107,12 +107,24 @@ def test_a_bad_record_stops_a_table_that_requires_it(lake):
     lake.node.stop()
     lake.start()
     lake.write("orders", [{"n": 5}, {"n": "six"}, {"n": 7}])
-    assert "Offset 6" in lake.await_state("orders", "stopped", "martlet.table.errors")["lastError"]
+    error = lake.await_state("orders", "stopped", "martlet.table.errors")["lastError"]
+    assert "Offset 6" in error and '"n"' in error and "six" not in error + lake.tails()
     assert lake.column("orders", "n") == [*range(6)] and not lake.catalog.table_exists("kafka_errors.orders")
     lake.configure("orders", errors="table")
     lake.catch_up("orders")
     assert lake.column("orders", "n") == [*range(6), 7]
     assert lake.column("kafka_errors.orders", "value") == [b'{"n": "six"}']
+
+
+@pytest.mark.slow
+def test_an_empty_table_decides_the_types_of_json(lake):
+    lake.write("orders", [{"n": 1.5, "likes": {f"user{n}": n for n in range(1001)}}, {"n": 2.5}])
+    lake.catch_up("orders")
+    assert all("martlet.table.name" in error for error in lake.column("kafka_errors.orders", "error"))
+    lake.duckdb.run("CREATE TABLE m.kafka.typed (n DECIMAL(9, 2), likes MAP(VARCHAR, BIGINT))")
+    lake.configure("orders", name="kafka.typed")
+    query = "SELECT sum(n), max(likes['user1000']) FROM m.kafka.typed"
+    wait_for(lambda: lake.duckdb.run(query) == "14.00|1000\n", "rows", TIMEOUT, 0.5)
 
 
 @pytest.mark.slow

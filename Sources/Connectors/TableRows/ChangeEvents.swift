@@ -19,8 +19,7 @@ extension Values {
         case "t":
             return .stop(
                 "the source table was truncated, and the event does not list the deleted rows. "
-                    + "Set skipped.operations=t on the connector, and take a new snapshot into a "
-                    + "new topic")
+                    + "Take a new snapshot into a new topic")
         case nil where op.kind == .null:
             let hasOneMember = event.count == (event.kind == .object ? 2 : 1)
             let isHeartbeat = member("ts_ms", of: event, shape, in: shapes).kind == .integer
@@ -28,14 +27,14 @@ extension Values {
             return .bad(
                 "the value has no field \"op\", so it is not a Debezium envelope; for plain rows, "
                     + "use martlet.table.mode=upsert")
-        default: return .bad("field \"op\": expected c, r, u, d, t or m, got \(describe(op))")
+        default: return .bad("field \"op\": expected c, r, u, d, t or m, got \(quote(op))")
         }
         event = member("after", of: event, shape, in: shapes)
         guard
             shapes.isJSON
                 ? event.kind == .object : event.kind == .record && format.row != Shapes.any
         else {
-            return .bad("field \"after\": expected a row, got \(describe(event))")
+            return .bad("field \"after\": expected a row, got \(quote(event))")
         }
         guard let name = unavailableField(of: event, format) else { return .row }
         return .stop(

@@ -28,10 +28,14 @@ package struct RowMapper {
 
     /// Creates a mapper whose schema is `KafkaColumns.schema`.
     ///
-    /// - Parameter isRaw: whether values are stored as bytes, without decoding.
-    package init(mode: TableSettings.Mode, isRaw: Bool = false) {
+    /// - Parameters:
+    ///   - isRaw: whether values are stored as bytes, without decoding.
+    ///   - hidesValues: whether the reasons for bad records omit their values, because they are
+    ///     logged and shown to users who may not read the topic.
+    package init(mode: TableSettings.Mode, isRaw: Bool = false, hidesValues: Bool = false) {
         (self.mode, self.isRaw) = (mode, isRaw)
         formats = RecordFormats(isChange: mode == .cdc)
+        filler.values.hidesContent = hidesValues
     }
 
     /// The schema that rows are laid out for.
@@ -60,10 +64,14 @@ package struct RowMapper {
         return switch outcome {
         case .delete where mode == .append: .skip
         case .row, .delete, .evolve:
-            mode == .append || record.key != nil
-                ? outcome : .bad("the record has no key, which martlet.table.mode=\(mode) needs")
+            mode == .append || record.key != nil ? outcome : noKey
         default: outcome
         }
+    }
+
+    private var noKey: RowOutcome {
+        let remedy = mode == .cdc ? "; add a primary key, or set message.key.columns" : ""
+        return .bad("the record has no key, which martlet.table.mode=\(mode) needs\(remedy)")
     }
 
     private mutating func mapValue(
@@ -93,7 +101,7 @@ package struct RowMapper {
             filler.values[0] = value
             value = Value(.record, 0..<1)
         } else if value.kind != .record, value.kind != .object {
-            return .bad("expected a record or an object, got \(filler.values.describe(value))")
+            return .bad("expected a record or an object, got \(filler.values.quote(value))")
         }
         return place(value, format, record, partition, &row)
     }

@@ -25,7 +25,9 @@ final class RowSink {
     /// - Parameter terms: the partitioning; `nil` keeps the table's.
     init(_ owned: OwnedTable, terms: [TableSettings.PartitionTerm]?, _ context: WriterContext) {
         (self.owned, self.terms, base) = (owned, terms, owned.table.metadata)
-        mapper = RowMapper(mode: context.settings.mode, isRaw: context.settings.isRaw)
+        let settings = context.settings
+        mapper = RowMapper(
+            mode: settings.mode, isRaw: settings.isRaw, hidesValues: settings.stopsAtErrors)
         memoryLimit = min(64 << 20, context.memory.limit / 16)
     }
 

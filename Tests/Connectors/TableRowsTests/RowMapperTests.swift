@@ -30,7 +30,7 @@ import Testing
             (#"{"_kafka_offset":1}"#, "bad: reserved"), (#"{"_KAFKA_KEY":1}"#, "bad: conflicts"),
             ("{\"é\":1,\"e\u{301}\":2}", "é=1 e\u{301}=2"),
             ("[1]", "bad: neither a JSON object"), ("", "bad: is empty"),
-            (#"{"n":1}x"#, "bad: byte 7"),
+            (#"{"n":1}x"#, "bad: byte 7"), ("\u{feff}{\"n\":1.0}\r\n", "n=1"),
             (#"{"schema":"v1","payload":1}"#, "schema='v1' payload=1"),
             (#"{"schema":null,"payload":{"n":5}}"#, "n=5"),
             (#"{"schema":null,"payload":null}"#, "skip"),
@@ -47,6 +47,22 @@ import Testing
             table.types,
             "n:long d:double s:string later:long é:long e\u{301}:long schema:string payload:long")
         #expect(table.replaysAlike)
+    }
+
+    @Test func reasonsCanOmitValues() {
+        let table = TestTable()
+        table.mapper = RowMapper(mode: .cdc, hidesValues: true)
+        check(table.add(#"{"op":"c","after":{"n":1,"s":"a"}}"#), "n=1 s='a'")
+        let bytes = #"{"field":"after","type":"struct","fields":[{"field":"b","type":"bytes"}]}"#
+        let cases = [
+            (#"{"op":"c","after":{"n":"4711"}}"#, #"field "n": a string does not fit"#),
+            (#"{"op":"c","after":{"n":4711.5}}"#, "a number does not fit"),
+            (#"{"op":"c","after":{"s":4711}}"#, "an integer does not fit"),
+            (#"{"op":"c","after":4711}"#, "got an integer"), (#"{"op":"4711"}"#, "got a string"),
+            (connect(bytes, #"{"op":"c","after":{"b":"4711!"}}"#), "a string is not valid Base64"),
+            ("4711", "starts with 0x34, "),
+        ]
+        for (json, reason) in cases { check(table.add(json), "bad: " + reason) }
     }
 
     @Test func versionsInterleaveAndColumnsArePromoted() throws {

@@ -217,7 +217,11 @@ struct RowFiller {
     private func misfit(_ value: Value, _ index: Int, _ plan: borrowing RowPlan) -> Misfit {
         let (field, path) = plan.fields[index]
         let isText = field.type == .string && (value.kind == .string || value.kind == .bytes)
-        let problem = isText ? "is not valid UTF-8" : "does not fit a column of type \(field.type)"
-        return .bad("field \(path.excerpt): \(values.describe(value)) \(problem)")
+        let problem =
+            isText
+            ? "is not valid UTF-8"
+            : "does not fit a column of type \(field.type). For another type, create an empty "
+                + "table with that column, and set martlet.table.name to it"
+        return .bad("field \(path.excerpt): \(values.quote(value)) \(problem)")
     }
 }

@@ -211,7 +211,10 @@ struct SchemaDraft {
     }
 
     private static var tooManyColumns: DataError {
-        DataError("the table would have more than \(RowLimits.columns) columns")
+        DataError(
+            "the table would have more than \(RowLimits.columns) columns. If the keys of an object "
+                + "are data, create an empty table with a map column for it, and set "
+                + "martlet.table.name to it")
     }
 
     private static func tooDeep(_ node: Node) -> DataError {

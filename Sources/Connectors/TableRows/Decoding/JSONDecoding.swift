@@ -141,7 +141,18 @@ extension Values {
         return members
     }
 
-    /// Returns a value for a message. Nulls, booleans and numbers are valid JSON.
+    /// Returns a value for a message, or only its kind if `hidesContent`.
+    func quote(_ value: Value) -> String {
+        guard hidesContent else { return describe(value) }
+        return switch value.kind {
+        case .null, .duplicate, .record, .object, .list: describe(value)
+        case .integer, .unsigned, .bigInteger: "an integer"
+        case .bytes: "a byte string"
+        default: "a \(value.kind)"
+        }
+    }
+
+    /// Returns the start of a value as text. Nulls, booleans and numbers are valid JSON.
     func describe(_ value: Value) -> String {
         let isBytes = [.string, .bytes, .decimal, .number, .bigInteger].contains(value.kind)
         let head = isBytes ? Array(bytes[value.range].prefix(200)) : []

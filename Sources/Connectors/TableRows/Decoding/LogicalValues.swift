@@ -9,15 +9,21 @@ extension Values {
         -> Value
     {
         switch (shape.meaning, value.kind) {
+        // Debezium's numbers for PostgreSQL's infinite dates have overflowed: both are negative.
+        case (.date, .integer) where value.bits == -622_191_234:
+            return Value(.date, Int64(Int32.max))
+        case (.date, .integer) where value.bits == -625_821_272:
+            return Value(.date, -Int64(Int32.max))
         case (.date, .integer): return Value(.date, value.bits)
         case (.time, .integer): return try microseconds(.time, value, unit: shape.scale)
-        case (.timestamptz, .integer):
-            return try microseconds(.timestamptz, value, unit: shape.scale)
-        case (.timestamp, .integer):
+        // A shape without a unit declares a string.
+        case (.timestamp, .integer) where shape.scale > 0,
+            (.timestamptz, .integer) where shape.scale > 0:
+            let kind = shape.meaning == .timestamp ? Value.Kind.timestamp : .timestamptz
             // These are PostgreSQL's infinities, which Debezium writes alike in every unit.
-            if value.bits == 9_223_372_036_825_200_000 { return Value(.timestamp, .max) }
-            if value.bits == -9_223_372_036_832_400_000 { return Value(.timestamp, -.max) }
-            return try microseconds(.timestamp, value, unit: shape.scale)
+            if value.bits == 9_223_372_036_825_200_000 { return Value(kind, .max) }
+            if value.bits == -9_223_372_036_832_400_000 { return Value(kind, -.max) }
+            return try microseconds(kind, value, unit: shape.scale)
         case (.date, .record), (.time, .record), (.timestamptz, .record):
             return try time(message: value, shape, shapes)
         case (.decimal, .bytes), (.decimal, .string):
@@ -54,10 +60,8 @@ extension Values {
     private func microseconds(_ kind: Value.Kind, _ value: Value, unit: Int) throws(DataError)
         -> Value
     {
-        // A shape without a unit declares a string.
-        guard unit > 0 else { return value }
         let (product, overflows) = value.bits.multipliedReportingOverflow(by: Int64(unit))
-        if overflows { throw DataError("\(value.bits) ms exceeds 64 bits in microseconds") }
+        if overflows { throw DataError("\(quote(value)) exceeds 64 bits in microseconds") }
         return Value(kind, product)
     }
 
@@ -66,7 +70,7 @@ extension Values {
         func part(_ name: String, _ range: ClosedRange<Int>) throws(DataError) -> Int {
             let part = member(name, of: message, shape, in: shapes)
             if part.kind == .integer, range.contains(Int(part.bits)) { return Int(part.bits) }
-            throw DataError("its \(name) is \(describe(part)), which is outside \(range)")
+            throw DataError("its \(name) is \(quote(part)), which is outside \(range)")
         }
         if shape.meaning == .date {
             let (year, month) = (try part("year", 1...9999), try part("month", 1...12))
@@ -85,7 +89,7 @@ extension Values {
 
     private mutating func base64(_ value: Value) throws(DataError) -> Value {
         guard let decoded = text(value).flatMap({ Base64.decodeAnyVariant($0) }) else {
-            throw DataError("\(describe(value)) is not valid Base64")
+            throw DataError("\(quote(value)) is not valid Base64")
         }
         return store(.bytes, decoded)
     }

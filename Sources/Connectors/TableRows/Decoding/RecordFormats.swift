@@ -126,6 +126,7 @@ struct RecordFormats {
         }
         var (reader, schemaText) = (JSONReader(input.span), Range<Int>?.none)
         reader.position = start
+        reader.skipByteOrderMark()
         let value = try values.json(&reader, schemaText: &schemaText)
         try reader.end()
         return (value, format)
@@ -181,8 +182,10 @@ struct RecordFormats {
             values.reset(to: input)
             reader.position = 0
         }
+        reader.skipByteOrderMark()
         guard reader.peek() == .brace else {
-            let start = input.isEmpty ? "is empty" : "starts with 0x\(Hex.encode(input.prefix(8)))"
+            let head = Hex.encode(input.prefix(values.hidesContent ? 1 : 8))
+            let start = input.isEmpty ? "is empty" : "starts with 0x\(head)"
             throw DataError(
                 "the value \(start), and is neither a JSON object nor in the schema registry's "
                     + "wire format; martlet.table.format=raw stores any bytes")
@@ -211,5 +214,12 @@ struct RecordFormats {
         count += 1 + text.count >> 16
         connect[text] = json == .null ? plain : format
         return json == .null ? plain : format
+    }
+}
+
+extension JSONReader {
+    /// Skips UTF-8's byte order mark, which .NET and PowerShell write by default.
+    fileprivate mutating func skipByteOrderMark() {
+        if peek() == 0xef, starts(with: [0xef, 0xbb, 0xbf]) { position += 3 }
     }
 }

@@ -58,6 +58,8 @@ struct Values {
     private var all: [Value] = []
     /// The record's bytes, followed by those that decoding adds.
     var bytes: [UInt8] = []
+    /// Whether messages must not contain values.
+    var hidesContent = false
     private var remaining = 0
     private var maxBytes = 0
 
