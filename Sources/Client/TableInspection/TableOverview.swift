@@ -14,7 +14,10 @@ package struct TableOverview: Sendable {
             (self.offset, self.endOffset) = (offset, endOffset)
         }
 
-        package var lag: Int64? { offset.flatMap { start in endOffset.map { max(0, $0 - start) } } }
+        /// Any client of the group can commit an offset, also a negative one.
+        package var lag: Int64? {
+            offset.flatMap { start in endOffset.map { max(0, max(0, $0) - max(0, start)) } }
+        }
     }
 
     package let topic: String

@@ -37,6 +37,8 @@ import Testing
         var table = Self.table(.running)
         table.partitions = [.init(offset: 3, endOffset: 10), .init(offset: 9, endOffset: 8)]
         #expect(table.lagRecords == 7)
+        table.partitions[1].offset = .min
+        #expect(table.lagRecords == 15)
         table.partitions[1].endOffset = nil
         #expect(table.lagRecords == nil)
     }
