@@ -5,8 +5,10 @@ SECONDS sets how long pgbench runs, RATE its transactions per second, and SEED t
 
 import contextlib
 import itertools
+import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -16,7 +18,7 @@ import pytest
 
 from connect_worker import ConnectWorker
 from lake import child
-from martlet_server import wait_for
+from martlet_server import ROOT, wait_for
 from mysql_server import MYSQL_HOME, MySQLServer
 from postgres_server import PASSWORD, PostgresServer
 from test_postgres import source
@@ -134,6 +136,36 @@ def test_tables_equal_postgresql_after_pgbench_with_kills(lake, tmp_path):
     compare(lake, postgres, ["duckdb"])
     finish(pgbench(postgres, *workload, f"--time={max(3, SECONDS // 30)}"))
     compare(lake, postgres, ["pyiceberg", "duckdb", "spark"])
+
+
+@pytest.mark.postgres
+def test_the_guides_settings_keep_a_table_equal(lake):
+    """Without them, a null takes its default, the large array is lost, and the wider key starts new rows."""
+    postgres = PostgresServer()
+    lake.callback(shutil.rmtree, postgres.folder)
+    lake.callback(postgres.stop, "immediate")
+    postgres.sql("postgres", """
+        CREATE TABLE t (id serial PRIMARY KEY, state text DEFAULT 'new', n numeric, large numeric(9, 2)[], due date,
+            since timestamp(3), zoned timestamptz);
+        ALTER TABLE t REPLICA IDENTITY FULL, ALTER large SET STORAGE EXTERNAL;
+        INSERT INTO t (n, large) VALUES (1.50, array_fill(1.5, ARRAY[2000])), (-2, NULL), (3, NULL);
+        INSERT INTO t (due, since, zoned) VALUES
+            ('infinity', 'infinity', 'infinity'), ('-infinity', '-infinity', '-infinity')""")
+    guide = (ROOT / "docs/guides/tables.md").read_text()
+    settings = json.loads(re.search("```json(.+?)```", guide, re.DOTALL)[1])
+    lake.create("db.public.t", "cdc", errors="stop")
+    lake.api.call("PUT", "/connectors/inventory/config", source(postgres, "postgres", "db", **settings), 201)
+    wait_for(lambda: has_rows(lake, "db_public_t", "5\n"), "snapshot", TIMEOUT, 0.5)
+    postgres.sql("postgres", """
+        UPDATE t SET state = NULL WHERE id = 1; UPDATE t SET id = 7 WHERE id = 1;
+        ALTER TABLE t ALTER id TYPE bigint, ADD note text;
+        UPDATE t SET note = 'x', state = NULL WHERE id = 2; DELETE FROM t WHERE id = 3; INSERT INTO t (id) VALUES (9)""")
+    wait_for(lambda: lake.duckdb.run("SELECT max(id) FROM m.kafka.db_public_t") == "9\n", "changes", TIMEOUT, 0.5)
+    query = "SELECT id, state, n, large[2000], due, since, zoned, note FROM {} ORDER BY id"
+    found = lake.duckdb.run(query.format("m.kafka.db_public_t"))
+    assert found.replace("NULL", "") == postgres.sql("postgres", query.format("t"))
+    postgres.sql("postgres", "TRUNCATE t")
+    lake.await_state("db.public.t", "stopped", "truncated")
 
 
 @pytest.mark.mariadb

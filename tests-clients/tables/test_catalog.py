@@ -18,7 +18,7 @@ import urllib.request
 import pytest
 
 from accidents import numbers
-from iceberg_readers import rest_catalog
+from iceberg_readers import DuckDB, Spark, rest_catalog
 from lake import TIMEOUT
 from martlet_server import BINARY, free_port, wait_for
 
@@ -271,9 +271,16 @@ def test_users_tokens_and_acls(new_lake):
     bearer = {"Authorization": f"Bearer {renewed}"}
     assert [call(uri, f"GET {TABLES}/{table}", **bearer)[0] for table in ("orders", "plain")] == [200, 403]
     client = rest_catalog(uri, credential="reader:reader-secret", **{"oauth2-server-uri": f"{uri}/v1/oauth/tokens"})
+    duckdb = lake.enter_context(contextlib.closing(DuckDB(lake.folder)))
+    duckdb.attach(uri, f"CLIENT_ID 'reader', CLIENT_SECRET 'reader-secret', OAUTH2_SERVER_URI '{uri}/v1/oauth/tokens'")
+    spark = lake.enter_context(contextlib.closing(Spark(lake.folder, uri, **{
+        "rest.auth.type": "basic", "rest.auth.basic.username": "reader", "rest.auth.basic.password": "reader-secret"})))
+    assert spark.session.sql("SHOW TABLES IN m.shop").count() == 2
     lake.node.stop()
     lake.start()
     assert call(uri, "GET config", **bearer)[0] == 401
+    assert spark.session.table("m.shop.orders").columns == ["n"]
+    assert duckdb.run("SELECT count(*) FROM m.shop.orders") == "0\n"
     assert client.load_table("shop.orders").name() == ("shop", "orders")
 
 

@@ -39,7 +39,8 @@ struct BearerTokens: Sendable {
             throw RESTError(
                 401,
                 "The token has expired, or is from another gateway or an earlier start of this one. "
-                    + "Request a new one at /iceberg/v1/oauth/tokens")
+                    + "Request a new one at /iceberg/v1/oauth/tokens, or use Basic credentials "
+                    + "(in Spark, rest.auth.type=basic)")
         }
         return try BasicCredentials(header: String(parts[1]))
     }
