@@ -148,7 +148,7 @@ def test_the_guides_settings_keep_a_table_equal(lake):
         CREATE TABLE t (id serial PRIMARY KEY, state text DEFAULT 'new', n numeric, large numeric(9, 2)[], due date,
             since timestamp(3), zoned timestamptz);
         ALTER TABLE t REPLICA IDENTITY FULL, ALTER large SET STORAGE EXTERNAL;
-        INSERT INTO t (n, large) VALUES (1.50, array_fill(1.5, ARRAY[2000])), (-2, NULL), (3, NULL);
+        INSERT INTO t (n, large) VALUES (1.25, array_fill(1.5, ARRAY[2000])), (-2, NULL), (3, NULL);
         INSERT INTO t (due, since, zoned) VALUES
             ('infinity', 'infinity', 'infinity'), ('-infinity', '-infinity', '-infinity')""")
     guide = (ROOT / "docs/guides/tables.md").read_text()

@@ -236,7 +236,7 @@ import Testing
                 "'3402823669209384634633746074317682114.56'"
             ),
             (decimal(65, 2), "1.50", "string", "'1.50'"),
-            (own("int64", "Timestamp"), "-9223372036832400000", "timestamptz", "\(-Int64.max)"),
+            (own("int64", "Timestamp"), "-9223372036832400", "timestamptz", "\(-Int64.max)"),
             (debezium("int32", "time.Date"), "1", "date", "1"),
             (debezium("int32", "time.Date"), "-622191234", "date", "\(Int32.max)"),
             (own("int32", "Date"), "-625821272", "date", "\(-Int32.max)"),

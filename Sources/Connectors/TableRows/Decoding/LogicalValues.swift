@@ -20,9 +20,11 @@ extension Values {
         case (.timestamp, .integer) where shape.scale > 0,
             (.timestamptz, .integer) where shape.scale > 0:
             let kind = shape.meaning == .timestamp ? Value.Kind.timestamp : .timestamptz
-            // These are PostgreSQL's infinities, which Debezium writes alike in every unit.
-            if value.bits == 9_223_372_036_825_200_000 { return Value(kind, .max) }
-            if value.bits == -9_223_372_036_832_400_000 { return Value(kind, -.max) }
+            // PostgreSQL's infinities. In milliseconds, connectors write them with or without scaling.
+            let (scaled, overflows) = value.bits.multipliedReportingOverflow(by: Int64(shape.scale))
+            let time = overflows ? value.bits : scaled
+            if time == 9_223_372_036_825_200_000 { return Value(kind, .max) }
+            if time == -9_223_372_036_832_400_000 { return Value(kind, -.max) }
             return try microseconds(kind, value, unit: shape.scale)
         case (.date, .record), (.time, .record), (.timestamptz, .record):
             return try time(message: value, shape, shapes)
