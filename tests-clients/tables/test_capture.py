@@ -159,7 +159,8 @@ def test_the_guides_settings_keep_a_table_equal(lake):
     postgres.sql("postgres", """
         UPDATE t SET state = NULL WHERE id = 1; UPDATE t SET id = 7 WHERE id = 1;
         ALTER TABLE t ALTER id TYPE bigint, ADD note text;
-        UPDATE t SET note = 'x', state = NULL WHERE id = 2; DELETE FROM t WHERE id = 3; INSERT INTO t (id) VALUES (9)""")
+        UPDATE t SET note = 'x', state = NULL WHERE id = 2; DELETE FROM t WHERE id = 3;
+        INSERT INTO t (id) VALUES (9)""")
     wait_for(lambda: lake.duckdb.run("SELECT max(id) FROM m.kafka.db_public_t") == "9\n", "changes", TIMEOUT, 0.5)
     query = "SELECT id, state, n, large[2000], due, since, zoned, note FROM {} ORDER BY id"
     found = lake.duckdb.run(query.format("m.kafka.db_public_t"))

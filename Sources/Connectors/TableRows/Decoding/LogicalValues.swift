@@ -20,7 +20,7 @@ extension Values {
         case (.timestamp, .integer) where shape.scale > 0,
             (.timestamptz, .integer) where shape.scale > 0:
             let kind = shape.meaning == .timestamp ? Value.Kind.timestamp : .timestamptz
-            // PostgreSQL's infinities. In milliseconds, connectors write them with or without scaling.
+            // PostgreSQL's infinities, which connectors write with or without scaling to the unit.
             let (scaled, overflows) = value.bits.multipliedReportingOverflow(by: Int64(shape.scale))
             let time = overflows ? value.bits : scaled
             if time == 9_223_372_036_825_200_000 { return Value(kind, .max) }

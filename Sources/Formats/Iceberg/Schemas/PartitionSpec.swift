@@ -26,9 +26,6 @@ package struct PartitionSpec: Hashable, Sendable {
         (self.id, self.fields) = (id, fields)
     }
 
-    /// Whether all rows are in one partition.
-    package var isUnpartitioned: Bool { fields.allSatisfy { $0.transform == .void } }
-
     /// Parses the syntax of Apache's sink connector, such as `day(ts), bucket(id, 16), region`.
     ///
     /// - Throws: `DataError` if the syntax is invalid, a column is missing, or a transform does not
