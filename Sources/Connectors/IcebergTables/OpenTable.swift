@@ -79,6 +79,16 @@ package final class OpenTable {
         loaded = try catalog.commit(commit, to: identifier)
     }
 
+    /// Deletes new files that no commit has named, so that retries do not fill the warehouse.
+    package func discard(_ unused: [DataFile]) {
+        do {
+            guard try properties.allowsDeletion else { return }
+            for file in unused { try files.delete(file.path) }
+        } catch {
+            // The store is failing, which its owner reports. Orphan removal finds the rest.
+        }
+    }
+
     /// Returns a unique location for a new file.
     func newLocation(_ kind: OwnFileName.Kind) -> String {
         let part = kind == .data || kind == .deletes ? "data" : "metadata"

@@ -75,10 +75,12 @@ final class Ingestion {
     }
 
     /// Moves a position over offsets that have no record to read.
-    func advance(_ partition: Int32, to offset: Int64) {
-        guard positions.indices.contains(Int(partition)), offset > positions[Int(partition)].offset
-        else { return }
-        positions[Int(partition)].offset = offset
+    func advance(_ partition: Int32, to position: LogPosition) {
+        let index = Int(partition)
+        guard positions.indices.contains(index), position.offset > positions[index].offset else {
+            return
+        }
+        positions[index] = position
         hasProgress = true
     }
 
@@ -128,9 +130,14 @@ final class Ingestion {
         try writeStaged()
         hasProgress = positions != committed
         if hasProgress {
-            try errors?.seal(at: positions)
             var files = try rows.finish()
-            files += try data.keys?.writeDeletes(after: files) ?? []
+            do {
+                try data.keys?.writeDeletes(addingTo: &files)
+                try errors?.seal(at: positions)
+            } catch {
+                data.table.discard(files)
+                throw error
+            }
             sealed = data.pending(files, offsets: context.offsets(positions, of: topicID))
         }
         _ = memory.resize(to: 0)
@@ -238,12 +245,11 @@ final class Ingestion {
         let deletes = data.keys?.deleteCount ?? 0
         var held: Int { stagedBytes + rows.memory + (errors?.rows?.memory ?? 0) + deletes * 16 }
         if stagedBytes >= Self.maxStagedBytes { try writeStaged() }
-        // A table that holds little would only write tiny files, and free nothing.
-        if !memory.resize(to: held), held >= memory.share / 128 {
+        if memory.isExcessive(held) {
             try writeStaged()
             try rows.release()
             try errors?.rows?.release()
-            if !memory.resize(to: held), held >= memory.share / 128 { isFull = true }
+            if memory.isExcessive(held) { isFull = true }
         }
         if rows.fileCount >= Self.maxFiles || bytes >= Self.maxBytes || deletes >= Self.maxDeletes {
             isFull = true

@@ -58,8 +58,6 @@ final class LiveKeys {
         index = KeyIndex(seed: seed, memory: memory)
     }
 
-    /// The number of keys.
-    var count: Int { index.count }
     /// Whether the index is complete.
     var isLoaded: Bool { unread.isEmpty && reading == nil }
 
@@ -118,19 +116,17 @@ final class LiveKeys {
         index.set(row, for: change.hash)
     }
 
-    /// Writes and returns the position deletes of the batch, whose data files are `written`.
-    func writeDeletes(after written: [DataFile]) throws -> [DataFile] {
+    /// Writes the position deletes of the batch, and appends them to its data files.
+    func writeDeletes(addingTo written: inout [DataFile]) throws {
         for (number, file) in zip(batch, written) { files[Int(number)].file = Self.bare(file) }
         batch = []
-        var deletes: [DataFile] = []
         for number in files.indices where !files[number].deleted.isEmpty {
             guard let file = files[number].file else {
                 preconditionFailure("a row was deleted from a file that was never finished")
             }
-            deletes.append(try table.writeDeletes(files[number].deleted, of: file))
+            written.append(try table.writeDeletes(files[number].deleted, of: file))
             files[number].deleted = []
         }
-        return deletes
     }
 
     /// Records that the batch has become the snapshot `id`.

@@ -31,7 +31,10 @@ final class RowSink {
         memoryLimit = min(64 << 20, context.memory.limit / 16)
     }
 
-    deinit { writer?.abandon() }
+    deinit {
+        writer?.abandon()
+        owned.table.discard(finished + (writer?.finishedFiles ?? []))
+    }
 
     /// The number of the batch's files.
     var fileCount: Int { finished.count + (writer?.fileCount ?? 0) }

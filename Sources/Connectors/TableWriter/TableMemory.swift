@@ -34,6 +34,15 @@ final class MemoryReservation {
         return memory.add(count - bytes, to: use) <= share
     }
 
+    /// Records the owner's use, and returns whether it must free that memory.
+    ///
+    /// An owner that holds little would only write tiny files, so it is spared unless hundreds of
+    /// such owners together hold twice the share.
+    func isExcessive(_ count: Int) -> Bool {
+        guard !resize(to: count) else { return false }
+        return count >= share / 128 || count >= share / 2048 && memory.add(0, to: use) > 2 * share
+    }
+
     /// Reserves `count` more bytes for `purpose`.
     ///
     /// - Throws: `WriterFailure` if the share would be exceeded; nothing is reserved then.

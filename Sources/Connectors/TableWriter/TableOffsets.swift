@@ -41,11 +41,8 @@ package struct TableOffsets: Equatable, Sendable {
 
     /// The property's value.
     package var text: String {
-        let rows = positions.map { position in
-            JSONValue.array(
-                [position.offset, Int64(position.leaderEpoch), position.recordEnd].map {
-                    .integer($0)
-                })
+        let rows = positions.map {
+            JSONValue.array([.integer($0.offset), .integer(Int64($0.leaderEpoch))])
         }
         return JSONValue.members([
             "version": .integer(1), "clusterId": .string(clusterID),
@@ -98,12 +95,10 @@ extension TableOffsets {
         else { return nil }
         origin = Origin(id: id, sequenceNumber: number)
         for row in rows {
-            guard let row = row.array, row.count == 3, let offset = row[0].int64,
-                let epoch = row[1].int64.flatMap({ Int32(exactly: $0) }),
-                let recordEnd = row[2].int64, recordEnd >= 0, recordEnd <= offset
+            guard let row = row.array, row.count == 2, let offset = row[0].int64, offset >= 0,
+                let epoch = row[1].int64.flatMap({ Int32(exactly: $0) })
             else { return nil }
             positions.append(LogPosition(offset: offset, leaderEpoch: epoch))
-            positions[positions.count - 1].recordEnd = recordEnd
         }
     }
 }

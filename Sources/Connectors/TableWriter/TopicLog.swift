@@ -4,15 +4,12 @@ import KafkaWire
 package struct LogPosition: Equatable, Sendable {
     /// The next offset to read.
     package var offset: Int64
-    /// The leader epoch of the last record; -1 if it is unknown.
+    /// The leader epoch of the last record or transaction marker; -1 if it is unknown.
     package var leaderEpoch: Int32
-    /// The offset after the last record. Transaction markers between it and `offset` may have a
-    /// later epoch, so only this offset can be compared with the end of `leaderEpoch`.
-    var recordEnd: Int64
 
-    /// Creates the position that directly follows a record of `leaderEpoch`.
+    /// Creates the position that directly follows a batch of `leaderEpoch`.
     package init(offset: Int64, leaderEpoch: Int32 = -1) {
-        (self.offset, self.leaderEpoch, recordEnd) = (offset, leaderEpoch, offset)
+        (self.offset, self.leaderEpoch) = (offset, leaderEpoch)
     }
 }
 
@@ -61,7 +58,7 @@ struct LogGap {
     let description: String
     /// The positions to read from if the operator accepts the gap.
     let resume: [LogPosition]
-    /// Whether the log no longer has records that were read before, apart from retention.
+    /// Whether a truncation has removed records that were read before.
     let hasDiverged: Bool
 
     /// Returns `nil` if the log continues at `positions`, which were read from topic `id`.
@@ -75,7 +72,7 @@ struct LogGap {
             description =
                 "The topic \(topic) was deleted and created again: its ID is \(extent.topicID), "
                 + "but the table has the records of \(id)."
-            (resume, hasDiverged) = (extent.starts, true)
+            (resume, hasDiverged) = (extent.starts, false)
             return
         }
         guard positions.count <= extent.partitions.count else {
@@ -116,7 +113,7 @@ struct LogGap {
     ) throws -> Int64 {
         guard position.leaderEpoch >= 0,
             let end = try log?.endOffset(ofEpoch: position.leaderEpoch, partition: partition),
-            end >= 0, end < position.recordEnd
+            end >= 0
         else { return range.upperBound }
         return min(end, range.upperBound)
     }

@@ -119,10 +119,10 @@ package final class TopicTableWriter {
         return false
     }
 
-    /// Records that every record of a partition below `offset` has been appended. The remaining
+    /// Records that every record of a partition below `position` has been appended. The remaining
     /// offsets were transaction markers, or aborted or compacted records.
-    package func advance(_ partition: Int32, to offset: Int64) {
-        if isReading, !needsSeek { ingestion?.advance(partition, to: offset) }
+    package func advance(_ partition: Int32, to position: LogPosition) {
+        if isReading, !needsSeek { ingestion?.advance(partition, to: position) }
     }
 
     /// Reports that the consumer found an offset out of range, a truncation or another topic ID.
@@ -138,7 +138,9 @@ package final class TopicTableWriter {
     package func close(committing: Bool) {
         if committing, let ingestion, ingestion.hasProgress {
             do {
-                try check(ingestion)
+                // The topic may have been deleted, so these records may exist nowhere else. If the
+                // log cannot be checked now, the next opening compares it with the table.
+                do { try check(ingestion) } catch  where WriterFailure(error).kind == .wait {}
                 try commit(ingestion)
             } catch {
                 fail(WriterFailure(error))
@@ -161,13 +163,10 @@ package final class TopicTableWriter {
         }
         guard let data else { return status }
         let metadata = data.table.metadata
-        status.snapshotID = metadata.currentSnapshot?.id
-        status.metadataLocation = data.table.loaded.metadataLocation
         status.lastCommitMs = data.offsets?.origin.flatMap {
             (metadata.snapshot(id: $0.id) ?? metadata.currentSnapshot)?.timestamp
         }
         status.maintenanceError = data.maintenanceProblem ?? errorTable?.maintenanceProblem
-        status.indexKeys = data.keys?.count ?? 0
         return status
     }
 
@@ -307,10 +306,7 @@ package final class TopicTableWriter {
 
     private func commit(_ ingestion: Ingestion) throws {
         let started = now
-        report.failedCommits += 1
-        let counts = try ingestion.commit()
-        report.failedCommits -= 1
-        guard let counts else { return }
+        guard let counts = try ingestion.commit() else { return }
         report.commits += 1
         report.records += counts.records
         report.badRecords += counts.bad

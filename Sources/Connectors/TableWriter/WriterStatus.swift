@@ -28,16 +28,10 @@ package struct WriterStatus: Equatable, Sendable {
     package var lag: Int64 = 0
     /// The time of the last commit of offsets, in milliseconds since 1970.
     package var lastCommitMs: Int64?
-    /// The table's current snapshot.
-    package var snapshotID: Int64?
-    /// The table's current metadata file.
-    package var metadataLocation: String?
-    /// The commits of offsets since the writer was created, and the attempts that failed.
-    package var commits: Int64 = 0, failedCommits: Int64 = 0
+    /// The commits of offsets since the writer was created.
+    package var commits: Int64 = 0
     /// The records that those commits covered, and the bad ones among them.
     package var records: Int64 = 0, badRecords: Int64 = 0
-    /// The number of keys in the index of an `upsert` or `cdc` table.
-    package var indexKeys = 0
 
     /// Creates the status of a writer that has not opened its table.
     package init(table: String) { self.table = table }

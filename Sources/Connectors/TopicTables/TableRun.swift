@@ -124,11 +124,11 @@ final class TableRun {
     private func step() {
         writer.step()
         let status = writer.status
-        log.isIdle = status.state == .running && status.lag == 0
+        // A writer that must open its table again needs an extent from after the load.
+        log.isIdle = status.state == .running && status.lag == 0 && writer.wantsRecords
         checkShape()
         guard let seek = writer.takeSeek(), let id = log.last?.view.topic.id else { return }
-        // The writer's epoch is that of its last record, which markers of a later epoch may follow.
-        // It has checked these positions, and does so again after each election.
+        // The writer has checked the epochs of these positions, and does so after each election.
         let positions = seek.map { LogPosition(offset: $0.offset, leaderEpoch: -1) }
         cursor = TopicCursor(topicID: id, positions: positions, maxBatchBytes: context.limit / 4)
         if !isReadable { (readError, failingSinceMs) = (nil, nil) }
@@ -143,7 +143,7 @@ final class TableRun {
             let outcome = try cursor?.fetch(view, with: log.queries) { [writer] in
                 writer.append($0, partition: $1, leaderEpoch: $2)
             } passed: { [writer] in
-                writer.advance($0, to: $1.offset)
+                writer.advance($0, to: $1)
             }
             if outcome == .diverged {
                 checkLog()

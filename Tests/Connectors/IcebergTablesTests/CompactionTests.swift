@@ -71,6 +71,17 @@ import Testing
         #expect(try t.otherWriter().rows().count == 24 && t.maintenance.problem == nil)
     }
 
+    @Test func aCompactionOnAFullDiskLeavesNoData() throws {
+        let t = try eightFiles()
+        let before = t.files.contents.count
+        t.files.before = { operation, path throws(TableFileError) in
+            guard operation == .create, path.hasSuffix(".avro") else { return }
+            throw TableFileError(.failed, "It is full.")
+        }
+        try t.maintain()
+        #expect(t.maintenance.problem?.contains("full") == true && t.files.contents.count == before)
+    }
+
     @Test func anUnreadableFileIsSkippedAndReported() throws {
         let t = try eightFiles()
         try t.upsert([99])

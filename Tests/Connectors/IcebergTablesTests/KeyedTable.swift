@@ -87,13 +87,17 @@ final class KeyedTable {
     func step(mayMoveRows: Bool = true) throws -> Bool {
         let step = maintenance.step(mayMoveRows: mayMoveRows)
         for move in step.moves {
-            try move.forEachRow(as: layout, in: table) { row, source, old, new in
-                let key = try #require(row.cell(of: layout.fields[0].slot)).integer
-                let isRight =
-                    index[key]?.file.path == move.sources[source] && index[key]?.position == old
-                    && move.position(of: old, inSource: source) == new
-                if !isRight { Issue.record("key \(key) was not at position \(old)") }
-                index[key] = move.target.map { ($0, new) }
+            guard let target = move.target else { continue }
+            var keys: [Int: Int64] = [:]
+            let live = try #require(try table.liveFiles().first { $0.file.path == target.path })
+            try table.scan(live, as: layout) {
+                keys[$1] = $0.cell(of: layout.fields[0].slot)?.integer
+            }
+            for (new, key) in keys {
+                let old = try #require(index[key])
+                let source = try #require(move.sources.firstIndex(of: old.file.path))
+                #expect(move.position(of: old.position, inSource: source) == new)
+                index[key] = (target, new)
                 movedRows += 1
             }
         }

@@ -39,7 +39,9 @@ import Testing
             return nil
         }
         frozen.poll()
-        #expect(frozen.status.commits == 1 && frozen.status.failedCommits == 1)
+        #expect(
+            frozen.status.commits == 1
+                && frozen.writer.takeNotices().last?.contains("Another writer") == true)
         lake.produce(5..<7)
         try frozen.expectComplete()
     }
@@ -61,7 +63,7 @@ import Testing
         atNextCommit(lake) { fault }
         shell.poll()
         #expect(shell.status.state == .retrying && shell.error.contains("catalog"))
-        #expect(shell.status.failedCommits == 1 && shell.status.lag == 4)
+        #expect(shell.status.commits == 1 && shell.status.lag == 4)
         let files = lake.catalog.files.contents.keys.count { $0.hasSuffix(".parquet") }
         atNextCommit(lake) {
             lake.catalog.deliverDelayed()
@@ -128,7 +130,7 @@ import Testing
     @Test(arguments: ["append", "upsert"]) func aRollbackIsReadAgain(mode: String) throws {
         let lake = Lake(mode)
         let shell = try holdingBatch(lake)
-        let first = try #require(shell.status.snapshotID)
+        let first = try #require(try lake.table().metadata.currentSnapshot?.id)
         shell.run()
         try lake.update(.setRef("main", SnapshotRef(snapshotID: first)))
         try shell.expectComplete()
@@ -156,6 +158,24 @@ import Testing
         shell.run(2)
         #expect(shell.status.commits == 1 && shell.error.contains("does not exist"))
         files.contents.merge(before) { old, _ in old }
+        try shell.expectComplete()
+    }
+
+    @Test(arguments: ["data.parquet", "deletes.parquet"])
+    func retriesOnAFullDiskLeaveNoFiles(suffix: String) throws {
+        let lake = Lake("upsert")
+        let shell = try Shell(lake, ["partition.by": "n"])
+        lake.produce(0..<3)
+        shell.run()
+        let (files, before) = (lake.catalog.files, Set(lake.catalog.files.contents.keys))
+        files.before = { [unowned files] operation, path throws(TableFileError) in
+            let written = files.contents.keys.count { $0.hasSuffix(suffix) && !before.contains($0) }
+            if operation == .finish, written == 2 { throw TableFileError(.failed, "It is full.") }
+        }
+        lake.produce(0..<3)
+        shell.run(6)
+        #expect(shell.error.contains("full") && Set(files.contents.keys) == before)
+        files.before = { _, _ in }
         try shell.expectComplete()
     }
 

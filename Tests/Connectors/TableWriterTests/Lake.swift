@@ -186,11 +186,14 @@ final class Shell {
             }
             for entry in lake.log[partition].dropFirst(Int(cursor)).prefix(count) {
                 cursors[partition] += 1
-                guard let record = entry.record else { continue }
+                guard let record = entry.record else {
+                    let next = LogPosition(offset: cursors[partition], leaderEpoch: entry.epoch)
+                    writer.advance(Int32(partition), to: next)
+                    continue
+                }
                 guard writer.append(record, partition: Int32(partition), leaderEpoch: entry.epoch)
                 else { return }
             }
-            writer.advance(Int32(partition), to: cursors[partition])
         }
     }
 

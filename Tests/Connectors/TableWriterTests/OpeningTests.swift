@@ -24,9 +24,8 @@ import Testing
             contentsOf: file.appending(path: "Golden/offsets-v1.json"), encoding: .utf8)
         let offsets = try #require(TableOffsets(text))
         #expect(offsets.text == text && offsets.origin == .init(id: .max, sequenceNumber: 7))
-        #expect(offsets.positions.map { [$0.offset, $0.recordEnd] } == [[101, 100], [0, 0]])
-        for (old, new) in [(":1,", ":2,"), ("3,100", "3,102"), ("3,100", "3"), ("snapshotId", "x")]
-        {
+        #expect(offsets.positions == [.init(offset: 101, leaderEpoch: 3), .init(offset: 0)])
+        for (old, new) in [(":1,", ":2,"), ("101,", "-1,"), ("101,3", "101"), ("snapshotId", "x")] {
             #expect(TableOffsets(text.replacing(old, with: new)) == nil)
         }
         let longest = text + String(repeating: " ", count: TableOffsets.maxBytes - text.utf8.count)
@@ -79,6 +78,44 @@ import Testing
         lake.starts[0] = 4
         try Shell(lake).expectComplete()
         #expect(try lake.table().metadata.snapshots.map(\.offsets) == [[3], [4]])
+    }
+
+    @Test func aRecordInPlaceOfALostMarkerIsNotSkipped() throws {
+        let shell = try started()
+        lake.mark()
+        shell.run()
+        lake.log[0].removeLast()
+        lake.epoch += 1
+        lake.produce(3..<5)
+        shell.writer.checkLog()
+        shell.expectStopped("has offsets 3 to 3")
+        try lake.applyRemedy(of: shell)
+        try shell.expectComplete()
+    }
+
+    @Test(arguments: [true, false]) func aDeletedTopicKeepsItsLastBatch(isRecreated: Bool) throws {
+        let shell = try started()
+        lake.produce(3..<5)
+        shell.poll()
+        if isRecreated {
+            lake.topicID.low += 1
+            shell.expectStopped("created again")
+        } else {
+            lake.beforeQuery = { throw CatalogError(.unavailable, "The topic does not exist.") }
+            shell.writer.close(committing: true)
+        }
+        try lake.expectComplete()
+    }
+
+    @Test func manySmallBatchesDoNotExceedTheMemory() throws {
+        let shell = try started(["commit.interval.ms": "600000"])
+        let count = lake.catalog.files.contents.count
+        for (others, writes) in [(lake.limit / 5, false), (lake.limit / 2, true)] {
+            _ = lake.add(others, to: .buffers)
+            for n in 0..<3 { lake.produce(["n": n], key: String(repeating: "\(n)", count: 40_000)) }
+            shell.poll()
+            #expect((lake.catalog.files.contents.count > count) == writes)
+        }
     }
 
     @Test func newPartitionsAreReadFromOffsetZero() throws {

@@ -19,11 +19,19 @@ final class Compaction {
     private var move = FileMove()
     private var input: LiveRows?
     private var output: OutputFile?
+    /// Whether a commit of the new files has been sent, and so may still succeed.
+    private var wasSent = false
 
     /// Prepares the tasks. New files have the table's current schema.
     init(_ tasks: [CompactionPlan.Task], table: OpenTable) throws(DataError) {
         (self.table, remaining) = (table, tasks[...])
         encoding = try FileEncoding(table.metadata.schema, table: table, maxGroupSize: 32 << 20)
+    }
+
+    /// Deletes the new files, unless a commit may have named them. The compaction ends with that.
+    func discard() {
+        guard !wasSent else { return }
+        table.discard(rewrites.compactMap(\.move.target) + merges.compactMap(\.output))
     }
 
     /// Whether all new files are written.
@@ -54,19 +62,17 @@ final class Compaction {
     func commit() throws -> MaintenanceStep {
         let files = try SnapshotFiles(of: table.metadata.currentSnapshot, in: table)
         var (added, removed) = ([DataFile](), files.dangling)
-        var moves: [FileMove] = []
-        for (inputs, var move) in rewrites {
+        for (inputs, move) in rewrites {
+            var lateDeletes: [Int] = []
             for (index, input) in inputs.enumerated() {
                 let (live, newer) = try Self.find(input.file, with: input.deletes, in: files)
                 removed += [live.file] + live.ownDeletes
-                let late = try table.positions(in: newer, of: live.file)
+                lateDeletes += try table.positions(in: newer, of: live.file)
                     .compactMap { move.position(of: $0, inSource: index) }
-                move.lateDeletes += late
             }
             if let target = move.target {
-                added += try [target, write(move.lateDeletes, of: target)].compactMap { $0 }
+                added += try [target, write(lateDeletes, of: target)].compactMap { $0 }
             }
-            moves.append(move)
         }
         for (file, inputs, output) in merges {
             _ = try Self.find(file, with: inputs, in: files)
@@ -75,8 +81,11 @@ final class Compaction {
         }
         guard !removed.isEmpty else { return MaintenanceStep() }
         let pending = PendingSnapshot(table, adding: added, replacing: removed)
-        try table.commit(pending.prepare())
-        return MaintenanceStep(snapshot: table.metadata.snapshot(id: pending.id), moves: moves)
+        let commit = try pending.prepare()
+        wasSent = true
+        try table.commit(commit)
+        return MaintenanceStep(
+            snapshot: table.metadata.snapshot(id: pending.id), moves: rewrites.map(\.move))
     }
 
     /// Opens the next input of a task, copies some of its rows, or finishes the task.

@@ -3,7 +3,7 @@ import KafkaText
 
 /// One pass that deletes unreachable files, one file operation at a time.
 ///
-/// This is the only code of the module that deletes a file. It first audits the history, and then
+/// Only this code deletes a file that a commit may have named. It audits the history, and then
 /// reads every manifest of every snapshot of freshly loaded metadata. Any error ends the pass.
 /// A file is deleted only if it is inside the table's location, no snapshot reaches a file of the
 /// same name, and it is a proven ancestor of the metadata, or a candidate, or reached by one.

@@ -137,7 +137,10 @@ package final class TableMaintenance {
                 message: "\(subject) is on hold. \(error)")
         }
         if job == .removal { removal.abandon() }
-        if job == .compaction { compaction = nil }
+        guard job == .compaction else { return }
+        // The store may be full, and each retry writes the files again.
+        if (error as? TableFileError)?.kind == .failed { compaction?.discard() }
+        compaction = nil
     }
 
     /// Returns whether a job that found nothing to do should look again.

@@ -72,6 +72,8 @@ package final class DataFileWriter {
     package var layout: ParquetLayout { encoding.layout }
     /// The number of files so far, finished or not.
     package var fileCount: Int { finished.count }
+    /// The files that are complete in the store.
+    package var finishedFiles: [DataFile] { finished.compactMap { $0 } }
 
     /// Adds a row, and returns its final location.
     @discardableResult
@@ -103,12 +105,12 @@ package final class DataFileWriter {
     /// Makes all files durable, and returns them in the order of their numbers.
     package func finish() throws -> [DataFile] {
         try release()
-        let files = finished.compactMap { $0 }
+        let files = finishedFiles
         precondition(files.count == finished.count, "an abandoned batch cannot be finished")
         return files
     }
 
-    /// Discards the open files. Finished files are left to orphan removal.
+    /// Discards the open files. The finished files stay.
     package func abandon() { (parts, current, memory, openFiles) = ([:], nil, 0, 0) }
 
     private func selectPart() -> Part {

@@ -11,22 +11,16 @@ package final class PendingSnapshot {
     private let added: [DataFile]
     /// The live files that `added` replaces without a change to the rows; nil for other changes.
     private let replaced: [DataFile]?
-    private let extraSummary: [String: String]
     private var addedManifests: [ManifestFile]?
 
     /// Creates a snapshot that adds data files and position delete files, or nothing.
-    package convenience init(
-        _ table: OpenTable, adding files: [DataFile], summary: [String: String] = [:]
-    ) {
-        self.init(table, adding: files, replacing: nil, summary: summary)
+    package convenience init(_ table: OpenTable, adding files: [DataFile]) {
+        self.init(table, adding: files, replacing: nil)
     }
 
     /// Creates a snapshot whose operation is `replace`, unless `replacing` is nil.
-    init(
-        _ table: OpenTable, adding: [DataFile], replacing: [DataFile]?,
-        summary: [String: String] = [:]
-    ) {
-        (self.table, added, replaced, extraSummary) = (table, adding, replacing, summary)
+    init(_ table: OpenTable, adding: [DataFile], replacing: [DataFile]?) {
+        (self.table, added, replaced) = (table, adding, replacing)
         id = max(1, Int64(table.environment.random() >> 1))
     }
 
@@ -129,7 +123,7 @@ package final class PendingSnapshot {
         String]
     {
         let inherited = parent?.summary
-        var summary = extraSummary
+        var summary: [String: String] = [:]
         let addsDeletes = added.contains { $0.content != .data }
         let addsData = added.contains { $0.content == .data }
         summary["operation"] =
