@@ -222,6 +222,7 @@ def test_the_wrong_warehouse_or_record_is_an_error(new_lake):
         assert call(lake.uri, f"GET {TABLES}/t")[0] == append(lake.uri, "t", 1) == status
     lake.admin.delete_topics(["_martlet_tables"])["_martlet_tables"].result(TIMEOUT)
     wait_for(lambda: call(lake.uri, f"GET {TABLES}/t")[0] == 404, "an empty catalog")
+    next(lake.warehouse.glob(".martlet/catalog/*")).unlink()
     create(lake.uri, "t")
 
 

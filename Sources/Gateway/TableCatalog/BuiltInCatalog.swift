@@ -92,6 +92,7 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         let (clusterID, location) = (try log.clusterID(), storage.settings.location)
         guard let claim = state.claim, claim.location == location else {
             try state.checkMayClaim(location)
+            if state.claim == nil { try checkNotLost(clusterID) }
             let marker = try storing { try storage.claim(for: clusterID) }
             do throws(CatalogError) {
                 try log.write { state throws(CatalogError) in
@@ -103,6 +104,20 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
             return try files(try log.read())
         }
         return try storing { try storage.files(marker: claim.marker, of: clusterID) }
+    }
+
+    /// Throws if the topic has lost the catalog. Writers would otherwise replace their tables with
+    /// new ones, which lack the records that retention has deleted.
+    private func checkNotLost(_ clusterID: String) throws(CatalogError) {
+        guard let note = try storing({ try storage.catalogNote(of: clusterID) }),
+            try log.read().claim == nil
+        else { return }
+        throw CatalogError(
+            .unavailable,
+            "the topic \(CatalogRecord.topic) has lost this cluster's catalog. To start new tables, "
+                + "delete the file \(note). To continue the old ones, first set "
+                + "martlet.table.mode=none on their topics, and afterward register each table's "
+                + "newest metadata file")
     }
 
     private func storing<Value>(_ body: () throws -> Value) throws(CatalogError) -> Value {
@@ -141,6 +156,7 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         }
         let metadata = try Self.metadata(bytes, of: file, failing: .rejected)
         try checkLocations(of: metadata)
+        try noteCatalog()
         try move(nil, to: CatalogState.Table(table, metadata, at: file))
         return LoadedTable(metadata: metadata, metadataLocation: file, files: files)
     }
@@ -257,6 +273,7 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         let file =
             "\(metadata.location)/metadata/\(String(repeating: "0", count: max(0, 5 - version.count)))"
             + "\(version)-\(TableMetadata.uuidText(using: &generator)).metadata.json"
+        if old == nil { try noteCatalog() }
         try storing { try files.write(bytes, to: file) }
         do { try move(old, to: CatalogState.Table(table, metadata, at: file)) } catch {
             if error.kind != .unknownOutcome { delete(file, from: files) }
@@ -264,6 +281,11 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         }
         remember(metadata, file, size: bytes.count)
         return LoadedTable(metadata: metadata, metadataLocation: file, files: files)
+    }
+
+    private func noteCatalog() throws(CatalogError) {
+        let clusterID = try log.clusterID()
+        try storing { try storage.noteCatalog(of: clusterID) }
     }
 
     private func move(_ old: CatalogState.Table?, to new: CatalogState.Table) throws(CatalogError) {

@@ -33,7 +33,7 @@ package struct CatalogSettings: Codable, Sendable, Equatable {
         "s3.acceleration-enabled": ["false"], "s3.cross-region-access-enabled": ["false"],
     ]
 
-    let warehouse: WarehouseSettings
+    private(set) var warehouse: WarehouseSettings
     /// The keys of an external catalog, without their prefix; empty for the built-in one.
     private let external: [String: String]
     /// A message for each key that is ignored because it is unknown.
@@ -48,6 +48,7 @@ package struct CatalogSettings: Codable, Sendable, Equatable {
         var properties = config.staticConfigs.texts
         properties[ConfigKey.martletTableWarehouse.name] = warehouse
         try self.init(properties: properties, workingDirectory: workingDirectory)
+        self.warehouse.isDefault = config.staticConfigs[ConfigKey.martletTableWarehouse.name] == nil
         try self.warehouse.checkSeparate(from: config, workingDirectory: workingDirectory)
     }
 

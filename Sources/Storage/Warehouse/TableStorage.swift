@@ -24,8 +24,11 @@ package final class TableStorage: Sendable {
         stores = BucketStores(warn: warn)
     }
 
-    private var markers: String {
-        "\(settings.directory ?? settings.location)/\(WarehouseSettings.ownDirectory)/cluster/"
+    private var markers: String { ownDirectory + "cluster/" }
+    /// The directory with an empty file for each cluster whose catalog has had a table.
+    private var catalogs: String { ownDirectory + "catalog/" }
+    private var ownDirectory: String {
+        "\(settings.directory ?? settings.location)/\(WarehouseSettings.ownDirectory)/"
     }
 
     private var bucket: BucketFiles { BucketFiles(stores: stores) { [settings] _ in settings.s3 } }
@@ -36,22 +39,24 @@ package final class TableStorage: Sendable {
     package func claim(for clusterID: String) throws(TableFileError) -> String {
         if let own = try ownMarkers(clusterID).first { return own }
         let name = "\(clusterID).\(randomName())"
-        if settings.directory == nil {
-            try bucket.write([], to: markers + name)
-        } else {
-            try stored {
-                let fileSystem = PosixFileSystem()
-                var existing = markers.split(separator: "/")
-                var top: String { "/" + existing.joined(separator: "/") }
-                while try fileSystem.status(top) == nil { existing.removeLast() }
-                try fileSystem.createDirectory(String(markers.dropLast()))
-                try fileSystem.open(markers + name, .create).sync()
-                try DirectoryFiles.syncParents(of: markers + name, upTo: top)
-            }
-        }
+        try createEmpty(name, in: markers)
         // Of two clusters that claim it at the same time, at least one sees the other.
         _ = try ownMarkers(clusterID)
         return name
+    }
+
+    /// Records that the cluster's catalog has stored its claim, and is about to get a table.
+    package func noteCatalog(of clusterID: String) throws(TableFileError) {
+        guard try catalogNote(of: clusterID) == nil else { return }
+        do { try createEmpty(clusterID, in: catalogs) } catch {
+            // Another process may have created it first.
+            guard try catalogNote(of: clusterID) != nil else { throw error }
+        }
+    }
+
+    /// Returns the file that `noteCatalog` has written, if there is one.
+    package func catalogNote(of clusterID: String) throws(TableFileError) -> String? {
+        try names(in: catalogs).contains(clusterID) ? catalogs + clusterID : nil
     }
 
     /// Returns the files inside the warehouse.
@@ -64,7 +69,7 @@ package final class TableStorage: Sendable {
         if settings.directory != nil || !isTrusted {
             // After a restore, the catalog names the marker with the ID of the former cluster.
             let name = "\(clusterID).\(Self.parts(ofMarker: marker).random)"
-            guard try ownMarkers(clusterID).contains(name) else {
+            guard try ownMarkers(clusterID, recorded: marker).contains(name) else {
                 throw TableFileError(
                     .failed,
                     "the warehouse \(settings.location) lacks the marker that this cluster wrote "
@@ -89,19 +94,40 @@ package final class TableStorage: Sendable {
         return (String(name[..<period]), String(name[period...].dropFirst()))
     }
 
-    private func ownMarkers(_ clusterID: String) throws(TableFileError) -> [String] {
-        var names: [String]
-        if settings.directory == nil {
-            names = try bucket.list(prefix: markers).map {
-                String($0.location.dropFirst(markers.count))
-            }
-        } else {
+    private func createEmpty(_ name: String, in directory: String) throws(TableFileError) {
+        guard settings.directory != nil else { return try bucket.write([], to: directory + name) }
+        try stored {
             let fileSystem = PosixFileSystem()
-            names = try stored {
-                try fileSystem.status(markers) == nil ? [] : fileSystem.list(markers)
+            var existing = directory.split(separator: "/")
+            var top: String { "/" + existing.joined(separator: "/") }
+            while try fileSystem.status(top) == nil { existing.removeLast() }
+            try fileSystem.createDirectory(String(directory.dropLast()))
+            try fileSystem.open(directory + name, .create).sync()
+            try DirectoryFiles.syncParents(of: directory + name, upTo: top)
+        }
+    }
+
+    private func names(in directory: String) throws(TableFileError) -> [String] {
+        guard settings.directory != nil else {
+            return try bucket.list(prefix: directory).map {
+                String($0.location.dropFirst(directory.count))
             }
         }
-        names.removeAll { Self.parts(ofMarker: $0).clusterID.isEmpty }
+        let fileSystem = PosixFileSystem()
+        return try stored {
+            try fileSystem.status(directory) == nil ? [] : fileSystem.list(directory)
+        }
+    }
+
+    /// Returns the cluster's markers. Throws for another cluster's, which a default warehouse may
+    /// have unless it is the one that the catalog has `recorded`.
+    private func ownMarkers(_ clusterID: String, recorded: String? = nil) throws(TableFileError)
+        -> [String]
+    {
+        let names = try names(in: markers).filter {
+            let owner = Self.parts(ofMarker: $0).clusterID
+            return !owner.isEmpty && (!settings.isDefault || owner == clusterID || $0 == recorded)
+        }
         for name in names {
             let (owner, random) = Self.parts(ofMarker: name)
             guard owner != clusterID else { continue }

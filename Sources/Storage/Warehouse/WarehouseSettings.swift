@@ -16,6 +16,9 @@ package struct WarehouseSettings: Codable, Sendable, Equatable {
     package let location: String
     /// The settings for the warehouse's bucket, and for those of an external catalog.
     package let s3: S3Settings
+    /// Whether this is the default beside a log directory. It outlives each cluster whose log
+    /// directory is deleted, so it may hold the tables of earlier clusters.
+    package var isDefault = false
 
     /// Parses the value of `martlet.table.warehouse`. A relative path starts at `workingDirectory`.
     package init(_ text: String, s3: S3Settings, workingDirectory: String) throws(ConfigError) {

@@ -134,6 +134,27 @@ private struct Administrator: CatalogUser {
         #expect(restored.metadata == first.metadata)
     }
 
+    @Test func aLostTopicIsNotAnEmptyCatalog() throws {
+        let catalog = try catalog()
+        // A claim that was never stored has lost nothing.
+        log.interference.withLock {
+            $0 = { () throws(CatalogError) in throw CatalogError(.unavailable, "") }
+        }
+        #expect(kind { try catalog.create(request, in: ["n"]) } == .unavailable)
+        let table = try catalog.create(request, in: ["n"])
+        for _ in 0..<2 {
+            log.state.withLock { $0 = CatalogState() }
+            let note = root + "/.martlet/catalog/cluster"
+            let error = #expect(throws: CatalogError.self) {
+                try catalog.create(request, in: ["n"])
+            }
+            #expect(error?.description.contains("/.martlet/catalog/cluster") == true)
+            try FileManager.default.removeItem(atPath: note)
+            #expect(
+                try catalog.register(table.metadataLocation, as: name).metadata == table.metadata)
+        }
+    }
+
     @Test func limitsNamesAndRecords() throws {
         let long = String(repeating: "n", count: BuiltInCatalog.maxNameBytes - 2)
         #expect(kind { try catalog().create(request, in: [long]) } == nil)

@@ -87,6 +87,18 @@ import Testing
         #expect(try manager.contentsOfDirectory(atPath: root).isEmpty)
     }
 
+    @Test func theDefaultWarehouseOutlivesAWipedLogDirectory() throws {
+        var settings = try storage("my tables").settings
+        settings.isDefault = true
+        let storage = TableStorage(settings) { _ in }
+        let (old, new) = (try storage.claim(for: "A"), try storage.claim(for: "B"))
+        #expect(failure { try storage.files(marker: new, of: "B") } == nil)
+        #expect(failure { try storage.files(marker: old, of: "A") } == nil)
+        // A restored catalog still has to take over the tables explicitly.
+        let error = failure { try storage.files(marker: old, of: "C") }
+        #expect(error?.description.contains("belongs to cluster A") == true)
+    }
+
     @Test func aWarehouseHasOneCluster() throws {
         let (shared, separate) = (try storage("my tables"), try storage("separate"))
         let marker = try shared.claim(for: "A")
