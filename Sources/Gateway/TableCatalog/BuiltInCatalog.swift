@@ -114,8 +114,8 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         else { return }
         throw CatalogError(
             .unavailable,
-            "the topic \(CatalogRecord.topic) has lost this cluster's catalog. To start new tables, "
-                + "delete the file \(note). To continue the old ones, first set "
+            "the topic \(CatalogRecord.topic) has lost this cluster's catalog. To start new "
+                + "tables, delete the file \(note). To continue the old ones, first set "
                 + "martlet.table.mode=none on their topics, and afterward register each table's "
                 + "newest metadata file")
     }
