@@ -31,7 +31,8 @@ package enum ParquetCodec: String, CaseIterable, Sendable {
         case .none: page
         case .snappy: try Compression.snappyBlock(bytes)
         case .gzip: try Compression.compress(bytes, as: .gzip)
-        case .zstd: try Compression.compress(bytes, as: .zstd)
+        // Level 1 is also Arrow's default. Higher levels gain little on encoded columns.
+        case .zstd: try Compression.compress(bytes, as: .zstd, level: 1)
         }
     }
 }

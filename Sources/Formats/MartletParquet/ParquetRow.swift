@@ -124,15 +124,22 @@ package struct ParquetRow: Sendable, Equatable {
 
     /// Adds the value that the caller has appended to `bytes`, from `start` to the end.
     package mutating func addBytes(from start: Int, _ slot: ParquetSlot, repetition: Int = 0) {
-        let (length, column) = (bytes.count - start, slot.columns.lowerBound)
-        add(Int64(start), length: length, column: column, repetition, slot.definition)
+        addBytes(in: start..<bytes.count, slot, repetition: repetition)
+    }
+
+    /// Adds a value that is already in `bytes`.
+    package mutating func addBytes(in range: Range<Int>, _ slot: ParquetSlot, repetition: Int = 0) {
+        let (start, column) = (Int64(range.lowerBound), slot.columns.lowerBound)
+        add(start, length: range.count, column: column, repetition, slot.definition)
     }
 
     /// Adds bytes, a UUID or the UTF-8 of a string.
     package mutating func add(bytes value: RawSpan, _ slot: ParquetSlot, repetition: Int = 0) {
         let start = bytes.count
         // The buffer covers exactly this span, and is only copied.
-        unsafe value.withUnsafeBytes { unsafe bytes.append(contentsOf: $0) }
+        unsafe value.withUnsafeBytes {
+            unsafe $0.withMemoryRebound(to: UInt8.self) { unsafe bytes.append(contentsOf: $0) }
+        }
         addBytes(from: start, slot, repetition: repetition)
     }
 

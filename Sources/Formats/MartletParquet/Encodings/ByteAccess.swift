@@ -15,10 +15,11 @@ extension [UInt8] {
     /// Returns the first eight bytes of `start..<end` as a little-endian word, padded with zeros.
     @inline(__always)
     func word(_ start: Int, _ end: Int) -> UInt64 {
-        let length = end - start
-        if start + 8 <= count {
+        let length = end &- start
+        if start <= count - 8 {
             let word = load(UInt64.self, at: start)
-            return length >= 8 ? word : word & ~(UInt64.max &<< UInt64(length * 8))
+            return length >= 8
+                ? word : word & ~(UInt64.max &<< UInt64(truncatingIfNeeded: length &* 8))
         }
         var word: UInt64 = 0
         for index in 0..<length { word |= UInt64(self[start + index]) &<< UInt64(index * 8) }
@@ -31,12 +32,15 @@ extension [UInt8] {
         let length = Swift.min(range.count, otherRange.count)
         let (start, otherStart) = (range.lowerBound, otherRange.lowerBound)
         var offset = 0
-        while offset < length {
-            let own = word(start + offset, start + length)
-            let others = other.word(otherStart + offset, otherStart + length)
-            if own != others { return own.byteSwapped < others.byteSwapped ? -1 : 1 }
+        while length - offset > 8,
+            load(UInt64.self, at: start + offset)
+                == other.load(UInt64.self, at: otherStart + offset)
+        {
             offset += 8
         }
+        let own = word(start + offset, start + length)
+        let others = other.word(otherStart + offset, otherStart + length)
+        if own != others { return own.byteSwapped < others.byteSwapped ? -1 : 1 }
         return range.count - otherRange.count
     }
 
@@ -65,6 +69,8 @@ extension [UInt8] {
     @inline(__always)
     mutating func append(fixed number: some FixedWidthInteger & BitwiseCopyable) {
         // An integer has no padding, and the buffer is only copied.
-        unsafe Swift.withUnsafeBytes(of: number.littleEndian) { unsafe append(contentsOf: $0) }
+        unsafe Swift.withUnsafeBytes(of: number.littleEndian) {
+            unsafe $0.withMemoryRebound(to: UInt8.self) { unsafe append(contentsOf: $0) }
+        }
     }
 }

@@ -73,33 +73,37 @@ struct ColumnChunk {
     mutating func append(
         _ cell: ParquetRow.Cell, _ bytes: [UInt8], row: Int, _ tally: inout Tally
     ) throws(DataError) {
-        tally.growth &-= size
         if cell.repetition == 0 {
-            if rowCount != row || isPageFull { try advance(to: row) }
-            rowCount += 1
+            if rowCount != row || isPageFull {
+                tally.growth &-= size
+                try advance(to: row)
+                tally.growth &+= size
+            }
+            rowCount &+= 1
             tally.missingColumns &+= column.fieldColumnCount &- 1
             if column.startsRequiredField { tally.requiredFields &+= 1 }
         } else if rowCount != row + 1 || cell.repetition > column.repetition {
             throw invalid("continues a list that it did not start")
         }
-        if column.repetition > 0 { page.repetitions.append(cell.levels.repetition) }
+        if column.repetition > 0 {
+            page.repetitions.append(cell.levels.repetition)
+            tally.growth &+= 2
+        }
+        tally.growth &-= page.plain.size
         if cell.isNull {
-            fillDefinitions()
+            tally.growth &+= (page.count + 1 - page.definitions.count) * 2
+            if page.definitions.count < page.count { fillDefinitions() }
             page.definitions.append(cell.levels.definition)
             statistics.nullCount += 1
         } else if !column.storage.isBytes {
             page.plain.append(UInt64(bitPattern: cell.integer), width: column.width)
+        } else if column.width == 0 || cell.range.count == column.width {
+            page.plain.append(cell.range, of: bytes, hasLength: column.width == 0)
         } else {
-            let range = cell.range
-            if column.width == 0 {
-                page.plain.append(UInt64(range.count), width: 4)
-            } else if range.count != column.width {
-                throw invalid("has \(range.count) bytes instead of \(column.width)")
-            }
-            page.plain.append(range, of: bytes)
+            throw invalid("has \(cell.range.count) bytes instead of \(column.width)")
         }
-        page.count += 1
-        tally.growth &+= size
+        page.count &+= 1
+        tally.growth &+= page.plain.size
     }
 
     private func invalid(_ problem: String) -> DataError {
@@ -135,7 +139,6 @@ struct ColumnChunk {
     private mutating func endPage() throws(DataError) {
         guard page.count > 0 else { return }
         var content: [UInt8] = []
-        page.plain.trim()
         if !page.definitions.isEmpty { fillDefinitions() }
         appendLevels(page.repetitions, column.repetition, to: &content)
         appendLevels(page.definitions, column.definition, to: &content)
@@ -144,12 +147,15 @@ struct ColumnChunk {
         usesDictionary = indexes != nil
         // Only new entries can extend the bounds, but NaN has to be counted in the whole page.
         if usesDictionary, column.storage != .float, column.storage != .double {
-            statistics.extend(dictionary.plain, from: known)
+            statistics.extend(dictionary.plain, in: known..<dictionary.plain.count)
         } else {
-            statistics.extend(page.plain.bytes)
+            statistics.extend(page.plain.bytes, in: 0..<page.plain.count)
         }
-        content +=
-            indexes ?? (column.storage == .boolean ? Self.bits(page.plain.bytes) : page.plain.bytes)
+        if let encoded = indexes ?? (column.storage == .boolean ? Self.bits(page.plain) : nil) {
+            content += encoded
+        } else {
+            content.append(0..<page.plain.count, of: page.plain.bytes)
+        }
         let (count, encoding) = (page.count, usesDictionary ? 8 : 0)
         parts += try packed(content, type: 0) { header in
             header.structure(5) {
@@ -170,8 +176,7 @@ struct ColumnChunk {
     /// full, or does not make the first page smaller.
     private mutating func dictionaryIndexes() -> [UInt8]? {
         let limit = min(ValueDictionary.limit, parts.isEmpty ? page.plain.count * 3 / 4 : .max)
-        if let indexes = dictionary.indexes(of: page.plain.bytes, width: column.width, limit: limit)
-        {
+        if let indexes = dictionary.indexes(of: page.plain, width: column.width, limit: limit) {
             let width = RLEBitPacking.width(max(1, dictionary.count - 1))
             let encoded = [UInt8(width)] + RLEBitPacking.encode(indexes, width: width)
             if !parts.isEmpty || dictionary.plain.count + encoded.count < page.plain.count {
@@ -194,9 +199,11 @@ struct ColumnChunk {
         content += bytes
     }
 
-    private static func bits(_ flags: [UInt8]) -> [UInt8] {
+    private static func bits(_ flags: PageBuffer) -> [UInt8] {
         var bits = [UInt8](repeating: 0, count: (flags.count + 7) / 8)
-        for index in flags.indices { bits[index >> 3] |= min(1, flags[index]) &<< UInt8(index & 7) }
+        for index in 0..<flags.count {
+            bits[index >> 3] |= min(1, flags.bytes[index]) &<< UInt8(index & 7)
+        }
         return bits
     }
 

@@ -55,14 +55,15 @@ struct ColumnStatistics {
 
     /// Maps the bits of a number to an integer with the same order, and back.
     private func sortKey(_ bits: Int64) -> Int64 {
-        guard bits < 0, storage == .float || storage == .double else { return bits }
-        return bits ^ (storage == .float ? Int64(Int32.max) : .max)
+        // The sign selects the mask, because a branch on it would be unpredictable.
+        bits ^ (bits >> 63 & (storage == .double ? .max : storage == .float ? 0x7fff_ffff : 0))
     }
 
-    /// Extends the bounds by the PLAIN-encoded values from `start` on. Booleans take one byte each.
-    mutating func extend(_ plain: [UInt8], from start: Int = 0) {
-        guard !storage.isBytes else { return extendBytes(plain, from: start) }
-        for offset in stride(from: start, to: plain.count, by: width) {
+    /// Extends the bounds by the PLAIN-encoded values in `range`. Booleans take one byte each.
+    mutating func extend(_ plain: [UInt8], in range: Range<Int>) {
+        guard !storage.isBytes else { return extendBytes(plain, in: range) }
+        var (low, high, offset) = (lowKey, highKey, range.lowerBound)
+        while offset < range.upperBound {
             let bits =
                 switch width {
                 case 8: plain.load(Int64.self, at: offset)
@@ -74,21 +75,23 @@ struct ColumnStatistics {
             {
                 nanCount += 1
             } else {
-                (lowKey, highKey) = (min(lowKey, sortKey(bits)), max(highKey, sortKey(bits)))
+                (low, high) = (min(low, sortKey(bits)), max(high, sortKey(bits)))
             }
+            offset += width
         }
+        (lowKey, highKey) = (low, high)
     }
 
-    private mutating func extendBytes(_ plain: [UInt8], from start: Int) {
-        guard start < plain.count else { return }
+    private mutating func extendBytes(_ plain: [UInt8], in range: Range<Int>) {
+        guard !range.isEmpty else { return }
         func value(at offset: Int) -> Range<Int> {
             width > 0
                 ? offset..<offset + width
                 : offset + 4..<offset + 4 + Int(plain.load(UInt32.self, at: offset))
         }
-        var last = value(at: start)
+        var last = value(at: range.lowerBound)
         var (low, high) = (last, last)
-        while last.upperBound < plain.count {
+        while last.upperBound < range.upperBound {
             last = value(at: last.upperBound)
             if precedes(plain, high, plain, last) {
                 high = last
@@ -111,7 +114,14 @@ struct ColumnStatistics {
     private func precedes(
         _ left: [UInt8], _ leftRange: Range<Int>, _ right: [UInt8], _ rightRange: Range<Int>
     ) -> Bool {
-        guard order == .signed else { return left.compare(leftRange, right, rightRange) < 0 }
+        order == .signed
+            ? Self.isSmallerNumber(left, leftRange, right, rightRange)
+            : left.compare(leftRange, right, rightRange) < 0
+    }
+
+    private static func isSmallerNumber(
+        _ left: [UInt8], _ leftRange: Range<Int>, _ right: [UInt8], _ rightRange: Range<Int>
+    ) -> Bool {
         let leftSign: UInt8 = !leftRange.isEmpty && left[leftRange.lowerBound] > 127 ? 255 : 0
         let rightSign: UInt8 = !rightRange.isEmpty && right[rightRange.lowerBound] > 127 ? 255 : 0
         guard leftSign == rightSign else { return leftSign > rightSign }

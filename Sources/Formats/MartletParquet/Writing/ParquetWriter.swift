@@ -55,12 +55,15 @@ package struct ParquetWriter: Sendable {
         }
         var tally = ColumnChunk.Tally()
         let bytes = row.bytes
+        let number = groupRowCount
+        // A span checks once that the array is not shared.
+        var open = chunks.mutableSpan
         for cell in row.cells {
             let index = cell.column
-            guard index < chunks.count else {
-                throw DataError("a row has column \(index), but the file has only \(chunks.count)")
+            guard index < open.count else {
+                throw DataError("a row has column \(index), but the file has only \(open.count)")
             }
-            try chunks[index].append(cell, bytes, row: groupRowCount, &tally)
+            try open[index].append(cell, bytes, row: number, &tally)
         }
         size += tally.growth
         guard tally.missingColumns == 0, tally.requiredFields == footer.layout.requiredFieldCount

@@ -11,36 +11,45 @@ struct ValueDictionary {
     static let limit = 1 << 20
     /// Bounds the work for values that were chosen to collide.
     private static let probeLimit = 128
+    /// The number of first values that are examined for repeats.
+    private static let sampleCount = 2048
 
     var count: Int { entries.count }
     /// The memory in use, in bytes.
     var size: Int { plain.count + entries.count * 16 + slots.count * 4 }
 
     /// Returns the index of each PLAIN-encoded value, and adds those that are new. Returns nil if
-    /// `plain` would exceed `limit` bytes, or too many values collide.
+    /// `plain` would exceed `limit` bytes, too many values collide, or the first values hardly
+    /// repeat.
     ///
     /// - Parameter width: the size of each value; 0 for values with a length prefix.
-    mutating func indexes(of values: [UInt8], width: Int, limit: Int) -> [UInt32]? {
-        var indexes: [UInt32] = []
-        var start = 0
-        while start < values.count {
+    mutating func indexes(of page: PageBuffer, width: Int, limit: Int) -> [UInt32]? {
+        let (values, isFirst) = (page.bytes, entries.isEmpty)
+        var indexes = [UInt32](repeating: 0, count: page.count / (width > 0 ? width : 4))
+        var output = indexes.mutableSpan
+        var (count, start) = (0, 0)
+        if slots.isEmpty { grow() }
+        while start < page.count {
             let end = start + (width > 0 ? width : 4 + Int(values.load(UInt32.self, at: start)))
-            if entries.count * 2 >= slots.count { grow() }
             guard let index = index(of: start..<end, in: values, limit: limit) else { return nil }
-            indexes.append(index)
-            start = end
+            output[count] = index
+            (count, start) = (count + 1, end)
+            if count == Self.sampleCount, isFirst, entries.count > count - count / 64 { return nil }
         }
+        indexes.removeLast(indexes.count - count)
         return indexes
     }
 
     @inline(__always)
     private mutating func index(of range: Range<Int>, in values: [UInt8], limit: Int) -> UInt32? {
         var (state, offset): (UInt64, Int) = (0, range.lowerBound)
-        while offset < range.upperBound {
-            state ^= values.word(offset, range.upperBound)
+        while range.upperBound &- offset > 8 {
+            state ^= values.load(UInt64.self, at: offset)
             state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15
-            offset += 8
+            offset &+= 8
         }
+        state ^= values.word(offset, range.upperBound)
+        state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15
         state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15
         let hash = state ^ state >> 32
         for probe in 0..<Self.probeLimit {
@@ -51,6 +60,7 @@ struct ValueDictionary {
                 plain.append(range, of: values)
                 entries.append((hash, plain.count))
                 slots[slot] = UInt32(entries.count)
+                if entries.count * 2 >= slots.count { grow() }
                 return UInt32(entries.count - 1)
             }
             guard entries[index].hash == hash else { continue }
