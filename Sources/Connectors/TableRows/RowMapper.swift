@@ -17,7 +17,7 @@ package struct RowMapper {
     private var version = 0
     /// The plan for `KafkaColumns`, and whether `table` differs from `actual`. Nil until the first
     /// row after a change.
-    private var metadata: (plan: RowPlan, isMissing: Bool)?
+    private var metadata: (plan: SharedPlan, isMissing: Bool)?
     private var formats: RecordFormats
     private let raw = RecordFormat(columns: KafkaColumns.rawSchema.fields.suffix(1))
     private let errors = RecordFormat(columns: KafkaColumns.errorSchema.fields.suffix(2))
@@ -137,15 +137,14 @@ package struct RowMapper {
                 format.plan = nil
                 let draft = try SchemaDraft(table, declaring: format.row, in: format.shapes)
                 if try draft.finish() == table {
-                    format.plan = try RowPlan(table.schema, shape: format.row, in: format.shapes)
+                    format.plan = SharedPlan(
+                        try RowPlan(table.schema, shape: format.row, in: format.shapes))
                 }
                 format.version = version
             }
-            // The plan is moved out and back, because a copy would retain each of its arrays.
-            guard let plan = format.plan.take() else { return try evolve(value, format, &row) }
-            defer { format.plan = plan }
+            guard let shared = format.plan else { return try evolve(value, format, &row) }
             do throws(Misfit) {
-                try filler.fill(value, plan, &row, maxCells: RowLimits.cells)
+                try filler.fill(value, shared.plan, &row, maxCells: RowLimits.cells)
             } catch {
                 if case .bad(let reason) = error { return .bad(reason) }
                 return try evolve(value, format, &row)
@@ -184,18 +183,17 @@ package struct RowMapper {
         table = try SchemaDraft(actual, declaring: own.row, in: own.shapes, isMetadata: true)
             .finish()
         let plan = try RowPlan(table.schema, shape: own.row, in: own.shapes, isMetadata: true)
-        metadata = (plan, table != actual)
+        metadata = (SharedPlan(plan), table != actual)
     }
 
     private mutating func addMetadata(_ record: Record, _ partition: Int32, _ row: inout ParquetRow)
         -> RowOutcome
     {
-        guard let (plan, isMissing) = metadata.take() else {
+        guard let (shared, isMissing) = metadata else {
             preconditionFailure("place plans metadata")
         }
-        defer { metadata = (plan, isMissing) }
         let value = filler.values.metadata(of: record, partition: partition)
-        do throws(Misfit) { try filler.fill(value, plan, &row, maxCells: .max) } catch {
+        do throws(Misfit) { try filler.fill(value, shared.plan, &row, maxCells: .max) } catch {
             if case .bad(let reason) = error { return Self.altered(reason) }
             return Self.altered("a _kafka_ column is too narrow")
         }

@@ -13,6 +13,8 @@ struct RowFiller {
     private var members: [Int] = []
     /// The number of cells in the row above which the record is bad.
     private var maxCells = 0
+    /// Where the row has its copy of `values.bytes`. One copy is cheaper than one for each string.
+    private var copied = 0..<0
 
     /// Adds the cells of a record or object.
     mutating func fill(
@@ -20,8 +22,10 @@ struct RowFiller {
     )
         throws(Misfit)
     {
-        members.removeAll(keepingCapacity: true)
+        if !members.isEmpty { members.removeAll(keepingCapacity: true) }
         self.maxCells = maxCells
+        copied = row.bytes.count..<row.bytes.count + values.bytes.count
+        if !copied.isEmpty { row.bytes += values.bytes }
         try structure(value, 0, repetition: 0, plan, &row)
     }
 
@@ -42,9 +46,43 @@ struct RowFiller {
             }
             // A top-level column without cells is null.
             if parent == 0, member.kind == .null, plan.columns[child].slot.isOptional { continue }
+            if addUnchanged(member, plan.columns[child], repetition: repetition, &row) { continue }
             try add(member, child, repetition: repetition, plan, &row)
         }
         if value.kind == .object { members.removeLast(children.count) }
+    }
+
+    /// A shortcut for the most common cells. Returns false if the value needs `add`.
+    @inline(__always) private func addUnchanged(
+        _ value: Value, _ column: RowPlan.Column, repetition: Int, _ row: inout ParquetRow
+    ) -> Bool {
+        guard !column.isInterpreted else { return false }
+        switch (column.kind, value.kind) {
+        case (.boolean, .boolean):
+            row.add(boolean: value.bits != 0, column.slot, repetition: repetition)
+        case (.long, .integer),
+            (.int, .integer) where Int32(exactly: value.bits) != nil:
+            row.add(integer: value.bits, column.slot, repetition: repetition)
+        case (.double, .double): row.add(double: value.real, column.slot, repetition: repetition)
+        case (.string, .string):
+            guard values.bytes.span.extracting(value.range).isUTF8 else { return false }
+            addBytes(value, column.slot, repetition: repetition, &row)
+        default: return false
+        }
+        return true
+    }
+
+    @inline(__always) private func addBytes(
+        _ value: Value, _ slot: ParquetSlot, repetition: Int, _ row: inout ParquetRow
+    ) {
+        let start = copied.lowerBound + value.start
+        if start + value.count <= copied.upperBound {
+            return row.addBytes(in: start..<start + value.count, slot, repetition: repetition)
+        }
+        // Safe because `UInt8` has no padding.
+        row.add(
+            bytes: unsafe values.bytes.span.extracting(value.range).bytes, slot,
+            repetition: repetition)
     }
 
     /// Appends to `members` the value of each of a struct's columns. The last duplicate wins.
@@ -158,10 +196,7 @@ struct RowFiller {
         case (.binary, .bytes), (.binary, .string),
             (.uuid, .bytes) where value.count == 16,
             (.fixed, .bytes) where value.count == plan.columns[index].size:
-            // Safe because `UInt8` has no padding.
-            row.add(
-                bytes: unsafe values.bytes.span.extracting(value.range).bytes, slot,
-                repetition: repetition)
+            addBytes(value, slot, repetition: repetition, &row)
         case (_, .null), (.structure, _), (.list, _), (.map, _): return false
         default: return try convert(value, index, repetition: repetition, plan, &row)
         }

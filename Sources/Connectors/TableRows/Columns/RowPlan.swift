@@ -130,6 +130,13 @@ struct RowPlan {
     }
 }
 
+/// Holds a plan, so that using it retains one object instead of each of the plan's arrays.
+final class SharedPlan {
+    let plan: RowPlan
+
+    init(_ plan: RowPlan) { self.plan = plan }
+}
+
 extension RowPlan.Column {
     fileprivate mutating func set(_ type: IcebergType, _ declared: Shape, isRecursive: Bool) {
         switch type {

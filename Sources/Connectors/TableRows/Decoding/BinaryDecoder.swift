@@ -42,11 +42,11 @@ struct BinaryDecoder {
         var (value, shift): (UInt64, UInt64) = (0, 0)
         while position < end {
             let byte = input[position]
-            position += 1
+            position &+= 1
             guard shift < 63 || byte < 2 else { throw DataError("a number exceeds 64 bits") }
             value |= UInt64(byte & 0x7f) &<< shift
             if byte < 0x80 { return value }
-            shift += 7
+            shift &+= 7
         }
         throw DataError("the data ends within a number")
     }
@@ -66,8 +66,10 @@ struct BinaryDecoder {
 
     /// Reads a little-endian number of 4 or 8 bytes.
     @inline(__always) private mutating func fixed(_ count: Int64) throws(DataError) -> UInt64 {
+        let range = try take(count)
+        if count == 8 { return input.span.word(at: range.lowerBound) }
         var value: UInt64 = 0
-        for index in try take(count).reversed() { value = value << 8 | UInt64(input[index]) }
+        for index in range.reversed() { value = value << 8 | UInt64(input[index]) }
         return value
     }
 
@@ -77,6 +79,7 @@ struct BinaryDecoder {
 
     // MARK: Avro
 
+    @inline(__always)
     private mutating func avro(_ field: Shapes.Field, _ values: inout Values, depth: Int)
         throws(DataError) -> Value
     {
@@ -115,6 +118,7 @@ struct BinaryDecoder {
         }
     }
 
+    @inline(never)
     private mutating func record(_ shape: Shape, _ values: inout Values, depth: Int)
         throws(DataError) -> Value
     {
@@ -140,6 +144,7 @@ struct BinaryDecoder {
         return record
     }
 
+    @inline(never)
     private mutating func blocks(_ shape: Shape, _ values: inout Values, depth: Int)
         throws(DataError) -> Value
     {

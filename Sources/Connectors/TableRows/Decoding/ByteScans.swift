@@ -2,7 +2,8 @@ import KafkaText
 
 /// Loops that run for every string, and therefore read eight bytes at a time.
 extension Span<UInt8> {
-    @inline(__always) private func word(at index: Int) -> UInt64 {
+    /// Returns the eight bytes at `index` as a little-endian number.
+    @inline(__always) func word(at index: Int) -> UInt64 {
         // Safe because the load checks its bounds, and every bit pattern is a valid integer.
         UInt64(
             littleEndian: unsafe bytes.unsafeLoadUnaligned(fromByteOffset: index, as: UInt64.self))
@@ -23,14 +24,12 @@ extension Span<UInt8> {
 
     /// Whether the bytes are valid UTF-8.
     @inline(__always) var isUTF8: Bool {
-        var (union, index) = (count >= 8 ? word(at: count - 8) : 0, 0)
-        while index < count {
-            if count - index >= 8 {
-                union |= word(at: index)
-            } else if count < 8 {
-                union |= UInt64(self[index])
-            }
-            index += count < 8 ? 1 : 8
+        var union: UInt64 = 0
+        if count >= 8 {
+            union = word(at: count - 8)
+            for index in 0..<count / 8 { union |= word(at: index &* 8) }
+        } else {
+            for index in indices { union |= UInt64(self[index]) }
         }
         if union & 0x8080_8080_8080_8080 == 0 { return true }
         do { _ = try UTF8Span(validating: self) } catch { return false }

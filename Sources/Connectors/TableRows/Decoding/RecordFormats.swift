@@ -13,7 +13,7 @@ final class RecordFormat {
     /// Whether `row` is that last kind.
     let isWrapped: Bool
     /// The plan; nil if the table lacks columns that `row` declares.
-    var plan: RowPlan?
+    var plan: SharedPlan?
     /// The version of the table's schema that `plan` was compiled for.
     var version = -1
 

@@ -74,7 +74,7 @@ struct Values {
         all.removeAll(keepingCapacity: all.capacity < 1 << 16)
         bytes.removeAll(keepingCapacity: bytes.capacity < 1 << 21)
         all.append(Value())
-        bytes += input
+        if !input.isEmpty { bytes += input }
         (remaining, maxBytes) = (RowLimits.values - 1, input.count + RowLimits.addedBytes)
     }
 
