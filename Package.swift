@@ -613,8 +613,7 @@ let testTargets: [Target] = [
     tests(
         "Connectors/IcebergTables",
         [
-            "Iceberg", "IcebergTables", "KafkaText", "KafkaWire", "MartletParquet",
-            "TableTestSupport",
+            "Iceberg", "IcebergTables", "KafkaWire", "MartletParquet", "TableTestSupport",
         ]
     ),
     tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect", "StompWire"]),

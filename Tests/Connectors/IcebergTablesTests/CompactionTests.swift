@@ -104,7 +104,7 @@ import Testing
                 files.append(file(1, number))
                 while case .rewrite(let inputs)? = CompactionPlan(
                     files, targetSize: 1 << 20, now: now
-                ).tasks.first {
+                ).jobs.first {
                     let rows = inputs.map(\.file.recordCount).reduce(0, +)
                     copied += rows
                     files.removeAll { inputs.map(\.file.path).contains($0.file.path) }

@@ -256,9 +256,11 @@ import Testing
         check(table.add(connect(after, #"{"op":"r","after":{"n":2}}"#)), "n=2")
         let avro = try table.register(
             .avro,
-            #"{"type":"record","name":"E","fields":[{"name":"before","type":["null",{"type":"record","#
-                + #""name":"V","fields":[{"name":"s","type":[{"type":"string","connect.default":"x"},"#
-                + #""null"]}]}]},{"name":"after","type":["null","V"]},{"name":"op","type":"string"}]}"#
+            """
+            {"type":"record","name":"E","fields":[{"name":"before","type":["null",{"type":"record",
+            "name":"V","fields":[{"name":"s","type":[{"type":"string","connect.default":"x"},
+            "null"]}]}]},{"name":"after","type":["null","V"]},{"name":"op","type":"string"}]}
+            """
         )
         check(try table.add(avro, hex: "00 02000261 0263"), "s='a'")
         check(try table.add(avro, hex: "00 0202 0275"), "")

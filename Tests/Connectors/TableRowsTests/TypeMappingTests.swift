@@ -92,7 +92,8 @@ import Testing
 
     @Test func protobuf() throws {
         let meta =
-            #"[(confluent.field_meta)={params:[{key:"precision",value:"5"},{key:"scale",value:"2"}]}]"#
+            #"[(confluent.field_meta)={params:[{key:"precision",value:"5"},"#
+            + #"{key:"scale",value:"2"}]}]"#
         let cases: [(field: String, json: String, column: String, cell: String, absent: String)] = [
             ("int32 f=1", "-1", "int", "-1", "0"), ("sint32 f=1", "-2", "int", "-2", "0"),
             ("sfixed32 f=1", "-3", "int", "-3", "0"), ("int64 f=1", "-4", "long", "-4", "0"),
@@ -184,7 +185,8 @@ import Testing
                 "{null 1}"
             ),
             (
-                #""allOf":[{"properties":{"a":{"type":"number"}}},{"properties":{"b":{"enum":[1]}}}]"#,
+                #""allOf":[{"properties":{"a":{"type":"number"}}},"#
+                    + #"{"properties":{"b":{"enum":[1]}}}]"#,
                 "{}", "{a:double b:long}", "{null null}"
             ),
             (##""$ref":"#""##, #"{"f":{"g":1.50}}"#, "string", #"'{"f":{"g":1.50}}'"#),
@@ -213,7 +215,8 @@ import Testing
         }
         func decimal(_ precision: Int, _ scale: Int) -> String {
             own("bytes", "Decimal")
-                + #","parameters":{"scale":"\#(scale)","connect.decimal.precision":"\#(precision)"}"#
+                + #","parameters":{"scale":"\#(scale)","#
+                + #""connect.decimal.precision":"\#(precision)"}"#
         }
         let zoned = debezium("string", "time.ZonedTimestamp")
         let variable =
@@ -270,7 +273,8 @@ import Testing
         let table = TestTable()
         check(
             table.add(
-                #"{"b":true,"i":-1,"d":1.0,"s":"\u00e9\n","o":{"a.b":[[],[1,2.5]]},"n":null,"e":[{}]}"#
+                #"{"b":true,"i":-1,"d":1.0,"s":"\u00e9\n","o":{"a.b":[[],[1,2.5]]},"#
+                    + #""n":null,"e":[{}]}"#
             ),
             "b=true i=-1 d=1.0 s='é\n' o={[[] [1.0 2.5]]}")
         check(table.types, "b:boolean i:long d:double s:string o:{a.b:[[double]]}")

@@ -7,7 +7,7 @@ import Testing
     /// The modules other than cores that have no socket or timer.
     private static let passive: Set<String> = [
         "DiskStates", "Foundation", "PosixFiles", "Rebalancing",
-        "Synchronization", "TestSupport", "Testing", "protocolgen",
+        "Synchronization", "TableTestSupport", "TestSupport", "Testing", "protocolgen",
     ]
     /// The identifiers with which a test suspends, reads a clock or opens a socket.
     private static let waits: Set<Substring> = [

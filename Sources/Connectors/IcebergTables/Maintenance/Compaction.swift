@@ -13,7 +13,7 @@ final class Compaction {
     private(set) var currentPath: String?
     private let table: OpenTable
     private let encoding: FileEncoding
-    private var remaining: ArraySlice<CompactionPlan.Task>
+    private var remaining: ArraySlice<CompactionPlan.Job>
     private var rewrites: [(inputs: [LiveFile], move: FileMove)] = []
     private var merges: [(file: DataFile, inputs: [DataFile], output: DataFile?)] = []
     private var move = FileMove()
@@ -22,9 +22,9 @@ final class Compaction {
     /// Whether a commit of the new files has been sent, and so may still succeed.
     private var wasSent = false
 
-    /// Prepares the tasks. New files have the table's current schema.
-    init(_ tasks: [CompactionPlan.Task], table: OpenTable) throws(DataError) {
-        (self.table, remaining) = (table, tasks[...])
+    /// Prepares the jobs. New files have the table's current schema.
+    init(_ jobs: [CompactionPlan.Job], table: OpenTable) throws(DataError) {
+        (self.table, remaining) = (table, jobs[...])
         encoding = try FileEncoding(table.metadata.schema, table: table, maxGroupSize: 32 << 20)
     }
 
@@ -40,8 +40,8 @@ final class Compaction {
     /// Does a bounded part of the reading and writing.
     func advance() throws {
         var budget = Self.stepCost
-        while budget > 0, let task = remaining.first {
-            switch task {
+        while budget > 0, let job = remaining.first {
+            switch job {
             case .rewrite(let files): try rewrite(files, budget: &budget)
             case .mergeDeletes(let live, let deletes):
                 currentPath = live.file.path
@@ -88,7 +88,7 @@ final class Compaction {
             snapshot: table.metadata.snapshot(id: pending.id), moves: rewrites.map(\.move))
     }
 
-    /// Opens the next input of a task, copies some of its rows, or finishes the task.
+    /// Opens the next input of a job, copies some of its rows, or finishes the job.
     private func rewrite(_ files: [LiveFile], budget: inout Int) throws {
         var row = ParquetRow()
         while budget > 0, input != nil {

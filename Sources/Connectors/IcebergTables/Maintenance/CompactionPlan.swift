@@ -7,13 +7,13 @@ import KafkaText
 /// of the file that holds a row, and a row is rewritten a logarithmic number of times.
 struct CompactionPlan {
     /// The work that produces at most one file.
-    enum Task {
+    enum Job {
         /// Replaces data files of one partition with one file of their live rows.
         case rewrite([LiveFile])
         /// Replaces delete files that apply only to this data file with one.
         case mergeDeletes(LiveFile, [DataFile])
 
-        /// The bytes that the task reads.
+        /// The bytes that the job reads.
         var size: Int {
             switch self {
             case .rewrite(let files): files.reduce(0) { $0 + $1.file.size }
@@ -32,13 +32,13 @@ struct CompactionPlan {
     static let minDeletedRows = 1000
     /// The milliseconds without a new file after which a partition's tiers are merged.
     static let quietTime: Int64 = 3_600_000
-    /// The maximum number of files in a task.
+    /// The maximum number of files in a job.
     static let maxInputs = 256
-    /// The maximum number of tasks in a plan.
-    static let maxTasks = 64
+    /// The maximum number of jobs in a plan.
+    static let maxJobs = 64
 
-    /// The tasks, smallest first. Beyond the first, they read at most the target size in all.
-    private(set) var tasks: [Task] = []
+    /// The jobs, smallest first. Beyond the first, they read at most the target size in all.
+    private(set) var jobs: [Job] = []
     private let targetSize: Int
 
     /// Plans the compaction of `files` at the time `now`, in milliseconds since 1970.
@@ -46,10 +46,10 @@ struct CompactionPlan {
         self.targetSize = targetSize
         for partition in files.orderedGroups(by: \.file.partitionKey) { plan(partition, now: now) }
         var total = 0
-        let smallest = tasks.sorted { $0.size < $1.size }.prefix(Self.maxTasks)
-        tasks = smallest.prefix { task in
-            defer { total += task.size }
-            return total == 0 || total + task.size <= targetSize
+        let smallest = jobs.sorted { $0.size < $1.size }.prefix(Self.maxJobs)
+        jobs = smallest.prefix { job in
+            defer { total += job.size }
+            return total == 0 || total + job.size <= targetSize
         }.map { $0 }
     }
 
@@ -62,25 +62,25 @@ struct CompactionPlan {
         let small = files.filter { $0.file.size < targetSize / 2 }
         var merges = small.orderedGroups { Self.tier($0.liveRows, fanIn: Self.dataFanIn) }
             .map(fitting).filter { files in
-                files.count >= Self.dataFanIn || Task.rewrite(files).size >= targetSize / 2
+                files.count >= Self.dataFanIn || Job.rewrite(files).size >= targetSize / 2
             }
         if merges.isEmpty, isQuiet { merges = [leftovers(small)] }
         merges.removeAll { $0.count < 2 }
-        tasks += merges.map(Task.rewrite)
+        jobs += merges.map(Job.rewrite)
         let merged = UTF8Set(merges.joined().map(\.file.path))
         for file in files where !file.deletes.isEmpty && !merged.contains(file.file.path) {
             let deleted = file.file.recordCount - file.liveRows
             if deleted > 0, deleted * 100 >= file.file.recordCount * Self.deletedPercentage,
                 deleted >= Self.minDeletedRows || isQuiet || file.liveRows == 0
             {
-                tasks.append(.rewrite([file]))
+                jobs.append(.rewrite([file]))
                 continue
             }
             let tiers = file.ownDeletes.orderedGroups {
                 isQuiet ? 0 : Self.tier($0.recordCount, fanIn: Self.deleteFanIn)
             }
             for tier in tiers where tier.count >= Self.deleteFanIn {
-                tasks.append(.mergeDeletes(file, Array(tier.prefix(Self.maxInputs))))
+                jobs.append(.mergeDeletes(file, Array(tier.prefix(Self.maxInputs))))
             }
         }
     }
@@ -97,7 +97,7 @@ struct CompactionPlan {
         return chosen.sorted { $0.sequenceNumber < $1.sequenceNumber }
     }
 
-    /// Returns the first files that fit in one task.
+    /// Returns the first files that fit in one job.
     private func fitting(_ files: [LiveFile]) -> [LiveFile] {
         var total = 0
         return Array(

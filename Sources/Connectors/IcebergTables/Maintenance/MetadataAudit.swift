@@ -22,7 +22,7 @@ struct MetadataAudit {
 
     /// Lists the directory between two loads of the table.
     ///
-    /// - Throws: `DataError` if the listing lacks the current metadata file, as an empty mount does.
+    /// - Throws: `DataError` if the listing lacks the current metadata file (an empty mount).
     init(_ table: OpenTable) throws {
         self.table = table
         try table.reload()

@@ -167,8 +167,8 @@ package final class TableMaintenance {
             let plan = CompactionPlan(
                 files.live.filter { unreadable[$0.file.path] == nil },
                 targetSize: try table.properties.targetFileSize, now: now)
-            if plan.tasks.isEmpty, files.dangling.isEmpty { return pause(.compaction) }
-            compaction = try Compaction(plan.tasks, table: table)
+            if plan.jobs.isEmpty, files.dangling.isEmpty { return pause(.compaction) }
+            compaction = try Compaction(plan.jobs, table: table)
             return MaintenanceStep()
         }
         guard compaction.isWritten else {
