@@ -123,13 +123,15 @@ def protobuf(node: Node, value: Any) -> tuple[int, bytes]:
     return 2, data
 
 
-def transforms(iceberg: str) -> list[str]:
-    """Returns the transforms of a type. With these widths, no truncated value leaves the type's range."""
+def transforms(iceberg: str, is_nested: bool) -> list[str]:
+    """Returns the transforms that a column allows. With these widths, no truncated value leaves the type's range."""
     kind = iceberg.split("(")[0].split("[")[0]
+    if kind in ("uuid", "float", "double"):
+        return []
     width = {"int": 64, "long": 1 << 30, "decimal": 9, "string": 2, "binary": 2}.get(kind)
     units = ["year", "month", "day", "hour"][:{"date": 3, "timestamp": 4, "timestamptz": 4}.get(kind, 0)]
-    return ["{}", *(f"{unit}({{}})" for unit in units), *[f"truncate({{}},{width})"] * bool(width),
-            *["bucket({},3)"] * (kind not in ("boolean", "float", "double"))]
+    return [*["{}"] * (kind != "fixed" and not is_nested), *(f"{unit}({{}})" for unit in units),
+            *[f"truncate({{}},{width})"] * bool(width), *["bucket({},3)"] * (kind != "boolean")]
 
 
 class RandomTable:
@@ -145,7 +147,6 @@ class RandomTable:
         self.versions = [self.new_node(0, "struct", nullable=False)]
         while len(self.versions) < VERSIONS:
             self.versions.append(self.evolved(self.versions[-1]))
-        self.terms: list[str] = []
         self.configs = {"retention.ms": -1} | self.partitioning()
         self.prefixes = [b""] * VERSIONS
         self.ends: collections.Counter[int] = collections.Counter()
@@ -198,8 +199,8 @@ class RandomTable:
         if r.random() < 0.2:
             return {}
         chosen = r.sample(columns, min(len(columns), r.choice([0, 1, 1, 1, 2])))
-        self.terms = [r.choice(transforms(one.iceberg)).format(".".join(path)) for path, one in chosen]
-        return {"partition_by": ",".join(self.terms)}
+        allowed = {".".join(path): transforms(one.iceberg, len(path) > 1) for path, one in chosen}
+        return {"partition_by": ",".join(r.choice(terms).format(name) for name, terms in allowed.items() if terms)}
 
     def register(self, lake: Any) -> None:
         for index, root in enumerate(self.versions if self.format else ()):

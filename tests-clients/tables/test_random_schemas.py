@@ -87,18 +87,7 @@ def leaf_types(kind, path=()):
     return found if inner else {path: str(kind)}
 
 
-def is_misread(table, reader, one):
-    """Whether the reader is known to prune the wrong partitions of a UUID column.
-
-    DuckDB 1.5.5 hashes the specification's example, f79c3e09-677c-4bbd-a479-3f349cb785e7, to 2132039410 instead of
-    1488055340. Iceberg's Java library orders UUIDs as signed numbers, against the bounds that a manifest list requires.
-    """
-    term = {"DuckDB": "bucket({},3)", "Spark": "{}"}.get(reader, "").format(".".join(one.path))
-    return one.iceberg == "uuid" and one.operator == "=" and term in table.terms
-
-
 def problems_of(lake, table, schema, reader, chosen):
-    chosen = [one for one in chosen if not is_misread(table, reader, one)]
     try:
         whole, *filtered = READERS[reader](lake, table, chosen)
     except Exception as failure:  # reported with the other tables' problems

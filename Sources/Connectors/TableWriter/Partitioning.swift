@@ -8,7 +8,8 @@ struct Partitioning {
 
     /// - Parameter table: the table whose earlier partition fields keep their IDs and names; `nil`
     ///   for a new table.
-    /// - Throws: `WriterFailure` if a transform does not apply to its column's type.
+    /// - Throws: `WriterFailure` if a transform does not apply to its column's type, or if readers
+    ///   would return wrong rows.
     init(
         _ terms: [TableSettings.PartitionTerm], schema: IcebergSchema, table: TableMetadata?
     ) throws(WriterFailure) {
@@ -24,6 +25,13 @@ struct Partitioning {
                         + "\(term.column), whose type \(column.type) does not allow that. Change "
                         + "or remove the entry.")
             }
+            let isNested = !schema.fields.contains { $0.id == column.id }
+            if let fault = Self.readerFault(transform, of: column.type, isNested: isNested) {
+                throw WriterFailure(
+                    .stop,
+                    "martlet.table.partition.by cannot apply \(term.transform) to the column "
+                        + "\(term.column), because \(fault). Change or remove the entry.")
+            }
             var field =
                 earlier.last { $0.sourceID == column.id && $0.transform == transform }
                 ?? PartitionField(
@@ -32,6 +40,21 @@ struct Partitioning {
             lastID = max(lastID, field.fieldID)
             while isTaken(field, in: schema, earlier: earlier) { field.name += "_" }
             fields.append(field)
+        }
+    }
+
+    /// Returns why Spark 3.5, DuckDB 1.5 or pyiceberg 0.12 would misread such partitions.
+    private static func readerFault(
+        _ transform: IcebergTransform, of type: IcebergType, isNested: Bool
+    ) -> String? {
+        switch (type, transform) {
+        case (.uuid, _): "readers skip partitions of UUIDs under a filter"
+        // A float may be promoted to a double.
+        case (.float, _), (.double, _): "pyiceberg rounds floating-point partition values"
+        case (.fixed, .identity): "Spark cannot read fixed partition values; bucket() works"
+        case (_, .identity) where isNested:
+            "Spark misreads a struct with a partition value; bucket(), truncate() and day() work"
+        default: nil
         }
     }
 

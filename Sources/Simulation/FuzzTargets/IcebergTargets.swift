@@ -14,7 +14,12 @@ private let partitionedTable: TableMetadata = {
     let types: [IcebergType] = [.int, .long, .string, .decimal(precision: 9, scale: 2)]
     let schema = IcebergSchema(
         fields: types.enumerated().map { IcebergField(id: $0 + 1, name: "c\($0)", type: $1) })
-    guard let spec = try? PartitionSpec(parsing: "c0, c1, c2, c3", schema: schema),
+    let spec = PartitionSpec(
+        fields: schema.fields.map {
+            PartitionField(
+                sourceID: $0.id, fieldID: 999 + $0.id, name: $0.name, transform: .identity)
+        })
+    guard
         let table = try? TableMetadata(
             creating: CreateTableRequest(name: "t", schema: schema, spec: spec), location: "/t",
             uuid: tableUUID, now: 0)
@@ -44,8 +49,6 @@ private func fuzzMetadata(_ bytes: RawSpan) {
 private func fuzzRequest(_ bytes: RawSpan) {
     let body = bytes.toArray()
     _ = try? IcebergErrorBody(parsing: body)
-    _ = try? PartitionSpec(
-        parsing: String(decoding: body, as: UTF8.self), schema: partitionedTable.schema)
     if let request = try? CreateTableRequest(parsing: body) {
         check(try? TableMetadata(creating: request, location: "/t", uuid: tableUUID, now: 0))
     }

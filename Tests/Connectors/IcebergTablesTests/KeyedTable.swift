@@ -30,10 +30,13 @@ final class KeyedTable {
     private var writers: UInt64 = 1
 
     init(
-        _ properties: [String: String] = [:], by partitioning: String = "",
+        _ properties: [String: String] = [:], by transform: IcebergTransform? = nil,
         schema: IcebergSchema = schema, catalog: MemoryCatalog = MemoryCatalog()
     ) throws {
-        let spec = try PartitionSpec(parsing: partitioning, schema: schema)
+        var spec = PartitionSpec()
+        if let transform, let key = schema.field(named: "key") {
+            spec.fields = [.init(sourceID: key.id, fieldID: 1000, name: "p", transform: transform)]
+        }
         let request = CreateTableRequest(
             name: "t", schema: schema, spec: spec, properties: properties)
         self.catalog = catalog

@@ -57,7 +57,7 @@ import Testing
     /// The cases: interleaved partitions that fit in memory, ones that do not, and a backfill.
     @Test(arguments: [(100, 1, 1 << 20, 100), (20, 1, 40_000, 300), (10, 200, 40_000, 20)])
     func manyPartitionsShareFewFiles(count: Int, run: Int, memory: Int, maxFiles: Int) throws {
-        let t = try KeyedTable(by: "key")
+        let t = try KeyedTable(by: .identity)
         let writer = try DataFileWriter(t.table, schema: KeyedTable.schema, memoryLimit: memory)
         var (peakMemory, peakFiles) = (0, 0)
         let locations = try (0..<2000).map { number in
@@ -88,7 +88,7 @@ import Testing
         let properties = [
             "write.target-file-size-bytes": size, "write.parquet.row-group-size-bytes": "1",
         ]
-        let t = try KeyedTable(properties, by: "key")
+        let t = try KeyedTable(properties, by: .identity)
         let writer = try DataFileWriter(t.table, schema: KeyedTable.schema)
         for number in 0..<40 * count {
             try writer.append(ParquetRow([.integer(number / 40), .null], t.layout))
@@ -142,7 +142,7 @@ import Testing
     }
 
     @Test func foreignDeletesApplyByPartitionAndSequenceNumber() throws {
-        let t = try KeyedTable(by: "truncate(key, 10)")
+        let t = try KeyedTable(by: .truncate(10))
         try t.upsert([1, 2, 11])
         let (live, later) = (try t.table.liveFiles(), try t.stage())
         var deletes = try [live[0].file, live[1].file, later[0]].map {

@@ -183,6 +183,20 @@ import Testing
         #expect(try lake.table().metadata.spec.fields.map(\.fieldID) == [1001])
     }
 
+    @Test(arguments: [
+        ("u", true), ("bucket(u,2)", true), ("d", true), ("f", true), ("s.n", true),
+        ("bucket(f,2)", false), ("truncate(s.n,1)", false),
+    ])
+    func partitionsThatReadersMisreadAreRefused(term: String, isRefused: Bool) throws {
+        let schema = IcebergSchema(fields: [
+            .init(id: 1, name: "u", type: .uuid), .init(id: 2, name: "d", type: .double),
+            .init(id: 3, name: "f", type: .fixed(2)),
+            .init(id: 4, name: "s", type: .structure([.init(id: 5, name: "n", type: .int)])),
+        ])
+        let terms = try lake.settings(["partition.by": term]).partitioning
+        #expect(((try? Partitioning(terms, schema: schema, table: nil)) == nil) == isRefused)
+    }
+
     @Test func aBadRecordStopsTheTableAfterTheRecordsBeforeIt() throws {
         lake.produce(0..<2)
         lake.produce(bad: "?")

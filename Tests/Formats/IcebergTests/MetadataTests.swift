@@ -88,10 +88,10 @@ enum Golden {
             IcebergField(id: $0.id + 50, name: $0.name, type: $0.type)
         }
         let schema = IcebergSchema(id: 7, fields: shifted)
+        var spec = base.spec
+        for index in spec.fields.indices { spec.fields[index].sourceID += 50 }
         var request = CreateTableRequest(
-            name: "t", schema: schema,
-            spec: try PartitionSpec(
-                parsing: "hour(ts), bucket(id, 16), truncate(s, 2), 1 d", schema: schema),
+            name: "t", schema: schema, spec: spec,
             properties: ["format-version": "2"],
             sortOrder: try JSONValue(
                 parsing: base.sortOrders[1].description.replacing(

@@ -78,21 +78,6 @@ private func text(_ text: String) -> IcebergLiteral { .bytes(Array(text.utf8)) }
         }
     }
 
-    @Test func partitionSyntaxIsThatOfApachesConnector() throws {
-        let table = try Golden.metadata("spark")
-        let spec = "hours(ts), BUCKET(id, 16),truncate( s ,2 ), 1 d"
-        #expect(try PartitionSpec(parsing: spec, schema: table.schema) == table.spec)
-        let fixed = IcebergSchema(fields: [IcebergField(id: 1, name: "f", type: .fixed(2))])
-        #expect(throws: DataError.self) { try PartitionSpec(parsing: "f", schema: fixed) }
-        for invalid in [
-            "day(s)", "x", "id,id", "id,", "bucket(id,0)", "day(ts", "n", "n.a.element",
-        ] {
-            #expect(throws: DataError.self) {
-                try PartitionSpec(parsing: invalid, schema: table.schema)
-            }
-        }
-    }
-
     @Test func schemasThatOtherEnginesCannotLoadAreInvalid() {
         let inner = IcebergField(id: 2, name: "b", type: .int)
         let outer = IcebergField(id: 1, name: "a", type: .structure([inner]))

@@ -26,61 +26,6 @@ package struct PartitionSpec: Hashable, Sendable {
         (self.id, self.fields) = (id, fields)
     }
 
-    /// Parses the syntax of Apache's sink connector, such as `day(ts), bucket(id, 16), region`.
-    ///
-    /// - Throws: `DataError` if the syntax is invalid, a column is missing, or a transform does not
-    ///   apply to its column.
-    package init(parsing text: String, schema: IcebergSchema) throws(DataError) {
-        self.init()
-        guard !text.javaTrimmed.isEmpty else { return }
-        var isInCall = false
-        let terms = text.unicodeScalars.split(omittingEmptySubsequences: false) {
-            if $0 == "(" || $0 == ")" { isInCall = $0 == "(" }
-            return $0 == "," && !isInCall
-        }
-        for term in terms {
-            let (transform, column, suffix) = try Self.term(String(term).javaTrimmed)
-            guard let source = schema.field(named: column) else {
-                throw DataError("cannot partition by \"\(column)\": the table has no such column")
-            }
-            // Iceberg 1.10 for Java expects a length before such a value, unlike Avro.
-            if case .fixed = source.type, transform == .identity {
-                throw DataError(
-                    "Spark cannot read a table that is partitioned by the fixed column "
-                        + "\(column); use bucket(\(column), N)")
-            }
-            fields.append(
-                PartitionField(
-                    sourceID: source.id, fieldID: Self.firstFieldID + fields.count,
-                    name: column + suffix, transform: transform))
-        }
-        try validate(for: schema)
-    }
-
-    private static func term(_ text: String) throws(DataError)
-        -> (IcebergTransform, column: String, suffix: String)
-    {
-        guard let open = text.firstIndex(of: "(") else { return (.identity, text, "") }
-        let arguments = text[open...].dropFirst().dropLast()
-            .split(separator: ",", omittingEmptySubsequences: false).map { String($0).javaTrimmed }
-        let width = arguments.last.flatMap { Int32($0) }.map { Int($0) } ?? 0
-        let function = text.last == ")" ? String(text[..<open]).javaTrimmed.lowercased() : ""
-        switch (function, arguments.count) {
-        case ("identity", 1): return (.identity, arguments[0], "")
-        case ("year", 1), ("years", 1): return (.year, arguments[0], "_year")
-        case ("month", 1), ("months", 1): return (.month, arguments[0], "_month")
-        case ("day", 1), ("days", 1): return (.day, arguments[0], "_day")
-        case ("hour", 1), ("hours", 1): return (.hour, arguments[0], "_hour")
-        case ("bucket", 2) where width > 0: return (.bucket(width), arguments[0], "_bucket")
-        case ("truncate", 2) where width > 0: return (.truncate(width), arguments[0], "_trunc")
-        default:
-            throw DataError(
-                "\"\(text)\" is not a valid partition field; use COLUMN, year(COLUMN), "
-                    + "month(COLUMN), day(COLUMN), hour(COLUMN), bucket(COLUMN, N) or "
-                    + "truncate(COLUMN, N)")
-        }
-    }
-
     /// Throws unless the spec can partition rows of this schema.
     func validate(for schema: IcebergSchema) throws(DataError) {
         guard fields.count <= IcebergLimits.specFields else { throw Self.tooLarge }
