@@ -26,7 +26,11 @@ enum ConfigurationTables {
     private static let serverTables = [
         ("topic", TopicConfigs.all), ("group", GroupConfigs.all),
         ("client-metrics", ClientMetricsConfigs.all),
-        ("martlet", (BrokerConfigs.martlet + BrokerConfigs.healing).sorted { $0.name < $1.name }),
+        (
+            "martlet",
+            (BrokerConfigs.martlet + BrokerConfigs.healing + TableConfigs.node)
+                .sorted { $0.name < $1.name }
+        ),
         ("node", BrokerConfigs.node),
         ("network", BrokerConfigs.network), ("log", BrokerConfigs.log),
         ("replication", BrokerConfigs.replication), ("groups", BrokerConfigs.groups),
