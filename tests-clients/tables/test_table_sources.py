@@ -87,13 +87,15 @@ def test_a_lost_catalog_is_not_replaced_silently(new_lake):
     lake.write("orders", numbers(5))
     lake.catch_up("orders")
     newest = lake.table("orders").metadata_location
-    lake.admin.delete_records([confluent_kafka.TopicPartition("orders", 0, 4)]).popitem()[1].result(TIMEOUT)
+    (deletion,) = lake.admin.delete_records([confluent_kafka.TopicPartition("orders", 0, 4)]).values()
+    deletion.result(TIMEOUT)
     lake.admin.delete_topics(["_martlet_tables"])["_martlet_tables"].result(TIMEOUT)
     lake.write("orders", numbers(5, 7))
     error = lake.await_state("orders", "failing", "has lost")["lastError"]
     lake.configure("orders", mode="none")
     wait_for(lambda: child(lake.node) is None, "end of the writer", TIMEOUT, 0.1)
     (lake.warehouse / re.findall(r"delete the file (\S+)\.", error)[0]).unlink()
+    lake.catalog.create_namespace("kafka")
     lake.catalog.register_table("kafka.orders", newest)
     lake.configure("orders", mode="append")
     lake.catch_up("orders")
