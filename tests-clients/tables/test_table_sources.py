@@ -1,6 +1,7 @@
 """Tables of unusual topics, and tables whose cluster loses its log directory or its catalog."""
 
 import json
+import pathlib
 import re
 import shutil
 import subprocess
@@ -121,3 +122,29 @@ def test_the_default_warehouse_outlives_a_wiped_log_directory(new_lake):
                 node.terminate()
         shutil.rmtree(lake.folder / "data")
     assert len([*lake.folder.glob("data-tables/kafka/orders-*")]) == 2
+
+
+def test_a_restored_cluster_continues_its_table_only_when_told_to(new_lake, tmp_path):
+    lake = new_lake(tiered.in_directory(tmp_path / "store")).start()
+    lake.create("orders", **{"remote.storage.enable": "true"})
+    lake.write("orders", numbers(5))
+    lake.catch_up("orders")
+    tiered.back_up(lake.cluster)
+    lake.node.kill()
+    shutil.rmtree(lake.node.folder / "data")
+    done = subprocess.run(
+        [BINARY, "remote-storage", "restore", *lake.node.command()[2:]], capture_output=True, text=True, check=False)
+    assert done.returncode == 0 and "martlet.table.mode=append of topic orders" in done.stdout, done
+    lake.start().write("orders", numbers(5, 7))
+    assert child(lake.node) is None
+    lake.configure("orders", mode="append")
+    error = lake.await_state("orders", "failing", "belongs to cluster")["lastError"]
+    path, name = re.findall(r"rename (\S+) to (\S+)", error)[0]
+    marker = pathlib.Path(path)
+    marker.rename(marker.with_name(name))
+    lake.await_state("orders", "stopped", "belongs to the cluster")
+    table, key = lake.table("orders"), "martlet.offsets.orders"
+    offsets = json.loads(table.properties[key]) | {"clusterId": name.split(".")[0]}
+    table.transaction().set_properties({key: json.dumps(offsets)}).commit_transaction()
+    lake.catch_up("orders")
+    assert lake.column("orders", "n") == [*range(7)]
