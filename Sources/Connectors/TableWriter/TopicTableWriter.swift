@@ -313,13 +313,15 @@ package final class TopicTableWriter {
         report.committed = ingestion.committed
         if backlog?.lag(of: ingestion.committed) == 0 { backlog = nil }
         // A commit that takes longer than the interval must not be followed by one of each poll.
-        commitAt = max(started + context.settings.commitIntervalMs, now + (now - started) / 2)
+        // The pause is limited, because that commit may have waited out a long stall.
+        let pause = min((now - started) / 2, Self.checkMs)
+        commitAt = max(started + context.settings.commitIntervalMs, now + pause)
         (reloadAt, maintainAt) = (now + Self.reloadMs, now)
         if ingestion.halt == nil { recover() }
         try ingestion.data.verify()
     }
 
-    /// Runs a step of each table's maintenance, which gets at most half of the time.
+    /// Runs a step of each table's maintenance. Short steps get at most half of the time.
     private func maintain(_ ingestion: Ingestion) throws {
         let started = now
         errorTable = ingestion.errors?.owned
@@ -328,7 +330,7 @@ package final class TopicTableWriter {
             if table.maintain() { hasMore = true }
             try table.verify()
         }
-        maintainAt = now + max(now - started, hasMore ? 5 : 1000)
+        maintainAt = now + max(min(now - started, Self.checkMs), hasMore ? 5 : 1000)
     }
 
     private func recover() {

@@ -19,6 +19,10 @@ import Testing
     func everySnapshotEqualsTheLogUpToItsOffsets(seed: UInt64) throws {
         try Simulation(seed: seed).run()
     }
+
+    /// In these seeds, the surviving writer is frozen for a long time during a commit.
+    @Test(arguments: [438, 502] as [UInt64])
+    func aLongCommitDoesNotDelayTheNext(seed: UInt64) throws { try Simulation(seed: seed).run() }
 }
 
 private final class Simulation {
