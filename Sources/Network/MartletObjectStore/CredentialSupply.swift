@@ -5,20 +5,6 @@ import ObjectStoreCore
 
 /// Provides current AWS credentials, for signing the requests to a service other than S3.
 package struct CredentialSupply: Sendable {
-    private struct Transport: HTTPTransport {
-        let proxy: @Sendable (HTTPEndpoint) -> HostPort?
-
-        func send(
-            _ method: String, _ url: String, headers: [(String, String)], body: [UInt8]
-        ) async throws(HTTPFailure) -> HTTPReply {
-            // `HTTPCall` adds the Host header itself.
-            let headers = headers.filter { $0.0 != "host" }
-            var call = try HTTPCall(method, url: url, headers: headers, body: body)
-            call.proxy = HTTPEndpoint(url).flatMap(proxy)
-            return try await call.send()
-        }
-    }
-
     private let cache: CredentialCache
 
     /// - Parameters:
@@ -31,7 +17,7 @@ package struct CredentialSupply: Sendable {
     ) {
         let retriever = CredentialRetriever(
             provider: provider, region: region, environment: ProcessInfo.processInfo.environment,
-            sts: Transport(proxy: proxy))
+            sts: TokenServiceTransport(store: nil, proxy: proxy))
         cache = CredentialCache(
             retriever, now: { Int64(Date().timeIntervalSince1970 * 1000) }, warn: warn)
     }

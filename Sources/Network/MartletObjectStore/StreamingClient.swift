@@ -138,8 +138,9 @@ private final class RequestQueue: Sendable {
 
 /// Sends the requests for temporary credentials. A store that also issues them, as MinIO does, is
 /// verified with its own certificate authorities.
-private struct TokenServiceTransport: HTTPTransport {
-    let store: HTTPRoute
+struct TokenServiceTransport: HTTPTransport {
+    /// The object store, whose TLS settings apply on its host; nil if there is none.
+    let store: HTTPRoute?
     let proxy: @Sendable (HTTPEndpoint) -> HostPort?
 
     func send(
@@ -150,7 +151,7 @@ private struct TokenServiceTransport: HTTPTransport {
         var call = HTTPCall(
             method, endpoint, headers: headers.filter { $0.0 != "host" }, body: body)
         call.proxy = proxy(endpoint)
-        if endpoint.host == store.endpoint.host { call.tls = store.tls }
+        if let store, endpoint.host == store.endpoint.host { call.tls = store.tls }
         return try await call.send()
     }
 }
