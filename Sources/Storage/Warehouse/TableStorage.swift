@@ -65,10 +65,10 @@ package final class TableStorage: Sendable {
     package func files(marker: String, of clusterID: String) throws(TableFileError)
         -> any TableFiles
     {
+        // After a restore, the catalog names the marker with the ID of the former cluster.
+        let name = "\(clusterID).\(Self.parts(ofMarker: marker).random)"
         let isTrusted = verified.withLock { $0?.marker == marker && $0?.until ?? .now > .now }
         if settings.directory != nil || !isTrusted {
-            // After a restore, the catalog names the marker with the ID of the former cluster.
-            let name = "\(clusterID).\(Self.parts(ofMarker: marker).random)"
             guard try ownMarkers(clusterID, recorded: marker).contains(name) else {
                 throw TableFileError(
                     .failed,
@@ -80,7 +80,6 @@ package final class TableStorage: Sendable {
             verified.withLock { $0 = (marker, .now + Self.bucketValidity) }
         }
         if let root = settings.directory {
-            let name = "\(clusterID).\(Self.parts(ofMarker: marker).random)"
             return DirectoryFiles(settings: settings, root: root, evidence: markers + name)
         }
         return BucketFiles(stores: stores) { [settings] location throws(TableFileError) in
