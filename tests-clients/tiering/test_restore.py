@@ -1,7 +1,10 @@
 """A cluster loses all its disks and is restored from its remote store."""
 
 import base64
+import itertools
 import json
+import posixpath
+import re
 import shutil
 import subprocess
 import urllib.request
@@ -40,6 +43,24 @@ def succeed(node, *arguments):
     done = remote_storage(node, *arguments)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
+
+
+def await_intact_store(node):
+    """Waits until `verify` finds no damage, and no orphans but those that the node has reported as kept.
+
+    Disks that are lost between an upload and its catalog leave segments with the only copy of their records.
+    """
+
+    def is_intact():
+        done = remote_storage(node, "verify", "--deep")
+        print(done.stdout, done.stderr)
+        log = node.output.read_text()
+        kept = set(re.findall(r"(\d+) segments of \S+ starting with (\S+)\.log, are in no catalog", log))
+        orphans = sorted(set(re.findall(r"orphaned: (\S+?)(?:\.log|\.indexes|\.rsm-manifest)?:", done.stdout)))
+        partitions = [list(keys) for _, keys in itertools.groupby(orphans, posixpath.dirname)]
+        return done.returncode == (2 if orphans else 0) and {(str(len(keys)), keys[0]) for keys in partitions} <= kept
+
+    wait_for(is_intact, "intact store", 120, interval=0.5)
 
 
 def registry(url, path, body=None):
@@ -165,7 +186,7 @@ def test_a_single_node_is_restored_twice(new_server, settings, store):
     node.overrides["martlet.gateway.listener"] = ""
     node.start(60)
     tiered.check(node, TOPIC, range(COUNT + 20), PARTITIONS)
-    wait_for(lambda: remote_storage(node, "verify", "--deep").returncode == 0, "intact store", 120, interval=0.2)
+    await_intact_store(node)
     node.stop()
 
 

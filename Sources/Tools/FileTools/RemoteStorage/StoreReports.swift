@@ -58,7 +58,9 @@ enum StoreReports {
         if orphans > 0 {
             console.print(
                 "In a running cluster, uploads in progress and objects within "
-                    + "martlet.remote.delete.delay.ms of their expiry count as orphans.")
+                    + "martlet.remote.delete.delay.ms of their expiry count as orphans. So do "
+                    + "uncataloged segments, which stay until they expire if the log lacks their "
+                    + "records; see docs/operations/restore.md.")
         }
         if damaged > 0 {
             console.print(
