@@ -7,9 +7,11 @@ extension Admin {
     /// Returns the tables of `topics`, or of all topics, in order of topic name. It requires
     /// DESCRIBE on the group of the tables, and omits the topics without DESCRIBE_CONFIGS.
     package func tables(of topics: [String]? = nil) async throws(ClientError) -> [TableOverview] {
-        let described = try await describeTopics(topics).compactMapValues { try? $0.get() }
-        let configs = try await tableConfigs(of: Array(described.keys))
+        let results = try await describeTopics(topics)
+        let configs = try await tableConfigs(of: Array(results.keys))
         guard !configs.isEmpty else { return [] }
+        // A table whose topic cannot be described is listed with an unknown lag.
+        let described = results.compactMapValues { try? $0.get() }
         // Offsets before ends, so that no table appears to be ahead of its topic.
         let offsets = try await listGroupOffsets(TableStatus.group)
         let led = described.filter { configs[$0.key] != nil }.byPartition
@@ -24,7 +26,8 @@ extension Admin {
             var table = TableOverview(
                 topic: topic, table: settings?.fullName ?? topic,
                 mode: settings?.mode.rawValue ?? "",
-                status: ids.first.flatMap { offsets[$0] }.flatMap { .init(json: $0.metadata) },
+                status: offsets[TopicPartition(topic: topic, partition: 0)]
+                    .flatMap { .init(json: $0.metadata) },
                 now: Clocks.wall)
             table.partitions = ids.map { [isReported = table.status != nil] in
                 .init(
