@@ -9,7 +9,7 @@ package enum MissingTools {
         ),
         (
             ["connect-plugin-path"],
-            "Connectors are built into the binary; a worker lists them at GET /connector-plugins."
+            "A worker lists the built-in connectors and Java plugins at GET /connector-plugins."
         ),
         (["kafka-jmx"], "A node serves its metrics at http://NODE:9404/metrics instead of JMX."),
         (
