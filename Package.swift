@@ -13,7 +13,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
     core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
-    core("Wire/TableStatus", ["KafkaText"]),
+    core("Wire/TableStatus", ["KafkaConfig", "KafkaText"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
     core("Formats/AvroFiles", ["CMartletCodecs", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
     core("Formats/Iceberg", ["AvroFiles", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
@@ -309,7 +309,7 @@ let swiftTargets: [Target] = [
             "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "TablePointers",
             "Warehouse",
         ]),
-    core("Gateway/TablePointers", ["Iceberg", "KafkaText"]),
+    core("Gateway/TablePointers", ["Iceberg", "KafkaConfig", "KafkaText"]),
     core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
     core(
         "Simulation/ClusterSimulator",

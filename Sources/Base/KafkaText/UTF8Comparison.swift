@@ -29,6 +29,12 @@ extension String: UTF8Comparable {
     public var mayHaveEquivalentSpelling: Bool {
         utf8.contains { $0 >= 0x80 || "K;`".utf8.contains($0) }
     }
+
+    /// The 64-bit FNV-1a hash of the bytes, which is the same in every process. It is part of the
+    /// names of table files, and must not change.
+    package var stableHash: UInt64 {
+        utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
+    }
 }
 
 extension Optional: UTF8Comparable where Wrapped: UTF8Comparable {

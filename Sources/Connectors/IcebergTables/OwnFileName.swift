@@ -47,9 +47,4 @@ extension String {
         let start = utf8.lastIndex(of: UInt8(ascii: "/")).map { utf8.index(after: $0) }
         return String(decoding: utf8[(start ?? startIndex)...], as: UTF8.self)
     }
-
-    /// The 64-bit FNV-1a hash of the bytes. It is part of stored names, and must not change.
-    var stableHash: UInt64 {
-        utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
-    }
 }

@@ -1,10 +1,11 @@
 import Iceberg
+import KafkaConfig
 import KafkaText
 
 /// A record of the built-in table catalog's topic. The key and the value are JSON objects.
 package struct CatalogRecord: Sendable, Equatable {
     /// The compacted topic, which has one partition.
-    package static let topic = "_martlet_tables"
+    package static let topic = TableConfigs.catalogTopic
     /// The maximum size in bytes of a key and its value.
     package static let maxBytes = 16 << 10
     /// The version of the values that this release writes and reads.

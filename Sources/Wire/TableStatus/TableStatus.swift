@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaText
 
 /// A writer's report on one table (ADR 68). It is stored as the metadata of partition 0 in the
@@ -17,7 +18,7 @@ package struct TableStatus: Equatable, Sendable {
     }
 
     /// The consumer group whose offsets are those of the tables.
-    package static let group = "martlet-tables"
+    package static let group = TableConfigs.group
     /// The maximum length of `json` in bytes, which is the default of `offset.metadata.max.bytes`.
     package static let maxBytes = 4096
     /// The time between two reports on a table that does not change, in ms.

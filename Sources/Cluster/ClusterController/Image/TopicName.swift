@@ -1,3 +1,5 @@
+import KafkaConfig
+
 /// The rules for topic names.
 public enum TopicName {
     /// The maximum length of a name, in bytes.
@@ -19,7 +21,7 @@ public enum TopicName {
     /// The default topic of the schema registry.
     package static let schemas = "_schemas"
     /// The topic of the built-in table catalog.
-    package static let tables = "_martlet_tables"
+    package static let tables = TableConfigs.catalogTopic
     /// The topics that are never uploaded.
     package static let neverTiered = [transactionState, remoteLogMetadata]
 

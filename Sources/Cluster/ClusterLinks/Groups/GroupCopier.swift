@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaConfig
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaText
@@ -125,7 +126,7 @@ final class GroupCopier {
         return (listed + unlisted).filter {
             seen.insert($0.id).inserted && round.shards.contains(context.shard(of: $0.id))
                 // The source's table writers report in this group, as this cluster's do.
-                && settings.selects(group: $0.id) && $0.id != "martlet-tables"
+                && settings.selects(group: $0.id) && $0.id != TableConfigs.group
         }
     }
 

@@ -261,12 +261,12 @@ extension MirrorSettings {
     /// Returns whether a topic config is replicated. Those of tables are not, nor are their topic
     /// and group, because two clusters must not write the same files (ADR 68).
     func copies(config name: String) -> Bool {
-        !name.hasPrefix("martlet.table.") && !name.matchesAny(configsExclude)
+        !name.hasPrefix(TableConfigs.prefix) && !name.matchesAny(configsExclude)
     }
 
     /// Returns whether a topic is replicated.
     func mirrors(_ topic: String) -> Bool {
-        guard topic != "_martlet_tables" else { return false }
+        guard topic != TableConfigs.catalogTopic else { return false }
         let policy = replicationPolicy
         let isWanted = topic.matchesAny(topics) && !topic.matchesAny(topicsExclude)
         return (isWanted || mirrorsHeartbeats && policy.isHeartbeats(topic))
@@ -274,7 +274,7 @@ extension MirrorSettings {
     }
 
     func follows(group: String) -> Bool {
-        group.matchesAny(groups) && !group.matchesAny(groupsExclude) && group != "martlet-tables"
+        group.matchesAny(groups) && !group.matchesAny(groupsExclude) && group != TableConfigs.group
     }
 
     /// Returns a client's properties, resolved as Kafka's connectors do.

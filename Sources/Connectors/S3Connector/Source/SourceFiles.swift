@@ -111,10 +111,3 @@ struct SourceFiles {
             sourcePartition: place, lane: "\(folder)#\(partition)")
     }
 }
-
-extension String {
-    /// An FNV-1a hash, which is the same in every process.
-    fileprivate var stableHash: UInt64 {
-        utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
-    }
-}

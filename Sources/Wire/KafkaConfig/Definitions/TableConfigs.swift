@@ -9,6 +9,10 @@ package enum TableConfigs {
     package static let clientPrefix = "martlet.table.client."
     /// The prefix of a node's keys for an external schema registry.
     package static let registryPrefix = "martlet.table.schema.registry."
+    /// The compacted topic of the built-in catalog, which has one partition.
+    package static let catalogTopic = "_martlet_tables"
+    /// The consumer group in which the writers report their offsets and status.
+    package static let group = "martlet-tables"
 
     /// A topic's keys. DescribeConfigs lists them only if they are set.
     static let topic: [ConfigDefinition] = [
