@@ -13,7 +13,7 @@ BUILD := LD_PRELOAD=libmimalloc.so.2 MIMALLOC_LARGE_OS_PAGES=1 swift build
 HEADERS := .build/headers
 SWIFT_BIN := $(dir $(realpath $(shell PATH="$(PATH)" command -v swift)))
 CLANG := $(SWIFT_BIN)clang
-precompiled = -Xcxx -include-pch -Xcxx $(CURDIR)/$(HEADERS)/O$1.pch
+precompiled = -Xcxx -include-pch -Xcxx $(CURDIR)/$(HEADERS)/$1.pch
 # Enough for backtraces. Describing variables for a debugger too would add a tenth to a build.
 LINES_ONLY := -Xswiftc -gline-tables-only -Xcc -gline-tables-only -Xcxx -gline-tables-only
 # SwiftPM needs its index only to discover tests.
@@ -22,7 +22,7 @@ SMALL_INDEX := -Xswiftc -index-ignore-system-modules -Xswiftc -index-ignore-clan
 # Debug builds serve the edit-and-test loop. They have their own directory, so they can run beside a release build.
 DEBUG := .build/tests
 DEBUG_FLAGS := --scratch-path $(DEBUG) -Xswiftc -warnings-as-errors $(LINES_ONLY) $(SMALL_INDEX) \
-    -Xcxx -index-ignore-system-symbols -Xswiftc -driver-batch-count -Xswiftc 1 $(call precompiled,0)
+    -Xcxx -index-ignore-system-symbols -Xswiftc -driver-batch-count -Xswiftc 1 $(call precompiled,O0)
 DEBUG_BUILD := MARTLET_TEST_TARGETS=$$(grep -svx all $(DEBUG)/selection) \
     CC=$(CURDIR)/scripts/debug-clang CLANG=$(CLANG) $(BUILD) $(DEBUG_FLAGS)
 
@@ -36,7 +36,7 @@ LAYOUT := -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld -
 WRAPPED := SWIFT_EXEC=$(CURDIR)/$(WRAPPER) SWIFT_EXEC_MANIFEST=$(SWIFT_BIN)swiftc
 RELEASE_BUILD := $(WRAPPED) SWIFTC=$(SWIFT_BIN)swiftc \
     $(BUILD) -c release -Xswiftc -enforce-exclusivity=unchecked $(LINES_ONLY) $(SMALL_INDEX) $(LAYOUT) \
-    $(call precompiled,2)
+    $(call precompiled,O2)
 UNIT_TESTS := $(if $(TARGET),$(DEBUG)/debug,.build/release)/martletPackageTests.xctest --testing-library swift-testing
 # ThreadSanitizer needs Swift's shared libraries, exported symbols, and the functions of scripts/tsan/support.c.
 TSAN := .build/tsan
@@ -93,7 +93,7 @@ MAKEFLAGS += --no-print-directory
     stage-clients stage-suites stage-waiting-tests stage-released stage-build stage-cpu-bound-tests stage-docs \
     stage-seeds test-cpu-bound test-waiting build-debug-tests debug lint-swift lint-scripts \
     release-check all-features build-tsan test-tsan test-tsan-swift test-tsan-clients build-simulate build-planted \
-    previous-release
+    previous-release system-packages
 
 ## build: the release binary at .build/release/martlet
 build: libraries
@@ -112,7 +112,7 @@ cluster: build
 ## test: real clients against the release binary, and the unit tests; installs only libraries and clients
 test:
 	@scripts/install-clients --plan $(LIBRARIES) liblmdb-dev
-	$(MAKE) all-libraries
+	$(MAKE) system-packages
 	$(MAKE) -j $(if $(VERIFYING),--assume-old=build-products) build-products clients
 	$(MAKE) -j $(STAGES_OF_TEST)
 	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
@@ -206,7 +206,7 @@ programs: build
 
 ## verify: everything that must hold before a change lands
 verify: export STRICT = 1
-verify: all-libraries
+verify: system-packages
 	$(MAKE) -j build-products lint servers
 	$(MAKE) test VERIFYING=1
 	@echo "Not run: make release-check and make bench."
@@ -426,22 +426,27 @@ package-test: .build/kubernetes .build/package-venv
 clean:
 	rm -rf .build
 
-libraries: $(HEADERS)/O0.pch $(HEADERS)/O2.pch $(WRAPPER)
+libraries: $(WRAPPER)
 	@scripts/install-packages $(LIBRARIES)
+	@$(call precompile,O0,-O0)
+	@$(call precompile,O2,-O2)
 
 $(WRAPPER):
 	@install -D scripts/release-swiftc $@
 	@ln -sfn $(SWIFT_BIN)../lib $(@D)/../lib
 
-# With the flags of SwiftPM that change the language; made anew for other headers or another compiler.
-$(HEADERS)/O%.pch: packaging/precompiled.h $(CLANG)
-	@mkdir -p $(@D)
-	@$(CLANG) -x c++-header -std=c++17 -fblocks -fPIC -O$* -fpch-instantiate-templates -MD -MP $< -o $@
--include $(wildcard $(HEADERS)/*.d)
+# Precompiles the headers as $1, with the flags $2 and those of SwiftPM that change the language. Clang decides
+# whether the file is stale: an upgraded system header keeps its package's date, so make would miss it.
+precompile = $(CLANG) -verify-pch $(HEADERS)/$1.pch 2>/dev/null || { mkdir -p $(HEADERS) && $(CLANG) -x c++-header \
+    -std=c++17 -fblocks -fPIC $2 -fpch-instantiate-templates packaging/precompiled.h -o $(HEADERS)/$1.pch; }
 
 # What all of the package needs, and `martlet` does not.
 all-libraries: libraries
 	@scripts/install-packages liblmdb-dev
+
+# Runs before the build, because apt may upgrade headers that the compilers are reading.
+system-packages: all-libraries
+	@scripts/install-clients --packages
 
 clients:
 	@$(timed) scripts/install-clients
