@@ -27,8 +27,9 @@ DEBUG_BUILD := MARTLET_TEST_TARGETS=$$(grep -svx all $(DEBUG)/selection) \
     CC=$(CURDIR)/scripts/debug-clang CLANG=$(CLANG) $(BUILD) $(DEBUG_FLAGS)
 
 # One release build serves the binary and all tests (ADR 31). SwiftPM looks for the toolchain's libraries
-# beside the compiler, and rebuilds everything when the compiler's path changes.
-WRAPPER := .build/toolchain-$(firstword $(shell cksum scripts/release-swiftc))/bin/swiftc
+# beside the compiler, and rebuilds everything when the compiler's path changes. QUICK=1 leaves the
+# add-ons unoptimized, and has its own path, so that no other build uses those objects.
+WRAPPER := .build/toolchain-$(firstword $(shell cksum scripts/release-swiftc))$(if $(QUICK),-quick)/bin/swiftc
 # The linker drops unused functions and places those that a node runs together (ADR 24).
 LAYOUT := -Xswiftc -Xfrontend -Xswiftc -function-sections -Xswiftc -use-ld=lld -Xlinker --no-export-dynamic \
     -Xlinker --symbol-ordering-file=$(CURDIR)/packaging/link-order.txt -Xlinker --no-warn-symbol-ordering

@@ -28,7 +28,7 @@ from release_stages import PREREQUISITES, ROOT, STAGES, Stage
 TIMEOUT_SECONDS = 4 * 3600
 CLEANUP_SECONDS = 30
 # With these, a stage would test another binary or other tests than it reports, or overwrite the expected results.
-IGNORED_VARIABLES = {"MARTLET", "RECORD", "REWRITE", "FAULTS", "TARGET", "FILTER", "TSAN_TESTS", "MAKEFLAGS"}
+IGNORED_VARIABLES = {"MARTLET", "QUICK", "RECORD", "REWRITE", "FAULTS", "TARGET", "FILTER", "TSAN_TESTS", "MAKEFLAGS"}
 
 
 @dataclasses.dataclass(frozen=True)
