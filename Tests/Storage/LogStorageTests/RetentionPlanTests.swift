@@ -6,10 +6,10 @@ import Testing
 @Suite struct RetentionPlanTests {
     /// Four segments of ten offsets and 100 bytes; the youngest records are 400, 300, 200, 100 ms
     /// old.
-    private let segments = (0..<4).map { index in
+    private let segments = (0..<4).map { (index: Int64) in
         SegmentSummary(
-            baseOffset: Offset(Int64(index * 10)), sizeInBytes: 100,
-            largestTimestamp: Int64(600 + index * 100))
+            baseOffset: Offset(index * 10), sizeInBytes: 100,
+            largestTimestamp: 600 + index * 100)
     }
 
     private func plan(
