@@ -1,5 +1,6 @@
 """Buckets of S3: moto's, behind a proxy that fails when a test says so, and one of a real SeaweedFS."""
 
+import contextlib
 import http.client
 import http.server
 import json
@@ -28,7 +29,12 @@ class Bucket:
         """Contents by key."""
         pages = self.client.get_paginator("list_objects_v2").paginate(Bucket=self.bucket, Prefix=prefix)
         keys = [one["Key"] for page in pages for one in page.get("Contents", [])]
-        return {key: self.client.get_object(Bucket=self.bucket, Key=key)["Body"].read() for key in keys}
+        found = {}
+        for key in keys:
+            # Deleted since the listing, perhaps by the last request of a node that has stopped.
+            with contextlib.suppress(self.client.exceptions.NoSuchKey):
+                found[key] = self.client.get_object(Bucket=self.bucket, Key=key)["Body"].read()
+        return found
 
 
 class SeaweedFS(Bucket):
