@@ -50,7 +50,7 @@ def test_workers_ask_each_other_by_https(new_workers, authority, new_topic, tmp_
         worker.spawn()
     for worker in new_workers:
         wait_for(worker.is_healthy, f"healthy worker:\n{worker.tail()}")
-        assert f"https://127.0.0.1:{worker.port}" in worker.tail()
+        wait_for(lambda worker=worker: f"https://127.0.0.1:{worker.port}" in worker.tail(), "address in the log")
     # One of them leads, and the other passes the request on.
     for number, worker in enumerate(new_workers):
         name = f"c{number}"

@@ -126,11 +126,18 @@ def test_clients_do_not_notice_a_gateway_at_its_memory_limit(with_gateway):
             request(port, "POST", "/topics/large", body)
         return "more than martlet.gateway.memory.max=33554432; restarting" in node.output.read_text()
 
+    def status():
+        """Returns None if the gateway is killed again, because the last large request reached the new process."""
+        try:
+            return request(port, "GET", "/topics")[0]
+        except (ConnectionError, http.client.IncompleteRead):
+            return None
+
     with undisturbed_clients(node):
         admin = AdminClient({"bootstrap.servers": node.bootstrap})
         admin.create_topics([NewTopic("large", 1, 1)])["large"].result(30)
         wait_for(exceeds_limit, "restart at the memory limit", 120)
-        assert request(port, "GET", "/topics")[0] == 200
+        assert wait_for(status, "response of the restarted gateway") == 200
     node.stop()
 
 

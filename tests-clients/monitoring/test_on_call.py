@@ -143,9 +143,12 @@ def test_a_secured_cluster_is_quiet_until_something_fails(secured):
     wait_for(lambda: sum(samples(first, SUCCEEDED, listener="INTERNAL")) > 0, "counted follower")
     assert set(samples(first, FAILED)) == {0} and samples(first, "martlet_authorizer_denials_total") == [0]
 
+    # The client must outlive the timeout, because its handshake may take longer.
+    rejected = secured.admin(password="wrong")
     with pytest.raises(KafkaException):
-        secured.admin(password="wrong").list_topics(timeout=1)
+        rejected.list_topics(timeout=1)
     wait_for(lambda: sum(samples(first, FAILED, listener="CLIENTS")) > 0, "counted SASL failure")
+    del rejected
     assert wait_for(lambda: events(first, "authentication-failed"), "log line")[0]["listener"] == "CLIENTS"
     # This client has no certificate.
     subprocess.run(["openssl", "s_client", "-quiet", "-connect", f"127.0.0.1:{first.internal}"],

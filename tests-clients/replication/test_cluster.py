@@ -66,7 +66,7 @@ def values(cluster, topic, partitions=1):
 
 
 def test_three_nodes_elect_register_and_replicate(cluster):
-    assert cluster.controller() in (1, 2, 3)
+    assert wait_for(cluster.controller, "active controller") in (1, 2, 3)
     create(cluster, "replicated", partitions=3)
     for node in cluster.nodes:
         wait_for(
@@ -176,7 +176,7 @@ def test_a_leader_dies_under_load(cluster):
 
 def test_the_active_controller_dies_under_load(cluster):
     failures = Failures(cluster)
-    victim = cluster.node(cluster.controller())
+    victim = cluster.node(wait_for(cluster.controller, "active controller"))
     victim.kill()
     failures.progress()
     wait_for(
@@ -271,7 +271,7 @@ def test_controllers_and_brokers_may_be_apart(new_cluster):
     cluster.start()
     create(cluster, "apart", partitions=2, replicas=2)
     produce(cluster, "apart", [b"one", b"two"])
-    cluster.node(cluster.controller()).kill()
+    cluster.node(wait_for(cluster.controller, "active controller")).kill()
     create(cluster, "without", replicas=2)
     produce(cluster, "without", [b"three"])
     assert sorted(values(cluster, "apart", 2)) == [b"one", b"two"]

@@ -77,7 +77,7 @@ def test_a_quorum_grows_and_shrinks_under_load(cluster):
         for number in range(2, 6):
             quorum.add(number, [*range(1, number + 1)])
         # The one that is removed may well be the active controller.
-        first = quorum.cluster.controller()
+        first = wait_for(cluster.controller, "active controller")
         rest = [number for number in range(1, 6) if number != first]
         quorum.remove(first, cluster.node(first).directory_id(), rest)
         quorum.remove(rest[3], cluster.node(rest[3]).directory_id(), rest[:3])
@@ -127,9 +127,10 @@ def test_fixed_voters_become_voters_that_change(new_cluster):
     assert finalized(cluster, "kraft.version") == {0}
 
     # While a voter is down nobody knows what it can do, and nothing is changed.
-    lost = next(node for node in cluster.nodes if node.number != cluster.controller())
+    active = wait_for(cluster.controller, "active controller")
+    lost = next(node for node in cluster.nodes if node.number != active)
     lost.kill()
-    cluster.node(cluster.controller()).kill()
+    cluster.node(wait_for(cluster.controller, "active controller")).kill()
     left = next(node for node in cluster.nodes if node.is_up())
     for node in cluster.nodes:
         if node not in (left, lost):

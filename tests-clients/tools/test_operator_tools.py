@@ -103,7 +103,7 @@ def test_metadata_quorum_describes_three_nodes(new_cluster):
         assert [line.split()[-1] for line in table[1:]] == ["Leader", "Follower", "Follower"]
         human = run("metadata-quorum", *connection, "describe", "--replication", "--human-readable")
         assert " ms ago" in human
-    killed = cluster.node(cluster.controller())
+    killed = cluster.node(wait_for(cluster.controller, "active controller"))
     killed.kill()
     left = ",".join(node.bootstrap for node in cluster.nodes if node.is_up())
     wait_for(lambda: quorum("--bootstrap-server", left)["leaderId"] != killed.number, "new leader")

@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from martlet_server import BINARY
+from martlet_server import BINARY, wait_for
 from readers import with_confluent
 
 TOTAL = re.compile(
@@ -40,6 +40,8 @@ def test_transactions_are_committed_in_time(server):
     told = produce(server, "perf-txn", 400, "--record-size", 10, "--transaction-duration-ms", 20,
                    "--command-property", "linger.ms=0")
     assert TOTAL.search(told).group(1) == "400"
+    # A commit returns before its markers are written.
+    wait_for(lambda: len(with_confluent(server.bootstrap, "perf-txn", 1)) >= 400, "records of the last transaction")
     found = with_confluent(server.bootstrap, "perf-txn", 1)
     assert len(found) == 400
     # Markers take offsets of their own.
