@@ -32,7 +32,7 @@ def read(bootstrap, topic, partition, isolation):
     """All records up to the end that the partition had when the reading began."""
     consumer = confluent_kafka.Consumer({
         "bootstrap.servers": bootstrap, "group.id": "unused", "enable.auto.commit": False,
-        "enable.partition.eof": True, "isolation.level": isolation})
+        "enable.partition.eof": True, "isolation.level": isolation, "fetch.wait.max.ms": 10})
     consumer.assign([confluent_kafka.TopicPartition(
         topic, partition, confluent_kafka.OFFSET_BEGINNING)])
     seen = []
@@ -64,6 +64,7 @@ def check(bootstrap, topic, partition, wanted, isolation):
 def check_groups(bootstrap, groups):
     """The groups, their states and committed offsets, as the manifest has them."""
     admin = AdminClient({"bootstrap.servers": bootstrap})
+    wait_for(lambda: len(admin.list_consumer_groups().result(30).valid) >= len(groups), "loaded groups")
     listed = {one.group_id: one for one in admin.list_consumer_groups().result(30).valid}
     assert sorted(listed) == sorted(one["group"] for one in groups)
     for group in groups:
@@ -101,6 +102,8 @@ def test_a_directory_of_apache_kafka_opens_in_place(kind, new_server, tmp_path):
         wait_for(
             lambda: committed_end(server.bootstrap, "txn", int(partition)) == wanted["high"],
             f"end {wanted['high']} of txn-{partition}")
+    # The sessions of the members that were alive at the crash expire 45 s after the start.
+    check_groups(server.bootstrap, manifest["groups"])
     compared = 0
     for topic, wanted in sorted(manifest["topics"].items()):
         for isolation in ["read_uncommitted", "read_committed"]:
@@ -108,7 +111,6 @@ def test_a_directory_of_apache_kafka_opens_in_place(kind, new_server, tmp_path):
                 check(server.bootstrap, topic, int(partition), records, isolation)
                 compared += len(records["records"])
     assert compared > 3000
-    check_groups(server.bootstrap, manifest["groups"])
     [scrubbed] = json.loads(martlet(server, "scrub", "start", "--wait", "--json").stdout)["brokers"]
     assert scrubbed["verifiedMs"] and scrubbed["findings"] == 0, server.tail()
     server.stop()
