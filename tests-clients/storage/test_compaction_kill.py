@@ -12,9 +12,9 @@ import threading
 import time
 
 import confluent_kafka
-from confluent_kafka import KafkaError, KafkaException, TopicPartition
+from confluent_kafka import IsolationLevel, KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import (
-    AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType)
+    AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, OffsetSpec, ResourceType)
 
 import readers
 from martlet_server import wait_for
@@ -188,7 +188,27 @@ def leave_something(bootstrap, number):
     group.end()
 
 
+def await_markers(bootstrap):
+    """Waits until no partition has an open transaction. EndTxn responds before the markers are written."""
+    admin = AdminClient({"bootstrap.servers": bootstrap, "log_level": 0})
+    latest = {TopicPartition(TOPIC, partition): OffsetSpec.latest() for partition in range(PARTITIONS)}
+
+    def ends(isolation):
+        found = admin.list_offsets(latest, isolation_level=isolation)
+        return [found[place].result(60).offset for place in latest]
+
+    def is_stable():
+        try:
+            return ends(IsolationLevel.READ_COMMITTED) == ends(IsolationLevel.READ_UNCOMMITTED)
+        except KafkaException as problem:
+            print(problem)  # The admin client does not retry when a leader changes.
+            return False
+
+    wait_for(is_stable, "markers of the last transactions", 120)
+
+
 def check(bootstrap, rounds, keys, transactions):
+    await_markers(bootstrap)
     seen = readers.with_confluent(bootstrap, TOPIC, PARTITIONS, **{"isolation.level": "read_committed"})
     last = {one.key: one.value for one in seen}
     wanted = keys.last | {b"round %d" % number: b"%d" % number for number in range(rounds)}
