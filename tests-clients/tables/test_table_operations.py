@@ -18,7 +18,8 @@ from martlet_server import free_port, wait_for
 
 def transact(lake, topic, values):
     """Returns a producer whose open transaction has written the values."""
-    producer = confluent_kafka.Producer(linking.client(lake.cluster) | {"transactional.id": "shop"})
+    producer = confluent_kafka.Producer(
+        linking.client(lake.cluster) | {"transactional.id": "shop", "transaction.timeout.ms": 900_000})
     producer.init_transactions(TIMEOUT)
     producer.begin_transaction()
     for value in values:
