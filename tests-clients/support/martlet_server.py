@@ -59,7 +59,8 @@ def cpu_seconds(pid):
 def children(pid):
     """The ids of a process's child processes."""
     found = []
-    for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
+    # A glob would fail if any process exited while it ran.
+    for stat in (pathlib.Path("/proc", name, "stat") for name in os.listdir("/proc") if name.isdigit()):
         try:
             if int(stat.read_text().rsplit(")", 1)[1].split()[1]) == pid:
                 found.append(int(stat.parent.name))
