@@ -129,7 +129,7 @@ stage-clients:
 	$(MAKE) $(BUILT) test-clients CLIENT_WORKERS=5
 
 stage-suites: stage-clients
-	$(MAKE) $(BUILT) test-suites
+	$(MAKE) $(BUILT) test-suites CLIENT_WORKERS=5
 
 stage-waiting-tests: stage-build $(if $(VERIFYING),stage-suites,stage-clients)
 	$(timed) $(MAKE) $(BUILT) test-waiting
@@ -199,8 +199,11 @@ test-clients: $(if $(MARTLET),,programs) clients
 $(SUITES:%=test-%): test-%: $(if $(MARTLET),,programs) clients
 	$(PYTEST) -m "$* and not slow" $(CLIENT_TESTS)
 
+# Each browser starts a session, and Linux divides the cores equally among sessions. Beside the browsers,
+# all other tests and their servers would share one part, and time out.
 test-suites: programs clients servers
-	$(timed) $(PYTEST) -m "not core and not slow" $(CLIENT_TESTS)
+	$(timed) $(PYTEST) -m "not core and not browser and not slow" $(CLIENT_TESTS)
+	$(timed) $(MAKE) $(BUILT) test-browser CLIENT_WORKERS=2
 
 programs: build
 	for product in $(PROGRAMS); do $(RELEASE_BUILD) --product $$product || exit 1; done

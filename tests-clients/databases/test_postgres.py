@@ -99,7 +99,7 @@ class Topics:
                 self.found.setdefault(message.topic(), []).append(message)
             return sum(map(len, self.found.values())) >= count
 
-        wait_for(are_there, f"{count} records {what()}", 60)
+        wait_for(are_there, f"{count} records {what()}", 180)
         return self.found
 
 

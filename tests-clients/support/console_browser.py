@@ -44,7 +44,7 @@ class Gateway:
 def launch(playwright):
     tree = suites.tree("browser")
     return playwright.chromium.launch(
-        executable_path=tree / "usr/lib/chromium/chromium", args=["--no-sandbox"],
+        executable_path=tree / "usr/lib/chromium/chromium-headless-shell", args=["--no-sandbox"],
         env=suites.environment(tree) | {"FONTCONFIG_FILE": str(ROOT / "tests-clients/support/fonts.conf")})
 
 
