@@ -56,7 +56,7 @@ PROGRAMS := exactly-once-copy record-pipe word-count order-totals order-quotes
 WITH_SWIFT_SOURCES := git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
     'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/ | xargs
 MINUTES ?= 3
-# `simulate-seeds` runs so many times as many.
+# `simulate-seeds` runs so many times as many; with QUICK=1, half of that.
 TIMES ?= 1
 JOBS ?= $(shell nproc)
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
@@ -137,8 +137,9 @@ stage-waiting-tests: stage-build $(if $(VERIFYING),stage-suites,stage-clients)
 stage-released: stage-waiting-tests
 	$(timed) $(MAKE) $(BUILT) check-released
 
+# SwiftPM would end with the largest test module, on one core, so that is built first.
 stage-build:
-	$(timed) $(IDLE) $(MAKE) build-tests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
+	$(timed) $(IDLE) $(MAKE) build-tests FIRST=BrokerCoreTests >.build/tests.log 2>&1 || { tail -n 100 .build/tests.log; exit 1; }
 
 stage-cpu-bound-tests: stage-build
 	$(timed) $(IDLE) $(MAKE) $(BUILT) --output-sync test-cpu-bound
@@ -146,7 +147,7 @@ stage-cpu-bound-tests: stage-build
 stage-docs: stage-build
 	$(timed) $(IDLE) $(MAKE) $(BUILT) check-generated check-docs
 
-# The build ends with its largest module, on one core. The seeds start late and take the other.
+# The seeds start late, and take the core that the end of the build leaves idle.
 stage-seeds: stage-suites
 	$(timed) $(IDLE) $(MAKE) $(BUILT) simulate-seeds JOBS=$$((($(JOBS) + 1) / 2))
 
@@ -155,6 +156,7 @@ build-products: all-libraries
 	$(timed) $(RELEASE_BUILD)
 
 build-tests: all-libraries
+	$(if $(FIRST),$(RELEASE_BUILD) --target $(FIRST))
 	$(RELEASE_BUILD) --build-tests
 
 ## test-swift: unit tests; FILTER= selects by name; TARGET=LogStorage builds only that module's, in a debug build
@@ -329,7 +331,7 @@ simulate-seeds: build-tests
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 # A build beside them makes the link `release` anew.
-seeds = $(realpath .build/release)/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES)))
+seeds = $(realpath .build/release)/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES) / $(if $(QUICK),2,1)))
 
 ## fuzz: all fuzz targets, with libFuzzer and the address sanitizer, for so many minutes in all
 fuzz: libraries
