@@ -99,7 +99,7 @@ MAKEFLAGS += --no-print-directory
 ## build: the release binary at .build/release/martlet
 build: libraries
 	@test -x $(BINARY) || echo "Building Martlet for release. The first build includes its" \
-	    "dependencies and takes 17 to 33 minutes on two cores."
+	    "dependencies and takes 17 to 45 minutes on two cores."
 	$(timed) $(RELEASE_BUILD) --product martlet
 
 ## start: a node on localhost:9092 with its data under ./data
