@@ -78,7 +78,7 @@ def test_acls_of_equivalent_names_stay_separate(new_server):
 def test_opens_a_directory_with_merged_names(new_server):
     node = new_server(**SETTINGS)
     with tarfile.open(ARCHIVE) as archive:
-        archive.extractall(node.folder, filter="data")
+        archive.extractall(node.folder)
     for _ in range(2):
         node.start()
         # Each spelling has the offset that was committed under it.
