@@ -43,9 +43,8 @@ package struct CatalogRoute: Sendable {
             PercentEncoding.decodeLeniently($0, plusIsSpace: true)
         }
         let matches = Self.all.filter { route in
-            (["v1"] + route.path.split(separator: "/")).elementsEqual(parts) {
-                $0.first == "{" || $0 == $1
-            }
+            let pattern: [Substring] = ["v1"] + route.path.split(separator: "/")
+            return pattern.elementsEqual(parts) { $0.first == "{" || $0 == $1 }
         }
         guard let match = matches.first(where: { $0.method == method }) else {
             throw CatalogResponse(

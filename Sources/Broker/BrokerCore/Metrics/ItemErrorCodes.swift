@@ -119,10 +119,12 @@ extension OffsetDeleteResponse: ErrorCodeResponse {
 }
 extension OffsetFetchResponse: ErrorCodeResponse {
     var errorCodes: [Int16] {
-        topics.flatMap { $0.partitions.map(\.errorCode) } + [errorCode]
-            + groups.flatMap {
-                $0.topics.flatMap { $0.partitions.map(\.errorCode) } + [$0.errorCode]
-            }
+        var codes: [Int16] = topics.flatMap { $0.partitions.map(\.errorCode) } + [errorCode]
+        for group in groups {
+            for topic in group.topics { codes += topic.partitions.map(\.errorCode) }
+            codes.append(group.errorCode)
+        }
+        return codes
     }
 }
 extension OffsetForLeaderEpochResponse: ErrorCodeResponse {

@@ -123,7 +123,8 @@ enum RuleSet {
     static func writeRule(of json: JSONValue?) -> String? {
         guard json?["enableAt"] != "NONE" else { return nil }
         let rule = rules(of: json).map(completed).first {
-            $0["disabled"] != true && ($0["mode"] == "WRITE" || $0["mode"] == "WRITEREAD")
+            guard $0["disabled"] != true, let mode = $0["mode"]?.string else { return false }
+            return mode == "WRITE" || mode == "WRITEREAD"
         }
         return rule.map { $0["name"]?.string ?? "" }
     }

@@ -91,8 +91,8 @@ extension StreamsGroupHeartbeatRequest.Topology {
     fileprivate var topicNames: [String] {
         UTF8Set(
             subtopologies.flatMap {
-                $0.sourceTopics + $0.repartitionSinkTopics + $0.repartitionSourceTopics.map(\.name)
-                    + $0.stateChangelogTopics.map(\.name)
+                let created = $0.repartitionSourceTopics + $0.stateChangelogTopics
+                return $0.sourceTopics + $0.repartitionSinkTopics + created.map(\.name)
             }
         ).sortedByBytes()
     }
@@ -103,8 +103,8 @@ extension StreamsGroupDescribeResponse.DescribedGroup: GroupDescribeResult {
     /// The source, repartition and changelog topics of the group's topology.
     var topicNames: [String] {
         (topology?.subtopologies ?? []).flatMap {
-            $0.sourceTopics + $0.repartitionSinkTopics + $0.repartitionSourceTopics.map(\.name)
-                + $0.stateChangelogTopics.map(\.name)
+            let created = $0.repartitionSourceTopics + $0.stateChangelogTopics
+            return $0.sourceTopics + $0.repartitionSinkTopics + created.map(\.name)
         }
     }
 }
