@@ -46,7 +46,7 @@ TSAN_LINK := -Xlinker $(CURDIR)/$(TSAN)/support.a -Xlinker --wrap=mt_limit_memor
     -Xlinker '--wrap=$$s15Synchronization12_MutexHandleV11_unlockSlowyyF'
 TSAN_BUILD := MARTLET_TEST_TARGETS=MartletClient $(WRAPPED) SWIFTC=$(CURDIR)/scripts/tsan/swiftc \
     $(BUILD) -c release --scratch-path $(TSAN) --sanitize=thread $(LINES_ONLY) $(SMALL_INDEX) \
-    -Xswiftc -use-ld=lld $(TSAN_LINK)
+    -Xswiftc -use-ld=lld $(TSAN_LINK) -Xcxx -O0 $(call precompiled,tsan)
 # The release from which `make release-check` upgrades.
 PREVIOUS_RELEASE := aa34933
 # The examples that client tests run.
@@ -368,6 +368,7 @@ test-tsan-clients: build-tsan clients
 	    $(VENV)/bin/python -m pytest -m "core and not slow" $(or $(TSAN_TESTS),@scripts/tsan/tests.txt) $(TSAN_PART:%=--part=%)
 
 build-tsan: all-libraries $(TSAN)/probe
+	@$(call precompile,tsan,-O0 -fsanitize=thread)
 	for product in martlet $(PROGRAMS) martletPackageTests; do $(TSAN_BUILD) --product $$product || exit 1; done
 
 # Shows before the long build that the sanitizer accepts a correct program and reports a race.
