@@ -339,9 +339,10 @@ enum Seeds {
     private static func clients(flags: [UInt8], answering name: String) throws -> [[UInt8]] {
         let responses = try Golden.all.filter { $0.name == name && $0.isFull }
         return flags.flatMap { flag in
-            responses.suffix(2).map { response in
-                [flag, 1, 0, 0, 3, 200, 0, 0, 3, 200, 0xF0] + piece(response.bytes)
-                    + [3, 200, 0xF0] + piece(response.bytes)
+            responses.suffix(2).map { response -> [UInt8] in
+                let start: [UInt8] = [flag, 1, 0, 0, 3, 200, 0, 0]
+                let replay: [UInt8] = [3, 200, 0xF0] + piece(response.bytes)
+                return start + replay + replay
             }
         }
     }

@@ -80,10 +80,11 @@ import Testing
             let digits = try format.bytes(order).map { byte in
                 (byte < 16 ? "0" : "") + String(byte, radix: 16)
             }
-            #expect(
-                digits.joined() == "0000000001"
-                    + "8080808080400006416e6e06fe1dc6f6a1abfef962f0a8020204066567670c000100"
-                    + "02066e65770100049a9999999999b93f00ff")
+            let expected: String =
+                "0000000001"
+                + "8080808080400006416e6e06fe1dc6f6a1abfef962f0a8020204066567670c000100"
+                + "02066e65770100049a9999999999b93f00ff"
+            #expect(digits.joined() == expected)
             (order.customer, order.weight, order.lines, order.labels) = (nil, nil, [], [:])
             #expect(try format.value(format.bytes(order)) == order, "nil is no default value")
             order.signature = [1]

@@ -226,7 +226,9 @@ extension ShareGroupHeartbeatResponse {
             #expect(held.allSatisfy { $0 == Set($0).sorted() })
             #expect(
                 held.joined().sorted() == (0..<count).flatMap { repeatElement($0, count: sharing) })
-            #expect((held.map(\.count).max() ?? 0) - (held.map(\.count).min() ?? 0) <= 1)
+            let counts: [Int] = held.map(\.count)
+            let spread: Int = (counts.max() ?? 0) - (counts.min() ?? 0)
+            #expect(spread <= 1)
             #expect(assign(count, result) == result)
         }
     }
