@@ -123,7 +123,7 @@ STAGES = [
     tests("soak/shares", "shares"),
     tests("soak/storage", "storage"),
     tests("soak/table-schemas", "tables/test_random_schemas.py", targets=".build/spark"),
-    tests("soak/table-capture", "tables/test_capture.py", targets=".build/spark"),
+    tests("soak/table-capture", "tables/test_capture.py", variables=MYSQL, conda="mysql", targets=".build/spark"),
     tests("soak/tables", "tables !tables/test_random_schemas.py !tables/test_capture.py", targets=".build/spark",
           conda="minio"),
     tests("soak/tiering", "tiering !tiering/test_tiered_soak.py", conda="minio seaweedfs"),
