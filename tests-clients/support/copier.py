@@ -7,6 +7,7 @@ An error that a transaction can be aborted for is: the transaction is, and its r
 Any other ends the process, which whoever started it does again.
 """
 
+import faulthandler
 import itertools
 import json
 import sys
@@ -36,6 +37,17 @@ def rewind(consumer):
         consumer.seek(place)
 
 
+def send_offsets(consumer, producer):
+    # If the group's coordinator leaves the metadata, this call can hang despite its timeout (librdkafka's
+    # issues 5511 and 5456). The transaction has expired long before the process exits.
+    faulthandler.dump_traceback_later(PATIENCE, exit=True)
+    try:
+        places = consumer.position(consumer.assignment())
+        retried(lambda: producer.send_offsets_to_transaction(places, consumer.consumer_group_metadata(), PATIENCE))
+    finally:
+        faulthandler.cancel_dump_traceback_later()
+
+
 def copy(consumer, producer, target, aborts):
     messages = [one for one in consumer.consume(500, 0.5) if not one.error()]
     if not messages:
@@ -44,10 +56,8 @@ def copy(consumer, producer, target, aborts):
     for one in messages:
         producer.produce(target, one.value(), one.key(), partition=one.partition())
         producer.poll(0)
-    places = consumer.position(consumer.assignment())
     try:
-        retried(lambda: producer.send_offsets_to_transaction(
-            places, consumer.consumer_group_metadata(), PATIENCE))
+        send_offsets(consumer, producer)
         if not next(aborts):
             return retried(lambda: producer.commit_transaction(PATIENCE))
         producer.flush(PATIENCE)
