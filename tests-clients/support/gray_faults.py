@@ -8,6 +8,7 @@ import pathlib
 import subprocess
 
 from fault_proxy import source_address
+from martlet_server import matching
 
 BLOCK = 4096
 FOREVER = 1_000_000
@@ -25,7 +26,7 @@ def library(directory):
 def used_bytes(directory):
     """Returns the space that the library considers used."""
     used = 0
-    for path in directory.rglob("*"):
+    for path in matching(directory, "**/*"):
         try:
             used += -(-path.stat().st_size // BLOCK) * BLOCK if path.is_file() else 0
         except FileNotFoundError:

@@ -1,5 +1,6 @@
 """A real `martlet server` on a free port over a directory of the test's."""
 
+import glob
 import os
 import pathlib
 import random
@@ -47,6 +48,11 @@ def wait_for(condition, what, seconds=30.0, interval=0.002):
         assert time.monotonic() < deadline, f"no {what} within {seconds} s"
         # Polls less often as the wait grows: many conditions cost more CPU than what they await.
         time.sleep(max(interval, min(0.1, (time.monotonic() - begun) / 20)))
+
+
+def matching(directory: pathlib.Path, pattern: str) -> list[pathlib.Path]:
+    """Like `Path.glob`, which fails in Python 3.11 if a server deletes a directory during the search."""
+    return [directory / name for name in glob.glob(pattern, root_dir=directory, recursive=True, include_hidden=True)]
 
 
 def cpu_seconds(pid):

@@ -9,7 +9,7 @@ from typing import Any
 import confluent_kafka
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
-from martlet_server import BINARY, wait_for
+from martlet_server import BINARY, matching, wait_for
 
 # Uploads, retention and the backup of the metadata happen promptly.
 PROMPT = {
@@ -128,7 +128,7 @@ def configure(cluster: Any, topic: str, config: dict[str, Any]) -> None:
 def local_bytes(node: Any, topic: str) -> int:
     """Returns the size of a topic's segments on a node's disk."""
     total = 0
-    for path in (node.folder / "data").glob(f"{topic}-*/*.log"):
+    for path in matching(node.folder / "data", f"{topic}-*/*.log"):
         try:
             total += path.stat().st_size
         except FileNotFoundError:

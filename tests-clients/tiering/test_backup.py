@@ -4,7 +4,7 @@ import json
 import subprocess
 
 import tiered
-from martlet_server import BINARY
+from martlet_server import BINARY, matching
 from share_queues import create_topic
 
 
@@ -25,5 +25,5 @@ def test_backup_succeeds_only_once_a_point_covers_all_records(new_server, tmp_pa
     done = back_up(node)
     assert done.returncode == 0 and "Backed up" in done.stdout, done.stdout + done.stderr
     assert tiered.offsets(node, "events", tiered.LATEST_TIERED) == [14, 14]
-    point = json.loads(max(store.glob("martlet/cluster/points/*/*[0-9]")).read_text())
+    point = json.loads(max(matching(store, "martlet/cluster/points/*/*[0-9]")).read_text())
     assert [entry[:2] for entry in point["ends"][0]["partitions"]] == [[0, 15], [0, 15]]

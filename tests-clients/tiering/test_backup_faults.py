@@ -12,7 +12,7 @@ import confluent_kafka
 import pytest
 
 import tiered
-from martlet_server import BINARY, wait_for
+from martlet_server import BINARY, matching, wait_for
 from share_queues import create_topic
 from test_backup import back_up
 from test_golden_store import committed, read
@@ -52,9 +52,9 @@ def test_backup_fails_while_one_partition_cannot_be_uploaded(new_server, tmp_pat
     create_topic(node, TOPIC, 2, config=TIERED)
     tiered.write(node, TOPIC, range(5), 2)
     tiered.back_up(node)
-    points = set(store.glob("martlet/cluster/points/*/*"))
+    points = set(matching(store, "martlet/cluster/points/*/*"))
     # Permissions would not stop root.
-    (broken,) = store.glob(f"{TOPIC}-*/1")
+    (broken,) = matching(store, f"{TOPIC}-*/1")
     broken.rename(tmp_path / "aside")
     broken.touch()
     tiered.write(node, TOPIC, range(5, 10), 2)
@@ -62,7 +62,7 @@ def test_backup_fails_while_one_partition_cannot_be_uploaded(new_server, tmp_pat
         done = back_up(node, "--timeout-ms", "5000")
         assert done.returncode == 1 and "no progress for 5000 ms" in done.stderr, done.stdout + done.stderr
         assert f"waited for the upload of {TOPIC}-1" in done.stderr, done.stderr
-        assert set(store.glob("martlet/cluster/points/*/*")) == points
+        assert set(matching(store, "martlet/cluster/points/*/*")) == points
         broken.unlink()
         shutil.move(tmp_path / "aside", broken)
         tiered.back_up(node)
@@ -158,7 +158,7 @@ def test_the_newest_point_is_complete_after_kills(new_cluster, tmp_path):
         done.set()
         thread.join()
         producer.purge()
-    assert len(list(tmp_path.glob("store/martlet/cluster/points/*/*.pins"))) <= 4
+    assert len(matching(tmp_path, "store/martlet/cluster/points/*/*.pins")) <= 4
 
 
 def test_later_schemas_are_kept_and_ids_are_reserved(new_server, tmp_path):

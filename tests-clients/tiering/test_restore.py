@@ -13,7 +13,7 @@ import confluent_kafka
 import pytest
 
 import tiered
-from martlet_server import BINARY, free_port, wait_for
+from martlet_server import BINARY, free_port, matching, wait_for
 from share_queues import create_topic, martlet
 from tiered import EARLIEST_LOCAL, LATEST, LATEST_TIERED, SMALL_SEGMENTS
 
@@ -205,7 +205,7 @@ def test_three_nodes_are_restored_and_the_last_joins_late(new_cluster, settings,
     for node in first, second:
         succeed(node, "restore")
         node.spawn()
-    wait_for(lambda: len(list(store.glob("martlet/cluster/metadata/0000000001.*/0*"))) > 1, "first backup", 120)
+    wait_for(lambda: len(matching(store, "martlet/cluster/metadata/0000000001.*/0*")) > 1, "first backup", 120)
     assert "Using the plan" in succeed(late, "restore")
     late.spawn()
     wait_for(lambda: not cluster.problem(), "replicas in sync", 120, interval=0.1)
@@ -218,7 +218,7 @@ def test_a_restore_of_a_running_cluster_is_refused_or_undone(new_server, setting
     create_topic(node, TOPIC, config=SMALL_SEGMENTS)
     tiered.write(node, TOPIC, range(COUNT))
     await_upload(node, TOPIC)
-    wait_for(lambda: list(store.glob("martlet/cluster/metadata/*/0*[0-9]")), "first backup", 120)
+    wait_for(lambda: matching(store, "martlet/cluster/metadata/*/0*[0-9]"), "first backup", 120)
     beside = new_server("beside", **settings, listeners=node.overrides["listeners"])
     assert "A node is running" in remote_storage(beside, "restore").stderr
 
@@ -237,7 +237,7 @@ def test_a_restore_of_a_running_cluster_is_refused_or_undone(new_server, setting
 def test_a_lost_store_is_replaced_only_on_command(new_server, settings, store):
     node = new_server(**settings)
     node.start(60)
-    wait_for(lambda: list(store.glob("martlet/cluster/metadata/*/0*")), "first backup", 120)
+    wait_for(lambda: matching(store, "martlet/cluster/metadata/*/0*"), "first backup", 120)
     node.stop()
     shutil.rmtree(store)
     store.mkdir()

@@ -11,7 +11,7 @@ import confluent_kafka
 import pytest
 
 import tiered
-from martlet_server import BINARY, wait_for
+from martlet_server import BINARY, matching, wait_for
 from share_queues import create_topic, martlet, produce
 from tiered import EARLIEST_LOCAL, LATEST_TIERED, SMALL_SEGMENTS
 
@@ -59,13 +59,13 @@ def test_a_deleted_topic_is_readable_without_a_download(node, tmp_path):
     tiered.await_offsets(node, TOPIC, LATEST_TIERED, count - 1, 2, seconds=600)
     martlet(node, "topics", "--delete", "--topic", TOPIC)
     store = tmp_path / "store"
-    segments = set(store.glob(f"{TOPIC}-*/*/*.log"))
+    segments = set(matching(store, f"{TOPIC}-*/*/*.log"))
 
     start = time.monotonic()
     assert "stay where they are" in restore(node)
     print(f"restored {MEGABYTES} MB in {time.monotonic() - start:.2f} s")
     assert tiered.offsets(node, TOPIC, EARLIEST_LOCAL) == [count] * 2
-    assert set(store.glob(f"{TOPIC}-*/*/*.log")) <= segments
+    assert set(matching(store, f"{TOPIC}-*/*/*.log")) <= segments
     tiered.write(node, TOPIC, range(count, count + 5), 2, size)
     tiered.check(node, TOPIC, range(count + 5), 2, size)
 
@@ -105,9 +105,9 @@ def test_an_excluded_topic_is_restored_later(node, tmp_path):
     shutil.rmtree(node.folder / "data")
     remote_storage(node, "restore", "--exclude-topic", TOPIC)
     node.start()
-    wait_for(lambda: len(list((tmp_path / "store").glob("martlet/cluster/metadata/0000000001.*/*"))) > 1, "backup", 60)
+    wait_for(lambda: len(matching(tmp_path / "store", "martlet/cluster/metadata/0000000001.*/*")) > 1, "backup", 60)
     assert "expire at once" in restore(node, "--dry-run", "--topic-config", "retention.ms=1")
-    assert not list((tmp_path / "store").glob("martlet/cluster/retained/*/*"))
+    assert not matching(tmp_path / "store", "martlet/cluster/retained/*/*")
     assert "are copied" in restore(node)
     tiered.check(node, TOPIC, range(60), 2)
 
@@ -153,7 +153,7 @@ def test_the_leader_is_killed_during_the_download(new_cluster, settings, tmp_pat
     tiered.back_up(cluster)
     martlet(cluster, "topics", "--delete", "--topic", TOPIC)
     # The download stops at a damaged segment.
-    segment = sorted((tmp_path / "store").glob(f"{TOPIC}-*/*/*.log"))[2]
+    segment = sorted(matching(tmp_path / "store", f"{TOPIC}-*/*/*.log"))[2]
     intact = segment.read_bytes()
     segment.write_bytes(bytes(len(intact)))
 
@@ -188,8 +188,8 @@ def test_the_end_of_the_grace_period_keeps_the_shared_segments(node, tmp_path):
     node.kill()
     node.start()
     store = tmp_path / "store"
-    wait_for(lambda: len({path.parts[-3] for path in store.glob("martlet/partitions/*/*/*")}) == 1, "purge", 60)
-    assert list(store.glob("martlet/cluster/retained/*/grace.0"))
+    wait_for(lambda: len({path.parts[-3] for path in matching(store, "martlet/partitions/*/*/*")}) == 1, "purge", 60)
+    assert matching(store, "martlet/cluster/retained/*/grace.0")
     tiered.check(node, TOPIC, range(60), 2)
     verify = [BINARY, "remote-storage", "verify", "--deep", *node.command()[2:]]
     wait_for(lambda: subprocess.call(verify, timeout=180) == 0, "intact store", 120, interval=0.2)
