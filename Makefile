@@ -52,9 +52,9 @@ PREVIOUS_RELEASE := aa34933
 # The examples that client tests run.
 PROGRAMS := exactly-once-copy record-pipe word-count order-totals order-quotes
 
-# Passes the hand-written Swift files to a command. Their names exceed the size of one shell command.
+# Passes the hand-written Swift files to a command. `swift format` opens them all at once, and a user may open 1,024.
 WITH_SWIFT_SOURCES := git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.swift' \
-    'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/ | xargs
+    'Examples/*.swift' 'bench/*.swift' | grep -v /Generated/ | xargs -n 500
 MINUTES ?= 3
 # `simulate-seeds` runs so many times as many; with QUICK=1, half of that.
 TIMES ?= 1
