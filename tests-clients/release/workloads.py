@@ -303,6 +303,8 @@ class Queue(Workload):
     def node_settings(self):
         return {
             "share.coordinator.state.topic.num.partitions": 3, "share.coordinator.state.topic.segment.bytes": 1 << 18,
+            # A new leader waits a whole interval, and faults move leaders more often than the default of five minutes.
+            "share.coordinator.state.topic.prune.interval.ms": 10_000,
             "group.share.heartbeat.interval.ms": 1000, "group.share.min.heartbeat.interval.ms": 1000,
             "group.share.session.timeout.ms": 10_000, "group.share.min.session.timeout.ms": 10_000}
 
