@@ -118,7 +118,7 @@ STAGES = [
     tests("soak/deployments", "deployments"),
     tests("soak/gateway", "gateway"),
     *in_parts(2, tests("soak/links", "links")),
-    tests("soak/manual", "manual"),
+    tests("soak/manual", "manual", variables="STRICT=1"),
     *in_parts(2, tests("soak/replication", "replication !replication/test_chaos.py")),
     tests("soak/shares", "shares"),
     tests("soak/storage", "storage"),

@@ -21,7 +21,7 @@ if os.geteuid() != 0:
 @pytest.fixture
 def shell(tmp_path):
     """Runs a script with bash, where Martlet is installed under `tmp_path`; returns its output."""
-    # Containers and chroots usually forbid namespaces. `make verify` sets STRICT, and must not skip these tests.
+    # Containers and chroots usually forbid namespaces. `make verify` and the soak set STRICT, and must not skip.
     if "STRICT" not in os.environ and subprocess.run([*OWN_NETWORK, "true"], check=False).returncode != 0:
         pytest.skip("network and PID namespaces are not available")
     subprocess.run([ROOT / "scripts/install-links", BINARY, tmp_path], check=True, stdout=subprocess.DEVNULL)
