@@ -3,9 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -77,4 +80,12 @@ int mt_limit_memory(uint64_t bytes, uint64_t threads) {
     if (wanted >= limit.rlim_cur) return 0;
     limit.rlim_cur = wanted;
     return setrlimit(RLIMIT_DATA, &limit) == 0 ? 0 : errno;
+}
+
+void mt_limit_arenas(int count) {
+#ifdef __GLIBC__
+    const char *tunables = getenv("GLIBC_TUNABLES");
+    if (getenv("MALLOC_ARENA_MAX") || (tunables && strstr(tunables, "malloc.arena_max"))) return;
+    (void)mallopt(M_ARENA_MAX, count);
+#endif
 }

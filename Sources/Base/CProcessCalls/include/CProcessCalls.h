@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-// Linux calls for child processes that Swift's Glibc module does not import. Each function returns
-// 0 or an errno value.
+// Linux calls for processes that Swift's Glibc module does not import. Each result is 0 or an errno
+// value.
 
 // The descriptors that a child of `mt_spawn_self` has besides the standard streams.
 enum { MT_CHANNEL_DESCRIPTOR = 3, MT_LISTENER_DESCRIPTOR = 4 };
@@ -22,5 +22,9 @@ int mt_exit_with_parent(pid_t parent, const char *name);
 // Lowers the limit on this process's private writable memory (RLIMIT_DATA) to `bytes` plus the
 // stacks of `threads` threads, which the kernel counts even where they are never touched.
 int mt_limit_memory(uint64_t bytes, uint64_t threads);
+
+// Limits the number of glibc's allocator arenas, unless the environment has set a limit. Call it
+// before starting threads.
+void mt_limit_arenas(int count);
 
 #endif

@@ -1,6 +1,7 @@
 import BrokerCore
 import CFileCalls
 import NIOCore
+import Synchronization
 
 /// Defines the node's maintenance tasks, and starts the thread that runs them.
 ///
@@ -17,10 +18,13 @@ final class Maintenance: Sendable {
     private let cleaners: CleanerThreads
     private let mover: ReplicaMover
     private let clock = Clock()
+    private let lastTrimNs = Atomic(Clock().monotonicNs)
 
     /// How long no task must have been requested before free heap memory is released. Releasing it
     /// locks the allocator.
     private static let quietTime = TimeAmount.seconds(5)
+    /// The interval at which a node that is never quiet releases it.
+    private static let busyTrimInterval = TimeAmount.minutes(2)
 
     init(
         shell: NodeShell, environment: NodeEnvironment, pool: IOThreads,
@@ -67,17 +71,23 @@ final class Maintenance: Sendable {
                 guard shell.fold.isWatched else { return .done }
                 return .blocking { shell.sampleGroupLag() }
             },
-            Job(task: .heap, delay: Self.quietTime * 2, period: nil) {
-                guard shell.maintenance.quietNs >= Self.quietTime.nanoseconds else { return .again }
-                mf_trim_heap()
-                return .done
-            },
+            Job(task: .heap, delay: Self.quietTime * 2, period: nil) { [self] in trimHeap() },
         ]
         if let checks = shell.certificateChecks {
             jobs.append(
                 onRequest(.certificates, intervals.certificates) { .blocking { checks.poll() } })
         }
         return jobs
+    }
+
+    private func trimHeap() -> MaintenanceThread.Step {
+        let isQuiet = shell.maintenance.quietNs >= Self.quietTime.nanoseconds
+        let ageNs = clock.monotonicNs - lastTrimNs.load(ordering: .relaxed)
+        if isQuiet || ageNs >= Self.busyTrimInterval.nanoseconds {
+            mf_trim_heap()
+            lastTrimNs.store(clock.monotonicNs, ordering: .relaxed)
+        }
+        return isQuiet ? .done : .again
     }
 
     /// The tasks that concern logs. Retention is last, because it may take long.
