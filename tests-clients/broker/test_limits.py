@@ -1,5 +1,8 @@
 """Limits of connections and of memory: at each of them, and one past it."""
 
+import os
+import pathlib
+import re
 import socket
 import struct
 import threading
@@ -226,4 +229,18 @@ def test_those_who_hold_memory_and_stop_do_not_stop_others(new_server):
         assert wire.produce_result(wire.read_frame(large))[0] == 0
     for one in stalled:
         one.close()
+    server.stop()
+
+
+@pytest.mark.parametrize("chosen", [None, 2])
+def test_threads_share_few_allocator_arenas(new_server, monkeypatch, chosen):
+    cores = len(os.sched_getaffinity(0))
+    if chosen:
+        monkeypatch.setenv("MALLOC_ARENA_MAX", str(chosen))
+    server = started(new_server, num_network_threads=cores + 8)
+    maps = pathlib.Path(f"/proc/{server.process.pid}/maps").read_text()
+    # Each arena but the first reserves 64 MiB, whose unused end is inaccessible.
+    ranges = [(int(start, 16), int(end, 16)) for start, end in re.findall(r"(\w+)-(\w+) ---p", maps)]
+    arenas = 1 + sum(end % (64 * MIB) == 0 and end - start > 32 * MIB for start, end in ranges)
+    assert 2 <= arenas <= (chosen or cores + 2)
     server.stop()
