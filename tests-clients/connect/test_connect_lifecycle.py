@@ -2,11 +2,12 @@
 
 import json
 import socket
+import subprocess
 
 import confluent_kafka
 import pytest
 from connect_worker import DistributedWorker, source
-from martlet_server import Server, wait_for
+from martlet_server import BINARY, Server, wait_for
 from web_server import WebServer
 
 TEXT = "org.apache.kafka.connect.storage.StringConverter"
@@ -150,6 +151,37 @@ def test_internal_topics_are_not_created_if_forbidden(server, admin, new_topic, 
         for kind in ["config", "offset", "status"]:
             worker.properties[f"{kind}.storage.topic"] = new_topic(cleanup_policy="compact")
         worker.start()
+    finally:
+        worker.kill()
+
+
+def test_only_missing_topics_need_the_permission_to_create(new_server, tmp_path):
+    node = new_server(
+        authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        allow_everyone_if_no_acl_found="true", group_initial_rebalance_delay_ms=0)
+    node.start()
+
+    def tool(name, options):
+        subprocess.run([BINARY, name, "--bootstrap-server", node.bootstrap, *options.split()], check=True)
+
+    for topic in ["config", "offset", "status", "heartbeats"]:
+        tool("topics", f"--create --topic {topic} --config cleanup.policy=compact")
+    tool("acls", "--add --allow-principal User:* --operation All --topic * --cluster")
+    tool("acls", "--add --deny-principal User:* --operation Create --topic * --cluster")
+    worker = DistributedWorker(tmp_path, node.bootstrap, "workers")
+    try:
+        worker.spawn()
+        assert worker.process.wait(60) == 1
+        assert "create it with cleanup.policy=compact" in worker.tail()
+        # With the ACL granted just before, such a request would create the topic without compaction.
+        assert "(Metadata request" not in node.output.read_text()
+
+        worker.properties |= {f"{kind}.storage.topic": kind for kind in ["config", "offset", "status"]}
+        worker.start()
+        worker.call("PUT", "/connectors/beats/config", {
+            "connector.class": "MirrorHeartbeatConnector", "source.cluster.alias": "a", "target.cluster.alias": "b",
+            **{f"{side}.cluster.bootstrap.servers": node.bootstrap for side in ["source", "target"]}}, 201)
+        wait_for(lambda: worker.get("/connectors/beats/topics")["beats"]["topics"] == ["heartbeats"], "heartbeat")
     finally:
         worker.kill()
 

@@ -66,8 +66,8 @@ final class SharedTopic: Sendable {
     /// - Throws: `RunFailure` for a misconfigured topic, or `ClientError`.
     func start(_ admin: Admin) async throws {
         try await create(admin)
-        try await check(admin)
         let partitions = try await consumer.partitions(of: topic.name)
+        try await check(admin)
         if topic.partitions == 1, partitions.count != 1 {
             throw RunFailure(
                 "the config topic \(topic.name) has \(partitions.count) partitions, but "
@@ -82,8 +82,9 @@ final class SharedTopic: Sendable {
 
     /// Creates the topic if it does not exist.
     ///
+    /// - Parameter isOptional: whether a denied creation is only logged.
     /// - Throws: `RunFailure` if the topic is missing and cannot or may not be created.
-    func create(_ admin: Admin) async throws {
+    func create(_ admin: Admin, isOptional: Bool = false) async throws {
         guard topic.isCreated else {
             if try await admin.listTopics().contains(where: { $0.name == topic.name }) { return }
             throw RunFailure(
@@ -91,23 +92,22 @@ final class SharedTopic: Sendable {
                     + "cleanup.policy=compact, or set \(StorageTopic.creationKey)=true")
         }
         do throws(ClientError) {
-            try await admin.createTopic(
+            let isNew = try await admin.createTopicIfMissing(
                 topic.name, partitions: topic.partitions,
                 replicationFactor: topic.replicationFactor, configs: topic.configs)
-            log.info("created topic \(topic.name)")
+            if isNew { log.info("created topic \(topic.name)") }
         } catch {
-            switch error.kafkaError {
-            case .topicAlreadyExists: return
-            case .invalidReplicationFactor:
+            let problem = "cannot create topic \(topic.name): \(error)"
+            if error.kafkaError == .invalidReplicationFactor {
                 throw RunFailure(
-                    "cannot create topic \(topic.name): \(error). Set "
-                        + "\(topic.replicationFactorKey) to at most the number of brokers"
+                    "\(problem). Set \(topic.replicationFactorKey) to at most the number of brokers"
                 )
-            case .topicAuthorizationFailed, .clusterAuthorizationFailed:
-                // Continue without permission to create the topic, since it may already exist.
-                log.warning("cannot create topic \(topic.name): \(error)")
-            default: throw error
             }
+            guard error.isDenial else { throw error }
+            guard !isOptional else { return log.warning("\(problem)") }
+            throw RunFailure(
+                "\(problem) Allow Create, Read and Write on it, or create it with "
+                    + "cleanup.policy=compact and allow Read and Write")
         }
     }
 

@@ -54,13 +54,12 @@ extension Admin {
     /// Creates a compacted, single-partition topic if it does not exist.
     func createMirrorTopic(_ name: String, replicationFactor: Int) async throws {
         do throws(ClientError) {
-            try await createTopic(
+            try await createTopicIfMissing(
                 name, partitions: 1,
                 replicationFactor: replicationFactor == -1
                     ? nil : Int16(clamping: replicationFactor),
                 configs: ["cleanup.policy": "compact"])
         } catch {
-            guard error.kafkaError != .topicAlreadyExists else { return }
             throw RunFailure(
                 "cannot create topic \(name) with replication factor \(replicationFactor): \(error)"
             )

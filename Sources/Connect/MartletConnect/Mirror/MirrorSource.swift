@@ -70,7 +70,8 @@ struct MirrorSource: SourceConnector {
         syncs = settings.emitsSyncs ? try settings.syncsTopic(task.log) : nil
         if let syncs {
             let admin = try settings.admin(settings.syncsLocation, task.log)
-            let outcome = await result { try await syncs.create(admin) }
+            // Records are replicated even without permission to write offset syncs.
+            let outcome = await result { try await syncs.create(admin, isOptional: true) }
             await admin.close()
             try outcome.get()
         }

@@ -22,24 +22,42 @@ final class TopicCreator: Sendable {
     func create(_ topic: String) async throws(ClientError) {
         guard !known.withLock({ $0.contains(topic) }) else { return }
         let rule = rules.rule(for: topic)
-        do throws(ClientError) {
-            try await admin.createTopic(
-                topic, partitions: rule.partitions, replicationFactor: rule.replicationFactor,
-                configs: rule.configs)
-        } catch {
-            switch error.kafkaError {
-            case .topicAlreadyExists: break
-            case .topicAuthorizationFailed, .clusterAuthorizationFailed:
-                // Tolerate a denied CreateTopics request if the topic already exists, since writing
-                // to it needs no Create ACL.
-                guard try await admin.listTopics().contains(where: { $0.name == topic }) else {
-                    throw error
-                }
-            default: throw error
-            }
-        }
+        try await admin.createTopicIfMissing(
+            topic, partitions: rule.partitions, replicationFactor: rule.replicationFactor,
+            configs: rule.configs)
         known.withLock { _ = $0.insert(topic) }
     }
 
     func close() async { await admin.close() }
+}
+
+extension Admin {
+    /// Creates a topic unless it exists, and returns whether this call has created it.
+    ///
+    /// An existing topic needs no Create ACL. For a missing one, the denial is thrown: if the ACL
+    /// were granted later, the topic's first use would create it without these configs.
+    @discardableResult
+    package func createTopicIfMissing(
+        _ name: String, partitions: Int32?, replicationFactor: Int16?,
+        configs: [String: String] = [:]
+    ) async throws(ClientError) -> Bool {
+        do throws(ClientError) {
+            try await createTopic(
+                name, partitions: partitions, replicationFactor: replicationFactor, configs: configs
+            )
+            return true
+        } catch {
+            if error.kafkaError == .topicAlreadyExists { return false }
+            guard error.isDenial, try await listTopics().contains(where: { $0.name == name })
+            else { throw error }
+            return false
+        }
+    }
+}
+
+extension ClientError {
+    /// Whether an ACL on a topic or on the cluster is missing.
+    var isDenial: Bool {
+        kafkaError == .topicAuthorizationFailed || kafkaError == .clusterAuthorizationFailed
+    }
 }

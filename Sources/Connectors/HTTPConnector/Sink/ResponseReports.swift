@@ -70,11 +70,10 @@ final class ResponseReports: Sendable {
 
     private static func create(_ topic: Topic, _ admin: Admin) async throws {
         do throws(ClientError) {
-            try await admin.createTopic(
+            try await admin.createTopicIfMissing(
                 topic.name, partitions: topic.partitions, replicationFactor: topic.replicationFactor
             )
         } catch {
-            if error.kafkaError == .topicAlreadyExists { return }
             let reason =
                 "cannot create the reporter topic \(topic.name) with replication factor "
                 + "\(topic.replicationFactor): \(error); check reporter.*.topic.replication.factor"

@@ -108,18 +108,14 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
         let admin = try Admin(AdminSettings(network: producing.network), logger: log)
         var failure: ClientError?
         do throws(ClientError) {
-            try await admin.createTopic(
+            try await admin.createTopicIfMissing(
                 name, partitions: 1, replicationFactor: nil,
                 configs: [
                     "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
                 ])
         } catch { failure = error }
         await admin.close()
-        switch failure?.kafkaError {
-        // Without permission to create the topic, it may still exist.
-        case .topicAlreadyExists, .topicAuthorizationFailed, .clusterAuthorizationFailed: break
-        default: if let failure { throw self.failure(failure) }
-        }
+        if let failure { throw self.failure(failure) }
     }
 
     /// Stores records durably, in order.
