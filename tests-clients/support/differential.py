@@ -148,6 +148,11 @@ def decoded(data: bytes | None) -> str | None:
     return None if data is None else data.decode()
 
 
+def ends_in_transaction(records: list[Record]) -> bool:
+    values = (record["value"] or "" for record in reversed(records))
+    return '"BEGIN"' in next((value for value in values if "TransactionMetadataValue" in value), "")
+
+
 def run(scenario: Scenario, database: Database, side: DebeziumSide | MartletSide) -> list[Record]:
     """Returns the records of a scenario."""
     config = database.config(scenario) | scenario.config
@@ -173,6 +178,7 @@ def run(scenario: Scenario, database: Database, side: DebeziumSide | MartletSide
                 lambda marker=marker, seen=seen: side.poll() or any(
                     marker in (record["key"] or "") for record in side.records[seen:]),
                 f"marker of step {index}", TIMEOUT, interval=0.01)
+            wait_for(lambda: not ends_in_transaction(side.records) or side.poll(), "end of the transaction", TIMEOUT)
     finally:
         if is_running and isinstance(side, DebeziumSide):
             side.stop()
