@@ -83,10 +83,6 @@ def compare(comparison, chosen, reference=None):
     sides = [normalized(records, {"thread"})
              for records in ((reference or comparison).expected(chosen), comparison.actual(chosen))]
     for topics in sides:
-        # The connector may stop before it has read the commit of the last marker.
-        transactions = topics.get(f"{chosen.name}.transaction", [])
-        if transactions and transactions[-1]["value"]["payload"]["status"] == "END":
-            transactions.pop()
         # Debezium loses the comments of tables when it reads its history.
         for record in topics.get(chosen.name, []) if STOP in chosen.steps else []:
             for change in record["value"]["payload"]["tableChanges"]:
