@@ -36,12 +36,20 @@ struct SegmentLoader {
                 if let fault = try commit.recover(among: names) { ignoredFiles.append(fault) }
                 names = try fileSystem.list(directory)
             }
-            if let restart = names.lazy.compactMap({ RestartCommit($0) }).first {
+            let restarts = names.compactMap { RestartCommit($0) }
+            if restarts.count == 1, let restart = restarts.first {
                 try restart.complete(in: directory, config, fileSystem, now: now)
                 names = try fileSystem.list(directory)
             }
         } catch {
             throw .io(error)
+        }
+        // Completing one of several would let the next delete the log at a later start.
+        let conflicting = names.filter { RestartCommit($0) != nil }.sorted()
+        guard conflicting.isEmpty else {
+            throw .corrupt(
+                "\(directory) has several restart files: \(conflicting.joined(separator: ", ")). "
+                    + "Remove those that came from another copy of the directory")
         }
         try readEpochs()
         do throws(LogDirectoryError) {
