@@ -21,7 +21,7 @@ extension Controller {
             throw .init(.invalidConfig, error.description)
         }
         guard let obstacle = obstacle(to: table, ofTopic: name) else { return }
-        throw .init(.invalidConfig, "The table configs of topic \(name) are refused: \(obstacle)")
+        throw .init(.invalidConfig, "The table configs of topic \(name) are invalid: \(obstacle)")
     }
 
     private func obstacle(to table: TableSettings?, ofTopic name: String) -> String? {
