@@ -286,7 +286,9 @@ def test_resumes_within_a_transaction_from_an_offset_as_debezium_stores_it(captu
     source = capture.events(4)[1]["source"]
     capture.stop()
     events = [line.split("\t") for line in capture.sql(f"SHOW BINLOG EVENTS IN '{source['file']}'").splitlines()]
-    begin = max(int(event[1]) for event in events if event[5].startswith("BEGIN") and int(event[1]) < source["pos"])
+    # An earlier statement of several lines continues in rows without columns.
+    begins = [int(event[1]) for event in events if len(event) > 5 and event[5].startswith("BEGIN")]
+    begin = max(position for position in begins if position < source["pos"])
     offset = {"ts_sec": 1, "file": source["file"], "pos": begin, "server_id": 1, "event": 4, "row": 1}
     capture.worker.call(
         "PATCH", f"{capture.path}/offsets", {"offsets": [{"partition": {"server": capture.name}, "offset": offset}]})
