@@ -39,6 +39,7 @@ private struct GroupOffsetsHandler {
             ) {
                 OffsetFetchResponse(groups: [group.refusal($0)])
             } operation: { [view = loop.view] machine, caller, _ in
+                if request.requireStable { machine.confirmLeadership(for: group.groupID) }
                 machine.fetchOffsets(
                     group, requireStable: request.requireStable, version: version, caller
                 ) { view.allows(.describe, .topic, $0, context, auditsDenial: group.topics != nil) }

@@ -36,6 +36,15 @@ extension GroupMachine {
         }
     }
 
+    /// If the group commits in transactions, delays later responses until the in-sync replicas have
+    /// confirmed this coordinator. A deposed one would return old offsets, from which the
+    /// application would repeat committed work (ADR 4).
+    package func confirmLeadership(for group: String) {
+        guard offsets.transactionalGroups.contains(group) else { return }
+        // No offset has this key, so the record changes nothing and compaction removes it.
+        writeWithoutReplay([.tombstone(group, "", 0)])
+    }
+
     private typealias Topic = OffsetFetchResponse.OffsetFetchResponseTopics
     private typealias Partition = OffsetFetchResponse.OffsetFetchResponsePartitions
 

@@ -39,6 +39,8 @@ struct OffsetStore {
     private(set) var pending: [ProducerID: GroupPartitionMap<CommittedOffset>] = [:]
     /// The producers whose open transactions include an offset for each partition.
     private(set) var open = GroupPartitionMap<Set<ProducerID>>()
+    /// The groups that have committed offsets, and have committed any in a transaction.
+    private(set) var transactionalGroups: UTF8Set = []
 
     /// Returns whether an open transaction includes an offset for the partition.
     func isPending(_ group: String, _ topic: String, _ partition: Int32) -> Bool {
@@ -67,6 +69,7 @@ struct OffsetStore {
     /// Removes a partition's committed offset and its pending transactional offsets.
     private mutating func remove(_ group: String, _ topic: String, _ partition: Int32) {
         committed[group, topic, partition] = nil
+        if !committed.contains(group: group) { transactionalGroups.remove(group) }
         for producer in open[group, topic, partition] ?? [] {
             pending[producer]?[group, topic, partition] = nil
         }
@@ -91,6 +94,7 @@ struct OffsetStore {
                     }
                 }
             }
+            if isCommit, committed.contains(group: group) { transactionalGroups.insert(group) }
         }
     }
 

@@ -1,0 +1,66 @@
+"""A group coordinator that the cluster has replaced, while clients can still reach it."""
+
+import select
+import struct
+
+import wire
+from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
+from martlet_server import wait_for
+
+COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR = 15, 16
+
+
+def request_offset(connection, is_stable):
+    """Sends OffsetFetch 7 for all offsets of the group g."""
+    connection.sendall(wire.request(9, 7, 1, b"\2g\0" + bytes([is_stable, 0]), flexible=True))
+
+
+def read_offset(connection):
+    """Returns the error, and the offset of the only partition if there is one."""
+    response = wire.read_frame(connection)
+    return struct.unpack(">h", response[-3:-1])[0], struct.unpack(">q", response[17:25])[0] if response[9] > 1 else None
+
+
+def commit(node, offset):
+    settings = {"bootstrap.servers": node.bootstrap, "log_level": 0}
+    consumer, producer = Consumer(settings | {"group.id": "g"}), Producer(settings | {"transactional.id": "p"})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.send_offsets_to_transaction([TopicPartition("t", 0, offset)], consumer.consumer_group_metadata(), 60)
+    producer.commit_transaction(60)
+    consumer.close()
+
+
+def await_stable(node, offset):
+    with wire.connect(node.port) as connection:
+        wait_for(lambda: request_offset(connection, True) or read_offset(connection) == (0, offset), f"offset {offset}")
+
+
+def test_an_isolated_coordinator_returns_no_old_offsets(new_cluster):
+    cluster = new_cluster(gray=True, proxied=True, offsets_topic_num_partitions=1)
+    cluster.start(60)
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic("t", 1, 3)])["t"].result(60)
+    commit(cluster.node(1), 5)
+    cluster.healed()
+    old = cluster.node(cluster.leader("__consumer_offsets"))
+    await_stable(old, 5)
+
+    others = [node for node in cluster.nodes if node is not old]
+    for node in others:
+        node.faults.refuse(*old.proxies)
+        old.faults.refuse(*node.proxies)
+    wait_for(lambda: all(len(wire.metadata(node.port)[0]) == 2 for node in others), "fencing", 60)
+    new = cluster.node(wire.metadata(others[0].port)[1]["__consumer_offsets", 0][0])
+    commit(new, 9)
+    await_stable(new, 9)
+
+    with wire.connect(old.port, 60) as connection:
+        request_offset(connection, False)
+        assert read_offset(connection) == (0, 5)
+        request_offset(connection, True)
+        assert select.select([connection], [], [], 0.5)[0] == [], read_offset(connection)
+        for node in cluster.nodes:
+            node.faults.end()
+        assert read_offset(connection) in [(NOT_COORDINATOR, None), (COORDINATOR_NOT_AVAILABLE, None)]
