@@ -89,7 +89,8 @@ final class ObjectFiles: Sendable {
     }
 
     private func relative(_ key: String) -> String {
-        String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
+        prefix.isEmpty
+            ? key : String(decoding: key.utf8.dropFirst(prefix.utf8.count), as: UTF8.self)
     }
 
     // MARK: Reading

@@ -48,6 +48,7 @@ struct ObjectPaths: Sendable {
 
     /// A file or directory, with its key or the prefix that all keys below it share.
     struct Entry {
+        /// The path of the directory, or of the file's parent, whose storage its files share.
         let path: String
         let key: String
         /// The size of a file in bytes; `nil` for a directory.
@@ -132,7 +133,7 @@ struct ObjectPaths: Sendable {
         let path = "\(directory.path)/\(name)"
         guard let status = try fileSystem.status(path) else { return nil }
         guard status.isDirectory else {
-            return Entry(path: path, key: directory.key + name, size: status.size)
+            return Entry(path: directory.path, key: directory.key + name, size: status.size)
         }
         let part = Self.isSplit(name) ? String(name.dropLast()) : name + "/"
         return Entry(path: path, key: directory.key + part)
