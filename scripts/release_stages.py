@@ -141,7 +141,8 @@ STAGES = [
     *in_parts(3, tests("apache/mixed", "replication/test_mixed_cluster.py", marker="not slow", needs=APACHE)),
     tests("apache/healing", "replication/test_mixed_healing.py", marker="not slow", needs=APACHE),
     tests("apache/other", "replication/test_cluster_restart.py security/test_kerberos.py "
-          "security/test_oauth_endpoints.py shares/test_share_state.py storage/test_journal.py",
+          "security/test_oauth_endpoints.py shares/test_share_state.py storage/test_journal.py "
+          "coordinators/test_deposed_coordinator.py",
           marker="not slow", needs=APACHE),
 
     Stage("seeds/all-kinds", "make --assume-old=build-tests simulate-seeds TIMES=5", ("build-simulate",)),

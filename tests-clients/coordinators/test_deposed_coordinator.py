@@ -3,7 +3,9 @@
 import select
 import struct
 
+import pytest
 import wire
+from cluster import KAFKA_HOME, Apache
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from martlet_server import wait_for
@@ -20,6 +22,12 @@ def read_offset(connection):
     """Returns the error, and the offset of the only partition if there is one."""
     response = wire.read_frame(connection)
     return struct.unpack(">h", response[-3:-1])[0], struct.unpack(">q", response[17:25])[0] if response[9] > 1 else None
+
+
+def start(cluster):
+    cluster.start(60)
+    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+    admin.create_topics([NewTopic("t", 1, len(cluster.nodes))])["t"].result(60)
 
 
 def commit(node, offset):
@@ -39,9 +47,7 @@ def await_stable(node, offset):
 
 def test_an_isolated_coordinator_returns_no_old_offsets(new_cluster):
     cluster = new_cluster(gray=True, proxied=True, offsets_topic_num_partitions=1)
-    cluster.start(60)
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
-    admin.create_topics([NewTopic("t", 1, 3)])["t"].result(60)
+    start(cluster)
     commit(cluster.node(1), 5)
     cluster.healed()
     old = cluster.node(cluster.leader("__consumer_offsets"))
@@ -64,3 +70,19 @@ def test_an_isolated_coordinator_returns_no_old_offsets(new_cluster):
         for node in cluster.nodes:
             node.faults.end()
         assert read_offset(connection) in [(NOT_COORDINATOR, None), (COORDINATOR_NOT_AVAILABLE, None)]
+
+
+@pytest.mark.skipif(KAFKA_HOME is None, reason="KAFKA_HOME is not set")
+def test_kafka_loads_the_record_that_confirms_a_coordinator(new_cluster):
+    cluster = new_cluster(
+        1, offsets_topic_num_partitions=1, offsets_topic_replication_factor=1, min_insync_replicas=1,
+        transaction_state_log_replication_factor=1, transaction_state_log_min_isr=1)
+    start(cluster)
+    commit(cluster.node(1), 5)
+    await_stable(cluster.node(1), 5)
+    cluster.node(1).stop()
+    log = cluster.node(1).folder / f"data/__consumer_offsets-0/{0:020}.log"
+    assert struct.pack(">hhshi", 1, 1, b"g", 0, 0) in log.read_bytes()
+    cluster.node(1).software = Apache()
+    cluster.node(1).start(240)
+    await_stable(cluster.node(1), 5)
