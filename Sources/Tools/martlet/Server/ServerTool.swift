@@ -52,8 +52,8 @@ enum ServerTool: Tool {
             try TextFile.write(path, PropertiesFile.write(container.entries), isSecret: true)
             return 0
         }
-        // Each arena keeps about as much memory as its threads have ever needed at once. With glibc's
-        // eight for each core, every idle I/O thread would keep that of its largest job.
+        // Each arena keeps about as much memory as its threads have ever needed at once. With
+        // glibc's eight for each core, every idle I/O thread would keep that of its largest job.
         mt_limit_arenas(Int32(ProcessInfo.processInfo.activeProcessorCount) + 2)
         return try ServerLauncher.run(
             config: files.first, overrides: overrides, container: container, console)
