@@ -49,7 +49,7 @@ struct SegmentLoader {
         guard conflicting.isEmpty else {
             throw .corrupt(
                 "\(directory) has several restart files: \(conflicting.joined(separator: ", ")). "
-                    + "Remove those that came from another copy of the directory")
+                    + "Remove those that belong to another copy of the directory")
         }
         try readEpochs()
         do throws(LogDirectoryError) {
