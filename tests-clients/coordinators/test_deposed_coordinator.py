@@ -53,11 +53,7 @@ def test_an_isolated_coordinator_returns_no_old_offsets(new_cluster):
     old = cluster.node(cluster.leader("__consumer_offsets"))
     await_stable(old, 5)
 
-    others = [node for node in cluster.nodes if node is not old]
-    for node in others:
-        node.faults.refuse(*old.proxies)
-        old.faults.refuse(*node.proxies)
-    wait_for(lambda: all(len(wire.metadata(node.port)[0]) == 2 for node in others), "fencing", 60)
+    others = cluster.depose(old)
     new = cluster.node(wire.metadata(others[0].port)[1]["__consumer_offsets", 0][0])
     commit(new, 9)
     await_stable(new, 9)

@@ -297,6 +297,15 @@ class Cluster:
 
         return wait_for(found, f"leader of {topic}-{partition}")
 
+    def depose(self, old: Node) -> list[Node]:
+        """Separates a node from the others, but not from clients. Returns the others once they have fenced it."""
+        others = [node for node in self.nodes if node is not old]
+        for node in others:
+            node.faults.refuse(*old.proxies)
+            old.faults.refuse(*node.proxies)
+        wait_for(lambda: all(len(wire.metadata(node.port)[0]) == len(others) for node in others), "fencing", 60)
+        return others
+
     def tails(self):
         return "\n".join(f"node {node.number}:\n{node.tail(12)}" for node in self.nodes)
 

@@ -2,6 +2,7 @@ import ClientCore
 import CoreMetrics
 import KafkaWire
 import Logging
+import MartletClient
 import StreamsCore
 import Synchronization
 
@@ -59,14 +60,13 @@ final class StateFollower {
     }
 
     /// Schedules a task to start once it has reached the current end of its changelogs.
-    func begin(_ id: TaskID) {
+    func begin(_ id: TaskID, _ admin: Admin) {
         guard let task = tasks[id], wanted[id] == nil else { return }
         if wanted.isEmpty { nextProgress = .now + Self.progressInterval }
         task.become(.restoring(remaining: nil))
         let new = PendingTask(task)
         wanted[id] = new
-        let (member, reader) = (member, reader)
-        Task {
+        Task { [member] in
             let start: Result<Start, any Error>
             do {
                 // Fetch the committed offsets first: the coordinator responds only after the
@@ -78,9 +78,8 @@ final class StateFollower {
                 {
                     committed.merge(try await member.committed(upstream)) { own, _ in own }
                 }
-                start = .success(
-                    Start(
-                        committed: committed, ends: try await reader.ends(of: task.changelogs)))
+                let ends = try await admin.confirmedEndOffsets(task.changelogs)
+                start = .success(Start(committed: committed, ends: ends))
             } catch { start = .failure(error) }
             new.start.withLock { $0 = start }
         }

@@ -59,7 +59,7 @@ extension StreamsWorker {
         for id in wanted.subtracting(tasks.keys).subtracting(follower.all).sorted() {
             if let task = try open(id) { try follower.follow(task) }
         }
-        for id in target.active.sorted() { follower.begin(id) }
+        for id in target.active.sorted() { follower.begin(id, admin) }
     }
 
     /// Determines the maximum size of results. Topic limits apply to compressed records, so they

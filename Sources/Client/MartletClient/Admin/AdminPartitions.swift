@@ -65,7 +65,8 @@ extension Admin {
         }
     }
 
-    private func offsets(
+    /// Looks up offsets at one broker. A partition without a spec gets the latest offset.
+    func offsets(
         of partitions: [TopicPartition], _ specs: [TopicPartition: OffsetSpec],
         _ isolation: IsolationLevel, at broker: BrokerID
     ) async throws(ClientError) -> [TopicPartition: Result<FoundOffset, ClientError>] {

@@ -216,9 +216,11 @@ extension Admin {
 
     /// Requests the metadata of `topics`, or of all topics if it is `nil`, without auto-creating
     /// any.
-    func metadata(_ topics: [String]?) async throws(ClientError) -> MetadataResponse {
+    func metadata(
+        _ topics: [String]?, from target: AdminTarget = .any
+    ) async throws(ClientError) -> MetadataResponse {
         try await call(
-            .any,
+            target,
             { version in
                 var request = MetadataRequest(topics: topics.map { $0.map { .init(name: $0) } })
                 if version >= 4 { request.allowAutoTopicCreation = false }

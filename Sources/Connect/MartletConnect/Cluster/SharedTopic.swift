@@ -170,9 +170,7 @@ final class SharedTopic: Sendable {
     /// Waits until all records now in the topic have been read and all currently open transactions
     /// have ended.
     func refresh() async throws {
-        let latest = consumer.assignment.map { ($0, OffsetSpec.latest) }
-        let found = try await admin.listOffsets(Dictionary(uniqueKeysWithValues: latest))
-        await wait(for: try found.compactMapValues { try $0.get().offset })
+        await wait(for: try await admin.confirmedEndOffsets(consumer.assignment))
         try Task.checkCancellation()
     }
 

@@ -176,19 +176,21 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
         case .topic(let name, _, let consuming):
             try await create()
             let consumer = try Consumer(consuming, logger: log)
+            let admin = try Admin(AdminSettings(network: consuming.network), logger: log)
             var failure: (any Error)?
-            do { try await Self.read(name, consumer, take) } catch { failure = error }
+            do { try await Self.read(name, consumer, admin, take) } catch { failure = error }
+            await admin.close()
             await consumer.close()
             if let failure { throw (failure as? ClientError).map(self.failure) ?? failure }
         }
     }
 
     private static func read(
-        _ topic: String, _ consumer: Consumer, _ take: ([UInt8]) throws -> Void
+        _ topic: String, _ consumer: Consumer, _ admin: Admin, _ take: ([UInt8]) throws -> Void
     ) async throws {
         let partition = TopicPartition(topic: topic, partition: 0)
         try consumer.assign([partition])
-        let end = try await consumer.endOffsets([partition])[partition] ?? .zero
+        let end = try await admin.confirmedEndOffsets([partition])[partition] ?? .zero
         while consumer.positions[partition]?.offset ?? .zero < end {
             try Task.checkCancellation()
             guard let batch = try await consumer.poll(timeout: .milliseconds(200)) else { continue }
