@@ -1,6 +1,5 @@
 """Applications that load their state from a topic whose leader was replaced, while they can still reach it."""
 
-import concurrent.futures
 import contextlib
 import json
 import subprocess
@@ -52,11 +51,6 @@ def produce(node, topic, value, key=None):
     assert producer.flush(60) == 0
 
 
-def heal(cluster):
-    for node in cluster.nodes:
-        node.faults.end()
-
-
 @contextlib.contextmanager
 def counting(node):
     """Runs an instance that first connects to this node, and yields its log."""
@@ -85,8 +79,9 @@ def test_streams_restores_what_the_new_leader_committed(cluster):
     with counting(new):
         assert count_again() == 2
     with counting(old) as log:
-        wait_for(lambda: "offsets remaining" in log.read_text() or "restored" in log.read_text(), "a restoration", 60)
-        heal(cluster)
+        wait_for(lambda: "restored" in log.read_text(), "a restoration", 60)
+        for node in cluster.nodes:
+            node.faults.end()
         assert count_again() == 3
     consumer.close()
 
@@ -103,9 +98,4 @@ def test_connect_reads_the_offsets_that_the_new_leader_committed(cluster, tmp_pa
     assert worker.get("/connectors/c/offsets") == {"offsets": []}
     cluster.depose(cluster.node(1))
     produce(cluster.node(2), "g-offsets", '{"position":9}', '["c",{"filename":"file"}]')
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        offsets = pool.submit(worker.get, "/connectors/c/offsets")
-        # A correct worker may wait for the new leader, so this only gives a wrong response time to arrive.
-        concurrent.futures.wait([offsets], 2)
-        heal(cluster)
-        assert [one["offset"] for one in offsets.result()["offsets"]] == [{"position": 9}]
+    assert [one["offset"] for one in worker.get("/connectors/c/offsets")["offsets"]] == [{"position": 9}]

@@ -96,6 +96,14 @@ package final class TopicQueries: Sendable {
         -> Int64?
     {
         let (leader, current) = try topic.leader(of: Int(partition))
+        if epoch > current {
+            // The log of a deposed leader would appear to have lost its successor's records.
+            let id = TopicPartition(topic: topic.name, partition: partition)
+            let newest = try call { try await $0.confirmedLeaders(of: [id]) }
+            guard newest[id]?.epoch.rawValue == current else {
+                throw ClientError.broker(.leaderNotAvailable, message: "\(id) has a new leader")
+            }
+        }
         var request = OffsetForLeaderEpochRequest(replicaID: -1)
         let asked = OffsetForLeaderEpochRequest.OffsetForLeaderPartition(
             partition: partition, currentLeaderEpoch: current, leaderEpoch: epoch)

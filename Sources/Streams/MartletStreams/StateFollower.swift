@@ -19,6 +19,8 @@ final class StateFollower {
     /// A task that starts once its stores are restored.
     private final class PendingTask: Sendable {
         let task: RunningTask
+        /// The committed offsets, from their arrival until the lookup of the ends starts.
+        let committed = Mutex<[TopicPartition: CommittedOffset]?>(nil)
         let start = Mutex<Result<Start, any Error>?>(nil)
         init(_ task: RunningTask) { self.task = task }
     }
@@ -60,14 +62,13 @@ final class StateFollower {
     }
 
     /// Schedules a task to start once it has reached the current end of its changelogs.
-    func begin(_ id: TaskID, _ admin: Admin) {
+    func begin(_ id: TaskID) {
         guard let task = tasks[id], wanted[id] == nil else { return }
         if wanted.isEmpty { nextProgress = .now + Self.progressInterval }
         task.become(.restoring(remaining: nil))
         let new = PendingTask(task)
         wanted[id] = new
         Task { [member] in
-            let start: Result<Start, any Error>
             do {
                 // Fetch the committed offsets first: the coordinator responds only after the
                 // previous owner's last transaction has ended, so the changelogs are then complete.
@@ -78,10 +79,35 @@ final class StateFollower {
                 {
                     committed.merge(try await member.committed(upstream)) { own, _ in own }
                 }
-                let ends = try await admin.confirmedEndOffsets(task.changelogs)
-                start = .success(Start(committed: committed, ends: ends))
-            } catch { start = .failure(error) }
-            new.start.withLock { $0 = start }
+                new.committed.withLock { $0 = committed }
+            } catch { new.start.withLock { $0 = .failure(error) } }
+        }
+    }
+
+    /// Starts one lookup of the changelog ends for all tasks whose committed offsets have arrived.
+    func lookUpEnds(_ admin: Admin) {
+        var due: [(pending: PendingTask, committed: [TopicPartition: CommittedOffset])] = []
+        for pending in wanted.values {
+            guard let committed = pending.committed.withLock({ $0.take() }) else { continue }
+            if pending.task.changelogs.isEmpty {
+                pending.start.withLock { $0 = .success(Start(committed: committed, ends: [:])) }
+            } else {
+                due.append((pending, committed))
+            }
+        }
+        guard !due.isEmpty else { return }
+        Task { [due, reader] in
+            do {
+                let changelogs = due.flatMap(\.pending.task.changelogs)
+                let ends = try await reader.ends(of: changelogs, confirmedBy: admin)
+                for (pending, committed) in due {
+                    var own: [TopicPartition: Offset] = [:]
+                    for id in pending.task.changelogs { own[id] = ends[id] }
+                    pending.start.withLock { $0 = .success(Start(committed: committed, ends: own)) }
+                }
+            } catch {
+                for (pending, _) in due { pending.start.withLock { $0 = .failure(error) } }
+            }
         }
     }
 

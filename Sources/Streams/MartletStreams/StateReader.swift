@@ -56,6 +56,13 @@ struct StateReader {
         partitions.isEmpty ? [:] : try await offsetConsumer.endOffsets(partitions)
     }
 
+    /// Returns the same offsets, but not from a deposed leader, whose state would be incomplete.
+    func ends(
+        of partitions: [TopicPartition], confirmedBy admin: Admin
+    ) async throws -> [TopicPartition: Offset] {
+        try await admin.confirmedEndOffsets(partitions, for: consumer)
+    }
+
     func partitions(of topics: [String]) async throws -> [TopicPartition] {
         var partitions: [TopicPartition] = []
         for topic in topics { partitions += try await consumer.partitions(of: topic) }

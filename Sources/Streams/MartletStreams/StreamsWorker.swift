@@ -395,7 +395,8 @@ final class StreamsWorker {
     private func loadGlobals() async throws {
         guard let reader = globalReader else { return }
         let ends = try await watch.waiting(for: .request("list the offsets of global tables")) {
-            try await reader.ends(of: try await reader.partitions(of: globals.topics))
+            try await reader.ends(
+                of: try await reader.partitions(of: globals.topics), confirmedBy: admin)
         }
         try reader.assign(ends.mapValues { _ in Offset(0) })
         var count = 0

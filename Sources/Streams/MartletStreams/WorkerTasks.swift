@@ -59,7 +59,7 @@ extension StreamsWorker {
         for id in wanted.subtracting(tasks.keys).subtracting(follower.all).sorted() {
             if let task = try open(id) { try follower.follow(task) }
         }
-        for id in target.active.sorted() { follower.begin(id, admin) }
+        for id in target.active.sorted() { follower.begin(id) }
     }
 
     /// Determines the maximum size of results. Topic limits apply to compressed records, so they
@@ -124,6 +124,7 @@ extension StreamsWorker {
         let isWaiting = !follower.beginning.isEmpty
         try await follower.read(isWaiting ? .milliseconds(tasks.isEmpty ? 50 : 5) : .zero)
         guard isWaiting else { return }
+        follower.lookUpEnds(admin)
         let complete = try follower.takeComplete()
         guard !complete.isEmpty else { return }
         for (task, offsets) in complete {

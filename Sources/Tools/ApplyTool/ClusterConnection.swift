@@ -128,12 +128,10 @@ struct ClusterConnection {
         let partitions = try topics.flatMap { name, result in
             try result.get().partitions.map { TopicPartition(topic: name, partition: $0.partition) }
         }
-        func offsets(_ spec: OffsetSpec) throws -> [TopicPartition: Int64] {
-            let specs = Dictionary(partitions.map { ($0, spec) }) { $1 }
-            return try session.call { try await $0.listOffsets(specs) }
-                .compactMapValues { try $0.get().offset?.rawValue }
-        }
-        let (starts, ends) = (try offsets(.earliest), try offsets(.latest))
+        let specs = Dictionary(partitions.map { ($0, OffsetSpec.earliest) }) { $1 }
+        let starts = try session.call { try await $0.listOffsets(specs) }
+            .compactMapValues { try $0.get().offset }
+        let ends = try session.call { try await $0.confirmedEndOffsets(partitions) }
         return Set(partitions.filter { ends[$0] == nil || starts[$0] != ends[$0] }.map(\.topic))
     }
 

@@ -297,6 +297,13 @@ public struct ConsumerCore: ClientMachine {
                 securityFailures: network.securityFailures))
     }
 
+    /// Replaces the cached leaders that are older than these.
+    package mutating func adopt(_ leaders: PartitionLeaders) {
+        for (id, leader) in leaders {
+            _ = network.metadata.adopt(leader: leader.id, epoch: leader.epoch, of: id, at: nil)
+        }
+    }
+
     /// Stops consuming, fails pending calls with `closed`, and closes the connections.
     public mutating func shutDown(now: ClientInstant) {
         isClosed = true

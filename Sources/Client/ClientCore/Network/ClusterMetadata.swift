@@ -161,3 +161,6 @@ public struct ClusterMetadata: Sendable {
         return true
     }
 }
+
+/// The leaders of partitions, with their epochs.
+package typealias PartitionLeaders = [TopicPartition: (id: BrokerID, epoch: LeaderEpoch)]

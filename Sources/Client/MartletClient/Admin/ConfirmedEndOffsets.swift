@@ -1,4 +1,4 @@
-import ClientCore
+package import ClientCore
 import KafkaProtocol
 package import KafkaWire
 
@@ -6,24 +6,22 @@ extension Admin {
     /// How long an unreachable replica delays a lookup.
     private static let replicaTimeout = Duration.seconds(2)
 
-    /// Returns the high watermarks, for a reader that must see every committed record.
+    /// Returns the high watermarks at the `confirmedLeaders`, for a caller that must see every
+    /// committed record.
     ///
-    /// An isolated leader does not know that it was replaced, and reports an old end. Its successor
-    /// is one of its replicas, so the replica with the highest leader epoch selects the broker to
-    /// query. The result can still be old if no informed replica responds within `replicaTimeout`.
-    ///
+    /// - Parameter reader: a consumer that is directed to these leaders.
     /// - Throws: `CancellationError` or `ClientError`, which is `timedOut` if retriable errors last
     ///   for `default.api.timeout.ms`.
     package func confirmedEndOffsets(
-        _ partitions: [TopicPartition]
+        _ partitions: [TopicPartition], for reader: Consumer? = nil
     ) async throws -> [TopicPartition: Offset] {
         let deadline = ContinuousClock.now + settings.apiTimeout
         while true {
             do {
-                let leaders = try await newestLeaders(of: partitions)
-                // A cancellation ends the wait for the replicas early.
-                try Task.checkCancellation()
-                return try await endOffsets(at: leaders)
+                let leaders = try await confirmedLeaders(of: partitions)
+                let ends = try await endOffsets(at: leaders)
+                try await reader?.adopt(leaders)
+                return ends
             } catch let error as ClientError {
                 guard error.isRetriable || error.kafkaError == .brokerNotAvailable else {
                     throw error
@@ -35,21 +33,25 @@ extension Admin {
     }
 
     private func endOffsets(
-        at leaders: [BrokerID: [TopicPartition]]
+        at leaders: PartitionLeaders
     ) async throws(ClientError) -> [TopicPartition: Offset] {
-        let responses = await each(Array(leaders.keys)) { broker throws(ClientError) in
-            try await self.offsets(of: leaders[broker] ?? [], [:], .readUncommitted, at: broker)
+        let led = Dictionary(grouping: leaders, by: \.value.id).mapValues { $0.map(\.key) }
+        let responses = await each(Array(led.keys)) { broker throws(ClientError) in
+            try await self.offsets(of: led[broker] ?? [], [:], .readUncommitted, at: broker)
         }
         var ends: [TopicPartition: Offset] = [:]
-        for (broker, partitions) in leaders {
-            for id in partitions { ends[id] = try responses.one(broker).one(id).offset }
-        }
+        for (id, leader) in leaders { ends[id] = try responses.one(leader.id).one(id).offset }
         return ends
     }
 
-    private func newestLeaders(
-        of partitions: [TopicPartition]
-    ) async throws(ClientError) -> [BrokerID: [TopicPartition]] {
+    /// Returns the leaders with the highest epochs that the partitions' replicas know.
+    ///
+    /// An isolated leader does not know that it was replaced, but its successor was one of its
+    /// in-sync replicas. The result can still be old if none responds within `replicaTimeout`.
+    ///
+    /// - Throws: `CancellationError` or `ClientError`.
+    package func confirmedLeaders(of partitions: [TopicPartition]) async throws -> PartitionLeaders
+    {
         guard !partitions.isEmpty else { return [:] }
         let names = Set(partitions.map(\.topic)).sorted()
         let first = try await metadata(names)
@@ -58,15 +60,20 @@ extension Admin {
         // A partition with one replica has no other possible leader.
         let replicas = partitions.compactMap { states[$0]?.replicaNodes }.filter { $0.count > 1 }
         let live = Set(replicas.joined()).intersection(first.brokers.map(\.nodeID))
-        for response in await metadata(names, fromEach: live) {
+        let ids = Set(first.topics.map(\.topicID))
+        for var response in await metadata(names, fromEach: live) {
+            // The epochs of a recreated topic start again.
+            response.topics.removeAll { !ids.contains($0.topicID) }
             states.merge(response.partitions) { $1.leaderEpoch > $0.leaderEpoch ? $1 : $0 }
         }
-        var leaders: [BrokerID: [TopicPartition]] = [:]
+        // A cancellation ends the wait for the replicas early.
+        try Task.checkCancellation()
+        var leaders: PartitionLeaders = [:]
         for id in partitions {
-            guard let leader = states[id]?.leaderID, leader >= 0 else {
-                throw .broker(.leaderNotAvailable, message: "\(id)")
+            guard let state = states[id], state.leaderID >= 0 else {
+                throw ClientError.broker(.leaderNotAvailable, message: "\(id)")
             }
-            leaders[BrokerID(leader), default: []].append(id)
+            leaders[id] = (BrokerID(state.leaderID), LeaderEpoch(state.leaderEpoch))
         }
         return leaders
     }
@@ -90,6 +97,14 @@ extension Admin {
             received.append(response)
         }
         return received
+    }
+}
+
+extension Consumer {
+    fileprivate func adopt(_ leaders: PartitionLeaders) async throws(ClientError) {
+        // Only a topic that is in the consumer's metadata can take a leader.
+        for topic in Set(leaders.keys.map(\.topic)) { _ = try await partitions(of: topic) }
+        loop.enter { core, _ in (core.adopt(leaders), true) }
     }
 }
 

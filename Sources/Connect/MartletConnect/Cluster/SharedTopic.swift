@@ -170,7 +170,7 @@ final class SharedTopic: Sendable {
     /// Waits until all records now in the topic have been read and all currently open transactions
     /// have ended.
     func refresh() async throws {
-        await wait(for: try await admin.confirmedEndOffsets(consumer.assignment))
+        await wait(for: try await admin.confirmedEndOffsets(consumer.assignment, for: consumer))
         try Task.checkCancellation()
     }
 

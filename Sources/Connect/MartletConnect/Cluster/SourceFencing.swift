@@ -57,9 +57,12 @@ extension WorkerCluster {
     ///
     /// - Throws: `APIError` 409 if the task configs change again during fencing, or `ClientError`.
     func fence(_ name: String) async throws {
+        try await configs.refresh()
         // Handle one fencing request per connector at a time, or a second request would fence a new
         // task that the first one allowed to start.
         try await fencingMutex(of: name).take {
+            // Every task asks, and a refresh is slow while a replica is unreachable.
+            if worker.updateCluster({ cluster, _ in cluster.fencing(of: name) == nil }) { return }
             try await configs.refresh()
             let round = worker.updateCluster { cluster, _ in cluster.fencing(of: name) }
             guard let round else { return }

@@ -190,8 +190,8 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
     ) async throws {
         let partition = TopicPartition(topic: topic, partition: 0)
         try consumer.assign([partition])
-        let end = try await admin.confirmedEndOffsets([partition])[partition] ?? .zero
-        while consumer.positions[partition]?.offset ?? .zero < end {
+        let ends = try await admin.confirmedEndOffsets([partition], for: consumer)
+        while consumer.positions[partition]?.offset ?? .zero < ends[partition] ?? .zero {
             try Task.checkCancellation()
             guard let batch = try await consumer.poll(timeout: .milliseconds(200)) else { continue }
             for record in batch.records { try take(record.value ?? []) }
