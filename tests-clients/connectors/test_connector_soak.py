@@ -329,7 +329,7 @@ def test_jms_source(server, worker, activemq):
         client = Stomp(activemq.port)
         # The server answers for each of these within the client's time.
         for start in range(0, len(part), 5000):
-            client.send("/queue/numbers", *map(str, part[start:start + 5000]))
+            client.store("/queue/numbers", *map(str, part[start:start + 5000]))
         client.close()
 
     config = test_jms.source(activemq, "numbers", name, errors_retry_delay_max_ms="500")

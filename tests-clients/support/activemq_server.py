@@ -107,6 +107,13 @@ class Stomp:
         self.write("SEND", {"destination": "/queue/last", "receipt": "sent"})
         assert self.read()[0] == "RECEIPT"
 
+    def store(self, destination: str, *bodies: str) -> None:
+        """Returns once the texts are on the server's disk. After `send`, a kill can lose the last 10,000."""
+        self.write("BEGIN", {"transaction": "store"})
+        self.send(destination, *bodies, transaction="store")
+        self.write("COMMIT", {"transaction": "store", "receipt": "stored"})
+        assert self.read()[0] == "RECEIPT"
+
     def receive(self, destination, count):
         """Takes messages away: headers and body of each."""
         self.write("SUBSCRIBE", {"id": "0", "destination": destination, "ack": "auto"})
