@@ -19,6 +19,13 @@ import Testing
         #expect(outcome.tierCounts[.wrongView] > 0)
     }
 
+    @Test func uncleanElectionsCutUploadedRecords() {
+        let outcomes = (UInt64(1)...60).lazy.map {
+            Simulation.run(SimulationOptions(seed: $0, shape: .tiers))
+        }
+        #expect(outcomes.contains { $0.tierCounts[.cut] > 0 })
+    }
+
     #if DEBUG || PLANTED_BUGS
         @Test(arguments: PlantedBug.allCases.filter { SimulatedShape(exposing: $0) == .tiers })
         func findsPlantedBug(bug: PlantedBug) throws {

@@ -1,14 +1,18 @@
 import RemoteLog
 
 /// Injects the faults that only `--tiers` worlds have.
-struct TierFaults {
+final class TierFaults {
     private let world: SimulatedWorld
     private let store: SimulatedStore
     private let plan: TierPlan
+    /// Whether the steps of an unclean election are in progress.
+    private var isElecting = false
     private var draws: Draws { store.draws }
 
     /// Mean virtual time between two attempts at an unclean election, in ms.
-    private static let uncleanMs: Int64 = 3500
+    private static let uncleanMs: Int64 = 2000
+    /// The longest wait for one of its steps, which other faults may prevent, in ms.
+    private static let stepMs: Int64 = 6000
     /// Mean virtual time between two wrong views of the store, in ms.
     private static let wrongViewMs: Int64 = 2000
 
@@ -18,18 +22,18 @@ struct TierFaults {
     }
 
     func start() {
-        world.repeatingFault(plan.outageMs) { outage() }
-        world.repeatingFault(plan.depositionMs) { store.onNextChange = depose }
-        if plan.has(.unclean) { world.repeatingFault(Self.uncleanMs) { isolateLeader() } }
+        world.repeatingFault(plan.outageMs) { self.outage() }
+        world.repeatingFault(plan.depositionMs) { self.store.onNextChange = self.depose }
+        if plan.has(.unclean) { world.repeatingFault(Self.uncleanMs) { self.isolateLeader() } }
         guard world.options.hasDamage,
             let victim = draws.pick(world.options.topology.brokers).flatMap(world.node)
         else { return }
-        world.repeatingFault(Self.wrongViewMs) { mislead(victim) }
+        world.repeatingFault(Self.wrongViewMs) { self.mislead(victim) }
     }
 
     /// Runs `action` after a delay, unless the world has healed by then.
     private func after(ms: ClosedRange<Int64>, _ action: @escaping () -> Void) {
-        world.scheduler.after(draws.draw(ms) * 1_000_000) { if !world.isHealed { action() } }
+        world.scheduler.after(draws.draw(ms) * 1_000_000) { if !self.world.isHealed { action() } }
     }
 
     /// Makes the store fail for all nodes, or for one.
@@ -38,7 +42,7 @@ struct TierFaults {
         let ids = draws.chance(50) ? all : draws.pick(1, of: all)
         world.fault("the store is down for nodes \(ids)")
         for id in ids { store.outages[id, default: 0] += 1 }
-        after(ms: 200...4000) {
+        after(ms: 200...4000) { [self] in
             world.trace.record(world.scheduler.now, "the store is up for nodes \(ids)")
             for id in ids { store.outages[id, default: 0] -= 1 }
         }
@@ -57,7 +61,7 @@ struct TierFaults {
         world.fault("\(node.name) has a wrong view of the store: \(kind)")
         world.tierCounts.count(.wrongView)
         store.wrongViews[node.id] = WrongView(kind, of: store.memory, draws)
-        after(ms: draws.chance(30) ? 1...200 : 200...5000) {
+        after(ms: draws.chance(30) ? 1...200 : 200...5000) { [self] in
             world.trace.record(world.scheduler.now, "\(node.name) sees the real store")
             store.wrongViews[node.id] = nil
         }
@@ -87,7 +91,7 @@ struct TierFaults {
             }
             world.fault("network isolates \(node.name) during a store request")
             world.network.block(ways)
-            after(ms: 2000...5000) { world.network.unblock(ways) }
+            after(ms: 2000...5000) { self.world.network.unblock(ways) }
         }
         return draws.chance(30) ? 0 : draws.draw(1...4000)
     }
@@ -96,29 +100,48 @@ struct TierFaults {
 
     /// Stops the followers of the unclean topic, so that its leader uploads records that they lack.
     private func isolateLeader() {
-        guard !world.isDiskMissing,
-            let partition = world.checker.image.topics[TierPlan.Topic.unclean.rawValue]?[0],
-            let leader = world.node(partition.leader), leader.isUp
+        let key = PartitionKey(topic: TierPlan.Topic.unclean.rawValue, partition: 0)
+        guard !isElecting, !world.isDiskMissing, let partition = world.tierChecker?.partition(key),
+            let leader = world.node(partition.image.leader),
+            let end = partition.replica(on: leader)?.end
         else { return }
-        let followers = partition.replicas.filter { $0 != leader.id }.compactMap(world.node)
+        let followers = partition.image.replicas.filter { $0 != leader.id }.compactMap(world.node)
         guard let successor = draws.pick(followers) else { return }
         world.fault("the followers of unclean-0 are killed")
+        isElecting = true
         for follower in followers { follower.kill() }
-        after(ms: 500...2500) {
-            swap(leader, with: successor)
-            after(ms: 1000...3500) {
+        let finish = { [self] in
+            for node in followers + [leader] { node.start() }
+            isElecting = false
+        }
+        when({ partition.catalog?.endOffset.rawValue ?? 0 > end }) { [self] in
+            swap(leader, with: successor, in: partition) { [self] in
                 // The former leader may return uncleanly too, and need objects that were cut.
-                if draws.chance(40) { swap(successor, with: leader) }
-                after(ms: 1...2500) { for node in followers + [leader] { node.start() } }
+                guard draws.chance(40) else { return finish() }
+                swap(successor, with: leader, in: partition, then: finish)
             }
         }
     }
 
-    private func swap(_ leader: SimulatedNode, with successor: SimulatedNode) {
+    private func swap(
+        _ leader: SimulatedNode, with successor: SimulatedNode, in partition: StoredPartition,
+        then next: @escaping () -> Void
+    ) {
         if !world.isDiskMissing {
             world.fault("\(leader.name) is killed, and \(successor.name) starts")
             leader.kill()
         }
         successor.start()
+        when({ partition.image.leader == successor.id }) { self.after(ms: 1...2000, next) }
+    }
+
+    /// Runs `action` once the condition holds or the time has passed. Fixed delays would miss the
+    /// election whenever the controller's timing changes.
+    private func when(
+        _ condition: @escaping () -> Bool, withinMs limit: Int64 = stepMs,
+        _ action: @escaping () -> Void
+    ) {
+        guard limit > 0, !condition() else { return action() }
+        after(ms: 100...100) { self.when(condition, withinMs: limit - 100, action) }
     }
 }

@@ -135,6 +135,8 @@ extension SimulationOptions {
     mutating func addTierWorkloads(_ plan: TierPlan) {
         (seconds, isPaced, churns, groupMembers, offsetGroups) = (12, true, false, 0, 0)
         (segmentBytes, maxSkewMs, compacts) = (plan.segmentBytes, TierPlan.maxSkewMs, false)
+        // Two unclean elections in a row take about this long.
+        if plan.has(.unclean), topology.nodes.count > 1 { seconds = 18 }
         groupSessionMs = 0
         partitions = partitions == 4 && !plan.has(.txn) ? 2 : 1
         producers = plan.has(.log) ? min(producers, 2) : 0
