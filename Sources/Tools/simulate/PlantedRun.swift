@@ -47,7 +47,7 @@ struct PlantedRun {
                 .unjournaledRoll, .replayedClosedSegment:
                 way.shape = .alone
             case .zombieWrites, .oneStepTruncation, .unfencedFetch, .trustedTruncation,
-                .staleIsr, .unstableOffset, .lateEnd, .noTimeout,
+                .staleIsr, .unstableOffset, .lateEnd, .noTimeout, .doubleVote,
                 .revivedAbort, .staleCommit, .replayedTruncation, .droppedJournalEntries:
                 way.shape = .short
                 way.hasOperators = true

@@ -25,6 +25,8 @@ public struct ChangePlan: Sendable {
     var relayMs: Int64 = 0
     /// Mean virtual time between two delayed ISR change requests, in ms; 0 for none.
     var lateProposalMs: Int64 = 0
+    /// Mean virtual time between two elections with competing candidates, in ms; 0 for none.
+    var splitVoteMs: Int64 = 0
     /// Whether the transactional topic is compacted, with a unique key per record.
     var compactsTransactions = false
     /// Whether power failures are biased towards moments when a node is syncing.
@@ -47,6 +49,7 @@ public struct ChangePlan: Sendable {
         if topology.nodes.count > 1, more.chance(50) { relayMs = 4000 }
         compactsTransactions = more.chance(40)
         if topology.nodes.count > 1, more.chance(40) { lateProposalMs = 5000 }
+        if topology.controllers.count > 2, more.chance(30) { splitVoteMs = 8000 }
         let joins = Draws(seed: seed ^ 0x701E_D1A7)
         if topology.brokers.count > 1, joins.chance(20) { joinMs = joins.draw(500...10_000) }
         // For 30% of the seeds, choose none of the changes below.
@@ -88,6 +91,7 @@ public struct ChangePlan: Sendable {
         add("power cuts while syncing", cutsWhileSyncing)
         add("relays \(relayMs) ms", relayMs > 0)
         add("late proposals \(lateProposalMs) ms", lateProposalMs > 0)
+        add("split votes \(splitVoteMs) ms", splitVoteMs > 0)
         add("brokers join in \(joinMs) ms", joinMs > 0)
         return parts.isEmpty ? "" : "; " + parts.joined(separator: ", ")
     }

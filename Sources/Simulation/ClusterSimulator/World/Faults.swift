@@ -17,6 +17,7 @@ struct Faults {
         world.repeatingFault(options.clogMs) { clog() }
         world.repeatingFault(options.skewMs) { skew() }
         world.operating(options.changes.wipeMs / 4) { wipe() }
+        world.operating(options.changes.splitVoteMs) { splitVote() }
         LeaderRelay(world).start()
         LateProposals(world).start()
     }
@@ -131,6 +132,24 @@ struct Faults {
         node.halt()
         let isShort = world.chance(60)
         after(ms: isShort ? 10...1500 : 1500...20_000) { node.resume() }
+    }
+
+    /// Halts the quorum's leader, and separates the other voters. It then grants their pre-votes
+    /// together, so that they compete for its vote, which random faults almost never cause.
+    private func splitVote() {
+        let leader = world.nodes.first { $0.process?.controller.quorumPromises.leads == true }
+        guard let leader, !leader.isHalted else { return }
+        let others = options.topology.controllers.filter { $0 != leader.id }
+        let ways = others.flatMap { from in
+            others.filter { $0 != from }.map { SimulatedNetwork.Way(from: from, to: $0) }
+        }
+        world.fault("halt of \(leader.name), while the other controllers are separated")
+        leader.halt()
+        world.network.block(ways)
+        world.scheduleOperatorAction(ms: 3000...5000) {
+            leader.resume()
+            world.scheduleOperatorAction(ms: 100...1000) { world.network.unblock(ways) }
+        }
     }
 
     /// Makes a node's wall clock jump.
