@@ -61,7 +61,7 @@ extension WorkerCluster {
         // Handle one fencing request per connector at a time, or a second request would fence a new
         // task that the first one allowed to start.
         try await fencingMutex(of: name).take {
-            // Every task asks, and a refresh is slow while a replica is unreachable.
+            // Every task calls this, and a refresh is slow while a replica is unreachable.
             if worker.updateCluster({ cluster, _ in cluster.fencing(of: name) == nil }) { return }
             try await configs.refresh()
             let round = worker.updateCluster { cluster, _ in cluster.fencing(of: name) }
