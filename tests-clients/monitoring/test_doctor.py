@@ -5,6 +5,7 @@ import subprocess
 import confluent_kafka
 import planted
 import pytest
+from gray_faults import GrayFaults
 from martlet_server import free_port, wait_for
 from planted import Clients, Doctor
 
@@ -29,8 +30,9 @@ def small_disk(tmp_path):
 
 def started(new_cluster, size=3, own=lambda node: {}, **settings):
     """A cluster whose nodes answer HTTP; `own` gives settings of a node."""
-    cluster = new_cluster(size, **settings)
+    cluster = new_cluster(size, gray=True, **settings)
     for node in cluster.nodes:
+        node.faults.empty_disk()
         node.metrics = free_port()
         node.write_config(
             SETTINGS | {"martlet.admin.listener": f"127.0.0.1:{node.metrics}"}
@@ -220,6 +222,7 @@ def test_a_certificate_near_its_end(new_server, tmp_path):
     server = new_server(
         advertised_listeners=f"PLAINTEXT://127.0.0.1:{port}",
         martlet_admin_listener=f"127.0.0.1:{free_port()}")
+    GrayFaults(server).empty_disk()
     server.start()
     config = tmp_path / "client.properties"
     for days, expected in [(29, [("certificate", f"127.0.0.1:{port}")]), (31, [])]:

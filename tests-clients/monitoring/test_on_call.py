@@ -69,6 +69,7 @@ class SecuredCluster:
         for node in self.nodes:
             self.authority.sign(f"internal{node.number}")
             node.http, node.internal = free_port(), free_port()
+            node.faults.empty_disk()
             node.write_config(self.settings(node))
 
     def settings(self, node):
@@ -123,7 +124,7 @@ class SecuredCluster:
 
 @pytest.fixture
 def secured(new_cluster, tmp_path):
-    return SecuredCluster(new_cluster(3), tmp_path)
+    return SecuredCluster(new_cluster(3, gray=True), tmp_path)
 
 
 def without_metrics():

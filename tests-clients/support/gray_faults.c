@@ -5,6 +5,7 @@
  *   sync MS PART      syncs of files whose path contains PART wait, until the rule is removed at most
  *   write MS PART     likewise for writes
  *   size BYTES PATH   the files under PATH are on a volume of this size
+ *   empty 0 PATH      otherwise, their volume is reported as unused
  *   refuse PORT -     connections to this loopback port are refused
  *
  * Loopback connections have the source address FAULT_SOURCE, by which a proxy identifies the node. */
@@ -102,6 +103,8 @@ int statvfs(const char *path, struct statvfs *result) {
         result->f_bsize = result->f_frsize = BLOCK;
         result->f_blocks = volume.number / BLOCK;
         result->f_bfree = result->f_bavail = free_blocks(&volume);
+    } else if (find_rule("empty", directory, 0, &volume)) {
+        result->f_bfree = result->f_bavail = result->f_blocks;
     }
     return 0;
 }

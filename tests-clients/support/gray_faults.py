@@ -63,6 +63,10 @@ class GrayFaults:
         """Shrinks that volume so that `free` bytes remain."""
         self.limit_disk(used_bytes(directory or self.data) + free, directory)
 
+    def empty_disk(self):
+        """Reports the volume of the server's directory as unused, however full this machine's disk is."""
+        self._add("empty", f"empty 0 {self.path.parent}/")
+
     def drop(self, *proxies, above=0):
         """Silently holds the traffic of this node's connections to these listeners. With `above`,
         a connection stalls only at its first larger message, as with a wrong MTU."""
