@@ -148,6 +148,37 @@ def test_topics_keep_their_names_with_the_identity_policy(clusters, mirror):
     wait_for(lambda: "orders" in topics(west) and values(west, "orders") == [b"one"], "the record", 60)
 
 
+def test_a_late_acl_yields_a_compacted_topic_of_offset_syncs(clusters, mirror):
+    east, west = clusters
+    syncs = "mm2-offset-syncs.west.internal"
+    east.stop()
+    east.overrides |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                       "allow.everyone.if.no.acl.found": "true"}
+    east.start()
+
+    def acls(options):
+        subprocess.run([BINARY, "acls", "--bootstrap-server", east.bootstrap, *options.split()], check=True)
+
+    produce(east, "orders", b"one")
+    acls("--add --allow-principal User:* --operation All --topic * --cluster")
+    denial = f"--deny-principal User:* --operation Create --topic {syncs} --cluster"
+    acls(f"--add {denial}")
+    # The checkpoint connector would create the topic too, and a topic of heartbeats would restart the task.
+    disabled = ["west->east", "emit.checkpoints", "sync.group.offsets", "emit.heartbeats"]
+    process = mirror(**{f"{key}.enabled": "false" for key in disabled})
+    wait_for(lambda: "east.orders" in topics(west) and values(west, "east.orders") == [b"one"], "the record", 60)
+    assert syncs not in topics(east)
+
+    acls(f"--remove --force {denial}")
+    produce(east, "orders", b"two")
+    wait_for(lambda: syncs in topics(east), "the topic of offset syncs", 60)
+    produce(east, "orders", b"three")
+    wait_for(lambda: values(east, syncs), "an offset sync", 60)
+    admin, resource = AdminClient({"bootstrap.servers": east.bootstrap}), ConfigResource("topic", syncs)
+    assert admin.describe_configs([resource])[resource].result(30)["cleanup.policy"].value == "compact"
+    assert "stopping task" not in process.log.read_text()
+
+
 def test_mistakes_in_the_file(mirror):
     for change, text in [
         ({"clusters": "east"}, "at least two cluster aliases"), ({"west.bootstrap.servers": ""}, "west.bootstrap.servers"),

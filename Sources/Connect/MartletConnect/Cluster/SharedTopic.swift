@@ -19,11 +19,16 @@ final class SharedTopic: Sendable {
         var positions: [TopicPartition: Offset] = [:]
         var reading: Task<Void, Never>?
         var isClosed = false
+        /// When to repeat a denied creation; `nil` if none is outstanding.
+        var nextCreation: ContinuousClock.Instant?
 
         func hasReached(_ ends: [TopicPartition: Offset]) -> Bool {
             isClosed || ends.allSatisfy { $1 <= positions[$0] ?? Offset(0) }
         }
     }
+
+    /// The time between attempts to create a topic whose ACL is missing.
+    private static let creationInterval = Duration.seconds(10)
 
     private let topic: StorageTopic
     private let log: Logger
@@ -82,7 +87,8 @@ final class SharedTopic: Sendable {
 
     /// Creates the topic if it does not exist.
     ///
-    /// - Parameter isOptional: whether a denied creation is only logged.
+    /// - Parameter isOptional: whether a denied creation is only logged, and left to
+    ///   `retryCreation`.
     /// - Throws: `RunFailure` if the topic is missing and cannot or may not be created.
     func create(_ admin: Admin, isOptional: Bool = false) async throws {
         guard topic.isCreated else {
@@ -104,10 +110,29 @@ final class SharedTopic: Sendable {
                 )
             }
             guard error.isDenial else { throw error }
-            guard !isOptional else { return log.warning("\(problem)") }
+            guard !isOptional else {
+                log.warning("\(problem)")
+                return state.withLock { $0.nextCreation = .now }
+            }
             throw RunFailure(
                 "\(problem) Allow Create, Read and Write on it, or create it with "
                     + "cleanup.policy=compact and allow Read and Write")
+        }
+    }
+
+    /// Repeats a denied creation if that is due, as the user who writes to the topic. Returns
+    /// whether the topic exists. Until it does, a write could create it without compaction.
+    func retryCreation() async -> Bool {
+        guard let due = state.withLock({ $0.nextCreation }) else { return true }
+        guard due <= .now else { return false }
+        do {
+            try await create(admin)
+            state.withLock { $0.nextCreation = nil }
+            return true
+        } catch {
+            log.warning("not writing to the internal topic \(topic.name): \(error)")
+            state.withLock { $0.nextCreation = .now + Self.creationInterval }
+            return false
         }
     }
 

@@ -162,6 +162,10 @@ struct MirrorSource: SourceConnector {
     ///   idle or stopping.
     private func writeSyncs(all: Bool) async {
         guard let syncs else { return }
+        guard await syncs.retryCreation() else {
+            // Drop the queued syncs, which would otherwise accumulate.
+            return pairs.writer.withLock { _ = $0.take(all: false) }
+        }
         for sync in pairs.writer.withLock({ $0.take(all: all) }) {
             guard let key = try? sync.key() else { continue }
             await syncs.post(key: key, value: sync.value)
