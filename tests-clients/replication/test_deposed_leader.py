@@ -95,7 +95,10 @@ def test_connect_reads_the_offsets_that_the_new_leader_committed(cluster, tmp_pa
     connector = {"name": "c", "config": source("c", "lines", "file"), "initial_state": "STOPPED"}
     assert worker.request("POST", "/connectors", connector)[0] == 201
     lead_only(cluster, "g-offsets")
+    cluster.node(3).broker_proxy.cut()
     assert worker.get("/connectors/c/offsets") == {"offsets": []}
+    assert "cannot confirm the leaders with a replica" in worker.output.read_text()
+    cluster.node(3).broker_proxy.heal()
     cluster.depose(cluster.node(1))
     produce(cluster.node(2), "g-offsets", '{"position":9}', '["c",{"filename":"file"}]')
     assert [one["offset"] for one in worker.get("/connectors/c/offsets")["offsets"]] == [{"position": 9}]

@@ -20,6 +20,7 @@ import Synchronization
 /// concurrently from any task or thread.
 public final class Admin: Sendable {
     let settings: AdminSettings
+    let log: Logger
     private let loop: ClientLoop<AdminCore>
     private let waiters: AdminWaiters
 
@@ -47,6 +48,7 @@ public final class Admin: Sendable {
         let waiters = AdminWaiters()
         self.waiters = waiters
         self.settings = settings
+        log = logger
         loop = try ClientLoop(
             AdminCore(settings, seed: .random(in: 0 ... .max)), kind: .admin,
             network: settings.network, log: logger, metrics: metrics, group: group

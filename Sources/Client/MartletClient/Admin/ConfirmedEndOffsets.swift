@@ -1,6 +1,7 @@
 package import ClientCore
 import KafkaProtocol
 package import KafkaWire
+import Logging
 
 extension Admin {
     /// How long an unreachable replica delays a lookup.
@@ -78,23 +79,38 @@ extension Admin {
         return leaders
     }
 
-    /// Returns the responses of the brokers that respond within `replicaTimeout`.
+    /// Returns the responses of the brokers that respond within `replicaTimeout`, and logs the
+    /// others.
     private func metadata(_ topics: [String], fromEach brokers: Set<Int32>) async
         -> [MetadataResponse]
     {
         // A call cannot be cancelled, so a task group would wait for the slowest broker.
-        let (responses, sink) = AsyncStream<MetadataResponse?>.makeStream()
+        let (responses, sink) = AsyncStream<(Int32, Result<MetadataResponse, ClientError>)>
+            .makeStream()
         for broker in brokers {
-            Task { sink.yield(try? await metadata(topics, from: .broker(BrokerID(broker)))) }
+            Task {
+                do throws(ClientError) {
+                    let response = try await metadata(topics, from: .broker(BrokerID(broker)))
+                    sink.yield((broker, .success(response)))
+                } catch { sink.yield((broker, .failure(error))) }
+            }
         }
         let timer = Task {
             try await Task.sleep(for: Self.replicaTimeout)
             sink.finish()
         }
         defer { timer.cancel() }
+        var results: [Int32: Result<MetadataResponse, ClientError>] = [:]
+        for await (broker, result) in responses.prefix(brokers.count) { results[broker] = result }
         var received: [MetadataResponse] = []
-        for await case let response? in responses.prefix(brokers.count) {
-            received.append(response)
+        for broker in brokers.sorted() where !Task.isCancelled {
+            switch results[broker] ?? .failure(.timedOut("no response in \(Self.replicaTimeout)")) {
+            case .success(let response): received.append(response)
+            case .failure(let error):
+                log.warning(
+                    "cannot confirm the leaders with a replica; continuing with the others",
+                    metadata: ["broker": "\(broker)", "reason": "\(error)"])
+            }
         }
         return received
     }
