@@ -51,7 +51,7 @@ final class MemoryNode {
         }
     }
 
-    private static func pad(_ bytes: inout [UInt8], to size: Int) {
+    fileprivate static func pad(_ bytes: inout [UInt8], to size: Int) {
         if bytes.count < size { bytes += [UInt8](repeating: 0, count: size - bytes.count) }
     }
 
@@ -88,7 +88,7 @@ final class MemoryNode {
 
 /// Decides which unsynced changes survive a power failure. A directory keeps a prefix of its
 /// changes. Each write to a file is independently complete, lost, or torn at a 512-byte sector
-/// boundary.
+/// boundary. With random choices, a torn write may still extend its file, which then ends in zeros.
 struct PowerCutSurvival {
     enum Rule {
         /// No change survives.
@@ -105,7 +105,7 @@ struct PowerCutSurvival {
         /// with this number.
         case only(Int)
     }
-    private enum WriteOutcome { case lost, whole, torn(at: Int) }
+    private enum WriteOutcome { case lost, whole, torn(at: Int, extends: Bool) }
 
     private var rule: Rule
     /// The number of choices made so far, for the rules that count them.
@@ -141,8 +141,9 @@ struct PowerCutSurvival {
         for change in node.changes {
             switch (writeOutcome(of: change), change) {
             case (.lost, _): continue
-            case (.torn(let end), .write(let new, let position)):
+            case (.torn(let end, let extends), .write(let new, let position)):
                 MemoryNode.apply(.write(Array(new[..<end]), at: position), to: &bytes)
+                if extends { MemoryNode.pad(&bytes, to: position + new.count) }
             default: MemoryNode.apply(change, to: &bytes)
             }
         }
@@ -155,14 +156,16 @@ struct PowerCutSurvival {
             let writeOutcome = choose(tearPositions.count + 2)
             if writeOutcome == 0 { return .lost }
             return writeOutcome <= tearPositions.count
-                ? .torn(at: tearPositions[writeOutcome - 1]) : .whole
+                ? .torn(at: tearPositions[writeOutcome - 1], extends: false) : .whole
         }
-        switch choose(4) {
-        case 0: return .lost
+        let choice = choose(8)
+        switch choice {
+        case 0...1: return .lost
         // The sector that the tear falls into keeps its old bytes.
-        case 1:
+        case 2...3:
             return tearPositions.isEmpty
-                ? .lost : .torn(at: tearPositions[choose(tearPositions.count)])
+                ? .lost
+                : .torn(at: tearPositions[choose(tearPositions.count)], extends: choice == 3)
         default: return .whole
         }
     }
