@@ -4,8 +4,11 @@ Sessions last an hour here, so a broker that serves has not waited for its previ
 ClusterRestartTests bounds the waits in virtual time.
 """
 
+import contextlib
 import shutil
+import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Producer
@@ -65,6 +68,27 @@ def test_a_killed_cluster_serves_within_two_seconds(new_cluster):
         seconds.append(restart(cluster))
     print("\nall brokers serve after " + ", ".join(f"{each:.2f}" for each in seconds) + " s")
     assert max(seconds) < 2
+
+
+def test_a_node_stops_cleanly_while_connections_arrive(new_cluster):
+    cluster = new_cluster(**NO_EXPIRY)
+    cluster.start(120)
+
+    def connect(node, port):
+        for _ in range(3000):
+            if node.process.poll() is not None:
+                return
+            with contextlib.suppress(OSError):
+                socket.create_connection(("127.0.0.1", port), 1).close()
+
+    for node in cluster.nodes * 6:
+        with ThreadPoolExecutor() as pool:
+            clients = [pool.submit(connect, node, port) for port in (node.port, node.controller_port)]
+            node.stop(120)
+        for client in clients:
+            client.result()
+        assert "Cannot schedule tasks" not in node.output.read_text()
+        node.start(120)
 
 
 def test_a_clone_of_a_live_broker_is_rejected_by_a_new_controller(new_cluster):

@@ -5,6 +5,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import Logging
+import MartletHTTPServer
 import NIOCore
 import NIOPosix
 import PosixFiles
@@ -228,6 +229,7 @@ public final class Server: Sendable {
         try clients.close()
         for channel in channels { try channel.close().wait() }
         shell.detachLoops()
+        try group.awaitPendingAccepts(of: acceptGroup.next())
         try group.syncShutdownGracefully()
         try acceptGroup.syncShutdownGracefully()
         // Let the I/O threads deliver their results before the controller stops.

@@ -93,6 +93,7 @@ package final class HTTPListener: Sendable {
     /// Cancels all requests, closes the connections and stops the threads.
     package func close() throws {
         try channel.close().wait()
+        try group.awaitPendingAccepts(of: channel.eventLoop)
         connections.end(within: Self.shutdownTimeout)
         for executor in executors.values { executor.detach() }
         try group.syncShutdownGracefully()
