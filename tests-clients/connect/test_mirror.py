@@ -148,6 +148,7 @@ def test_topics_keep_their_names_with_the_identity_policy(clusters, mirror):
     wait_for(lambda: "orders" in topics(west) and values(west, "orders") == [b"one"], "the record", 60)
 
 
+@pytest.mark.slow
 def test_a_late_acl_yields_a_compacted_topic_of_offset_syncs(clusters, mirror):
     east, west = clusters
     syncs = "mm2-offset-syncs.west.internal"
