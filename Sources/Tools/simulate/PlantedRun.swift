@@ -40,11 +40,11 @@ struct PlantedRun {
             if let shape = SimulatedShape(exposing: bug) { way.shape = shape }
             guard way.shape == .any, !way.hasOperators else { return way }
             switch bug {
-            case .joinedHole, .uncheckedRecovery, .droppedMarker:
+            case .joinedHole, .uncheckedRecovery, .droppedMarker, .unexplainedGap:
                 way.shape = .alone
                 way.hasOperators = true
-            case .ignoredSyncError, .discardedSwap, .unexplainedGap, .unnamedJournal,
-                .unjournaledRoll, .replayedClosedSegment:
+            case .ignoredSyncError, .discardedSwap, .unnamedJournal, .unjournaledRoll,
+                .replayedClosedSegment:
                 way.shape = .alone
             case .zombieWrites, .oneStepTruncation, .unfencedFetch, .trustedTruncation,
                 .staleIsr, .unstableOffset, .lateEnd, .noTimeout, .doubleVote,

@@ -27,6 +27,10 @@ public struct ChangePlan: Sendable {
     var lateProposalMs: Int64 = 0
     /// Mean virtual time between two elections with competing candidates, in ms; 0 for none.
     var splitVoteMs: Int64 = 0
+    /// Mean virtual time between two kills that lose the recovery points, in ms; 0 for none.
+    var lostCheckpointMs: Int64 = 0
+    /// Whether registrations arrive after their process has died (`LateRegistrations`).
+    var delaysRegistrations = false
     /// Whether the transactional topic is compacted, with a unique key per record.
     var compactsTransactions = false
     /// Whether power failures are biased towards moments when a node is syncing.
@@ -50,6 +54,8 @@ public struct ChangePlan: Sendable {
         compactsTransactions = more.chance(40)
         if topology.nodes.count > 1, more.chance(40) { lateProposalMs = 5000 }
         if topology.controllers.count > 2, more.chance(30) { splitVoteMs = 8000 }
+        if more.chance(20) { lostCheckpointMs = 8000 }
+        delaysRegistrations = topology.nodes.count > 1 && more.chance(15)
         let joins = Draws(seed: seed ^ 0x701E_D1A7)
         if topology.brokers.count > 1, joins.chance(20) { joinMs = joins.draw(500...10_000) }
         // For 30% of the seeds, choose none of the changes below.
@@ -92,6 +98,8 @@ public struct ChangePlan: Sendable {
         add("relays \(relayMs) ms", relayMs > 0)
         add("late proposals \(lateProposalMs) ms", lateProposalMs > 0)
         add("split votes \(splitVoteMs) ms", splitVoteMs > 0)
+        add("lost recovery points \(lostCheckpointMs) ms", lostCheckpointMs > 0)
+        add("late registrations", delaysRegistrations)
         add("brokers join in \(joinMs) ms", joinMs > 0)
         return parts.isEmpty ? "" : "; " + parts.joined(separator: ", ")
     }

@@ -1,3 +1,5 @@
+import LogStorage
+
 /// Injects faults until the world heals, each kind at random intervals determined by the seed.
 struct Faults {
     private let world: SimulatedWorld
@@ -10,6 +12,7 @@ struct Faults {
         world.repeatingFault(options.diskFaultMs) { failDisk() }
         world.repeatingFault(options.resetMs) { breakConnection() }
         world.repeatingFault(options.cleaning?.killMs ?? 0) { killWhileCleaning() }
+        world.operating(options.changes.lostCheckpointMs) { loseRecoveryPoints() }
         TierFaults(world)?.start()
         guard options.topology.nodes.count > 1 else { return }
         world.repeatingFault(options.partitionMs) { partition() }
@@ -20,6 +23,7 @@ struct Faults {
         world.operating(options.changes.splitVoteMs) { splitVote() }
         LeaderRelay(world).start()
         LateProposals(world).start()
+        LateRegistrations(world).start()
     }
 
     private func anyNode(_ condition: (SimulatedNode) -> Bool) -> SimulatedNode? {
@@ -66,6 +70,22 @@ struct Faults {
                 restart(node)
             }
         }
+    }
+
+    /// Kills a node and empties its checkpoints of recovery points. They are only caches, so it
+    /// must recover every log from its start, across the gaps that compaction has left.
+    private func loseRecoveryPoints() {
+        let nodes = world.nodes.filter { $0.isUp && !$0.hasBadDisk }
+        guard !world.isDiskMissing, let node = world.operators.pick(nodes) else { return }
+        world.fault("\(node.name) is killed, and loses its recovery points")
+        node.kill()
+        for directory in NodeProcess.directories(options.changes.directories) {
+            do {
+                try OffsetCheckpoint(.recoveryPoint, in: directory, fileSystem: node.disk)
+                    .write([:])
+            } catch { world.violation("cannot empty a checkpoint of \(node.name): \(error)") }
+        }
+        restart(node)
     }
 
     /// Stops a node cleanly, the only kind of stop allowed while another node has lost its disk:

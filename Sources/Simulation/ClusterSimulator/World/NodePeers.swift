@@ -46,7 +46,10 @@ final class NodePeers {
         switch effect {
         case .connect(let id, let endpoint): connect(id, endpoint)
         case .fetchCredentials: preconditionFailure("simulated nodes use no tokens or tickets")
-        case .send(let id, let bytes): connections[id]?.send(bytes)
+        case .send(let id, let bytes):
+            guard let connection = connections[id] else { return }
+            node.world.onPeerRequest?(node, bytes, connection)
+            connection.send(bytes)
         case .close(let id): connections.removeValue(forKey: id)?.close()
         case .outcome(let id, let outcome): answered(id, outcome)
         }

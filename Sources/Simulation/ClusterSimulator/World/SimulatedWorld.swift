@@ -43,6 +43,8 @@ final class SimulatedWorld {
     var onPublish: ((BrokerView) -> Void)?
     /// Called before a node continues to compact its logs.
     var onCleaning: ((SimulatedNode) -> Void)?
+    /// Called before a node sends a frame to another.
+    var onPeerRequest: ((SimulatedNode, [UInt8], SimulatedConnection) -> Void)?
     /// The cluster that responds at the addresses of this cluster's link.
     var source: SimulatedWorld?
     /// The networks of other clusters to which the nodes have connected.
@@ -289,6 +291,7 @@ final class SimulatedWorld {
         for node in nodes { node.dropCallbacks() }
         network.dropCallbacks()
         store?.onNextChange = nil
+        onPeerRequest = nil
         (onReport, onPublish, onCleaning, source, remoteNetworks) = (nil, nil, nil, nil, [])
         scheduler.clear()
     }
