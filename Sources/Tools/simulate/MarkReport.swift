@@ -7,6 +7,9 @@ struct MarkReport {
     private var reached: [Mark: Int] = [:]
     private var seeds: [Mark: Int] = [:]
 
+    /// The marks whose faults are too specific for random worlds, with the test that requires each.
+    private static let scripted: [Mark: String] = [.truncationEndsInGap: "CompactedEpochTests"]
+
     /// Whether this build records the coverage markers of rare code paths.
     static var isCounted: Bool {
         #if DEBUG || PLANTED_BUGS
@@ -24,7 +27,7 @@ struct MarkReport {
     }
 
     /// Prints how often each marked code path was taken, rarest last. Returns whether all were
-    /// reached.
+    /// reached, except the scripted ones.
     func printReport() -> Bool {
         let order = Mark.allCases.sorted {
             (seeds[$1] ?? 0, reached[$1] ?? 0, $0.rawValue)
@@ -32,10 +35,11 @@ struct MarkReport {
         }
         for mark in order {
             printLine(
-                "mark \(mark.rawValue): \(reached[mark] ?? 0) times in \(seeds[mark] ?? 0) seeds")
+                "mark \(mark.rawValue): \(reached[mark] ?? 0) times in \(seeds[mark] ?? 0) seeds"
+                    + (Self.scripted[mark].map { "; scripted in \($0)" } ?? ""))
         }
         let missing = order.filter { reached[$0] == nil }
         printLine("\(Mark.allCases.count) marks, \(missing.count) not reached")
-        return missing.isEmpty
+        return missing.allSatisfy { Self.scripted[$0] != nil }
     }
 }

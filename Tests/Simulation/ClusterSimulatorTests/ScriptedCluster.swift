@@ -96,10 +96,13 @@ final class ScriptedCluster {
 
     /// Sends one record to the leader with `acks=all` and a timeout of one second. Returns the
     /// error code; `nil` without a leader or a response.
-    func produce(_ topic: String, _ index: Int32 = 0, bytes: Int = 100) throws -> Int16? {
+    func produce(
+        _ topic: String, _ index: Int32 = 0, key: UInt8 = 1, bytes: Int = 100
+    ) throws -> Int16? {
         guard let leader = partition(topic, index)?.leader, leader >= 0 else { return nil }
         var builder = RecordBatchBuilder(.init())
-        builder.append(timestamp: world.wallMs, key: [1], value: Array(repeating: 7, count: bytes))
+        builder.append(
+            timestamp: world.wallMs, key: [key], value: Array(repeating: 7, count: bytes))
         let records = try builder.finish()
         let request = ProduceRequest(
             acks: -1, timeoutMs: 1000,
@@ -108,5 +111,27 @@ final class ScriptedCluster {
             ])
         let response = try call(request, version: 12, to: leader)
         return response?.responses.first?.partitionResponses.first?.errorCode
+    }
+
+    /// Returns the records of one fetch of partition 0; none if the fetch fails.
+    func fetch(_ topic: String, from offset: Int64, on node: Int32) throws -> [Record] {
+        let request = FetchRequest(
+            maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20,
+            topics: [
+                .init(
+                    topic: topic,
+                    partitions: [
+                        .init(partition: 0, fetchOffset: offset, partitionMaxBytes: 1 << 20)
+                    ])
+            ])
+        var records: [Record] = []
+        client.call(request, version: 12, to: .node(node)) { [client] response in
+            guard let response, let data = response.message.responses.first?.partitions.first else {
+                return
+            }
+            records = client.committedRecords(data, of: response, from: offset).records
+        }
+        try run { client.inFlight == 0 }
+        return records
     }
 }
