@@ -9,7 +9,7 @@ import Synchronization
 final class SharedTopic: Sendable {
     private struct Waiter {
         let ends: [TopicPartition: Offset]
-        let continuation: CheckedContinuation<Void, Never>
+        let continuation: CheckedContinuation<Void, any Error>
     }
     private struct State {
         var waits: [UInt64: Waiter] = [:]
@@ -23,12 +23,14 @@ final class SharedTopic: Sendable {
         var nextCreation: ContinuousClock.Instant?
 
         func hasReached(_ ends: [TopicPartition: Offset]) -> Bool {
-            isClosed || ends.allSatisfy { $1 <= positions[$0] ?? Offset(0) }
+            ends.allSatisfy { $1 <= positions[$0] ?? Offset(0) }
         }
     }
 
     /// The time between attempts to create a topic whose ACL is missing.
     private static let creationInterval = Duration.seconds(10)
+    /// The time between attempts to read after an error that the consumer does not retry.
+    private static let readInterval = Duration.seconds(1)
 
     private let topic: StorageTopic
     private let log: Logger
@@ -68,8 +70,10 @@ final class SharedTopic: Sendable {
     /// Creates the topic if needed, reads it to the end, and keeps reading in the background. Does
     /// not wait for records after an open transaction, which a killed worker may have left.
     ///
-    /// - Throws: `RunFailure` for a misconfigured topic, or `ClientError`.
-    func start(_ admin: Admin) async throws {
+    /// - Parameter requiresRecords: whether a failed read is thrown, and not only logged and
+    ///   retried.
+    /// - Throws: `RunFailure` for a misconfigured or unreadable topic, or `ClientError`.
+    func start(_ admin: Admin, requiresRecords: Bool = true) async throws {
         try await create(admin)
         let partitions = try await consumer.partitions(of: topic.name)
         try await check(admin)
@@ -82,7 +86,8 @@ final class SharedTopic: Sendable {
         try consumer.assign(partitions)
         let reading = Task { await self.readOn() }
         state.withLock { $0.reading = reading }
-        await wait(for: try await consumer.endOffsets(partitions))
+        let ends = try await consumer.endOffsets(partitions)
+        do { try await wait(for: ends) } catch { if requiresRecords { throw error } }
     }
 
     /// Creates the topic if it does not exist.
@@ -151,36 +156,63 @@ final class SharedTopic: Sendable {
 
     // MARK: Reading
 
+    /// Reads until the task is cancelled, also after errors: a missing ACL or rejected credentials
+    /// may be corrected.
     private func readOn() async {
+        var nextAttempt: ContinuousClock.Instant?
         while !Task.isCancelled {
             do throws(ClientError) {
-                if let batch = try await consumer.poll(timeout: .milliseconds(200)) {
-                    read(Array(batch.records))
-                    state.withLock { $0.positions[batch.partition] = batch.nextOffset }
+                if let due = nextAttempt, due <= .now {
+                    nextAttempt = nil
+                    try resumePartitions()
                 }
-                // While callers wait for end offsets, also advance to the consumer's positions: the
-                // log may end with a transaction marker, which is not returned as a record.
-                if state.withLock({ !$0.waits.isEmpty }) {
-                    let positions = consumer.positions.mapValues(\.offset)
-                    state.withLock { $0.positions.merge(positions) { max($0, $1) } }
-                }
+                try await readBatch()
+                endWaits()
             } catch {
-                guard error.isRetriable, !Task.isCancelled else {
-                    if !Task.isCancelled {
-                        log.error("stopped reading the internal topic \(topic.name): \(error)")
-                    }
-                    break
+                if Task.isCancelled { break }
+                let problem = "cannot read the internal topic \(topic.name): \(error)"
+                if error.isRetriable {
+                    log.warning("\(problem); retrying")
+                } else if nextAttempt == nil {
+                    // The other partitions' errors follow, and are reported by a later attempt if
+                    // they outlast this one.
+                    nextAttempt = .now + Self.readInterval
+                    let failure = RunFailure(problem + (error.isDenial ? ". Allow Read on it" : ""))
+                    log.error("\(failure); retrying")
+                    failWaits(failure)
                 }
-                log.warning("cannot read the internal topic \(topic.name), retrying: \(error)")
             }
-            endWaits()
         }
+        state.withLock { $0.isClosed = true }
+        failWaits(ClientError.closed)
+    }
+
+    private func readBatch() async throws(ClientError) {
+        if let batch = try await consumer.poll(timeout: .milliseconds(200)) {
+            read(Array(batch.records))
+            state.withLock { $0.positions[batch.partition] = batch.nextOffset }
+        }
+        // While callers wait for end offsets, also advance to the consumer's positions: the log may
+        // end with a transaction marker, which is not returned as a record.
+        if state.withLock({ !$0.waits.isEmpty }) {
+            let positions = consumer.positions.mapValues(\.offset)
+            state.withLock { $0.positions.merge(positions) { max($0, $1) } }
+        }
+    }
+
+    /// The consumer fetches a failed partition again only after a seek.
+    private func resumePartitions() throws(ClientError) {
+        let positions = state.withLock { $0.positions }
+        for (partition, offset) in positions { try consumer.seek(partition, to: offset) }
+        try consumer.seekToBeginning(consumer.assignment.filter { positions[$0] == nil })
+    }
+
+    private func failWaits(_ error: any Error) {
         let waits = state.withLock { state in
-            state.isClosed = true
             defer { state.waits = [:] }
             return state.waits.values
         }
-        for wait in waits { wait.continuation.resume() }
+        for wait in waits { wait.continuation.resume(throwing: error) }
     }
 
     private func endWaits() {
@@ -195,24 +227,28 @@ final class SharedTopic: Sendable {
     /// Waits until all records now in the topic have been read and all currently open transactions
     /// have ended.
     func refresh() async throws {
-        await wait(for: try await admin.confirmedEndOffsets(consumer.assignment, for: consumer))
+        try await wait(for: admin.confirmedEndOffsets(consumer.assignment, for: consumer))
         try Task.checkCancellation()
     }
 
     /// Waits until the reader reaches `ends`. Returns immediately if the task is cancelled.
-    private func wait(for ends: [TopicPartition: Offset]) async {
+    ///
+    /// - Throws: `RunFailure` if a read fails first, or `ClientError.closed`.
+    private func wait(for ends: [TopicPartition: Offset]) async throws {
         let id = state.withLock { state in
             state.lastWait += 1
             return state.lastWait
         }
-        await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                let isOver = state.withLock { state in
-                    if state.hasReached(ends) || Task.isCancelled { return true }
+        try await withTaskCancellationHandler {
+            try await withCheckedThrowingContinuation {
+                (continuation: CheckedContinuation<Void, any Error>) in
+                let outcome = state.withLock { state -> Result<Void, any Error>? in
+                    if state.hasReached(ends) || Task.isCancelled { return .success(()) }
+                    if state.isClosed { return .failure(ClientError.closed) }
                     state.waits[id] = Waiter(ends: ends, continuation: continuation)
-                    return false
+                    return nil
                 }
-                if isOver { continuation.resume() }
+                if let outcome { continuation.resume(with: outcome) }
             }
         } onCancel: {
             state.withLock { $0.waits.removeValue(forKey: id) }?.continuation.resume()
@@ -241,7 +277,7 @@ final class SharedTopic: Sendable {
             guard let offset = place.offset else { continue }
             ends[TopicPartition(topic: topic.name, partition: place.partition)] = offset + 1
         }
-        await wait(for: ends)
+        try await wait(for: ends)
     }
 
     /// Writes records in order, and waits until they are acknowledged.

@@ -22,7 +22,8 @@ final class TopicOffsetStorage: TransactionalOffsets, EncodedOffsets {
         }
     }
 
-    func start(_ admin: Admin) async throws { try await topic.start(admin) }
+    /// Sinks need no offsets, and each lookup first reads to the end.
+    func start(_ admin: Admin) async throws { try await topic.start(admin, requiresRecords: false) }
     func close() async { await topic.close() }
 
     func offsets(of connector: String) async throws -> SourceOffsets {

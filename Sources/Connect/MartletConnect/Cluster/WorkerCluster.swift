@@ -95,7 +95,7 @@ final class WorkerCluster: Sendable {
     func start(_ admin: Admin) async throws {
         do {
             try await offsets.start(admin)
-            try await statuses.start(admin)
+            try await statuses.start(admin, requiresRecords: false)
             try await configs.start(admin)
         } catch {
             await close()

@@ -1,0 +1,88 @@
+"""A distributed worker that may not read one of its topics for a while."""
+
+import json
+import subprocess
+
+import pytest
+import readers
+from connect_worker import DistributedWorker, source
+from martlet_server import BINARY, wait_for
+
+pytestmark = pytest.mark.slow
+
+
+def acls(node, options):
+    subprocess.run([BINARY, "acls", "--bootstrap-server", node.bootstrap, *options.split()], check=True)
+
+
+def denial(topic):
+    return f"--deny-principal User:* --operation Read --topic {topic}"
+
+
+def lines(node):
+    return [json.loads(one.value)["payload"] for one in readers.with_confluent(node.bootstrap, "lines", 1)]
+
+
+def positions(worker):
+    offsets = worker.get("/connectors/c/offsets", status=None).get("offsets", [])
+    return [one["offset"]["position"] for one in offsets]
+
+
+@pytest.fixture
+def node(new_server):
+    node = new_server(**{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                         "allow.everyone.if.no.acl.found": "true"})
+    node.start()
+    acls(node, "--add --allow-principal User:* --operation All --topic *")
+    return node
+
+
+@pytest.fixture
+def worker(node, tmp_path, request):
+    """A worker that has copied one line."""
+    worker = DistributedWorker(tmp_path / "worker", node.bootstrap, "g", offset_storage_partitions=25)
+    request.addfinalizer(worker.kill)
+    worker.start()
+    (tmp_path / "file").write_text("one\n")
+    worker.call("PUT", "/connectors/c/config", source("c", "lines", tmp_path / "file"), 201)
+    wait_for(lambda: positions(worker) == [4], "the first offset", 60)
+    return worker
+
+
+def test_a_source_never_starts_from_old_offsets(node, worker, tmp_path):
+    def append(line):
+        with open(tmp_path / "file", "a") as file:
+            print(line, file=file)
+
+    acls(node, f"--add {denial('g-offsets')}")
+    wait_for(lambda: "internal topic g-offsets" in worker.output.read_text(), "a denied read", 60)
+    append("two")
+    wait_for(lambda: "Allow Read" in str(worker.get("/connectors/c/offsets", status=None)), "an error", 60)
+
+    # The worker still starts, because sinks do not need the topic.
+    worker.stop()
+    worker.start()
+    worker.wait_for_states("c", "RUNNING", "FAILED")
+    assert "g-offsets" in worker.get("/connectors/c/status")["tasks"][0]["trace"]
+
+    acls(node, f"--remove --force {denial('g-offsets')}")
+    wait_for(lambda: positions(worker) == [8], "the second offset", 60)
+    worker.call("POST", "/connectors/c/tasks/0/restart", status=204)
+    append("three")
+    wait_for(lambda: positions(worker) == [14], "the third offset", 60)
+    assert lines(node) == ["one", "two", "three"]
+
+
+def test_configs_are_read_again_and_required_for_a_start(node, worker):
+    acls(node, f"--add {denial('g-configs')}")
+    wait_for(lambda: "internal topic g-configs" in worker.output.read_text(), "a denied read", 60)
+    assert "Allow Read" in worker.call("PUT", "/connectors/c/pause", status=500)["message"]
+    acls(node, f"--remove --force {denial('g-configs')}")
+    worker.wait_for_states("c", "PAUSED", "PAUSED")
+
+    worker.stop()
+    acls(node, f"--add {denial('g-configs')}")
+    worker.output.unlink()
+    worker.spawn()
+    assert worker.process.wait(60) != 0
+    assert "cannot read the internal topic g-configs" in worker.tail()
