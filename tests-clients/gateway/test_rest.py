@@ -250,6 +250,38 @@ def test_members_of_a_group_share_partitions(gateway, new_topic):
     assert gateway.ask("GET", group)[1]["state"] == "EMPTY"
 
 
+def test_an_error_does_not_drop_the_records_before_it(new_server, tmp_path, request):
+    node = new_server(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                      allow_everyone_if_no_acl_found="true")
+    node.start()
+    gateway = Gateway(tmp_path, node.bootstrap)
+    request.addfinalizer(gateway.stop)
+    partitions = [{"topic": topic, "partition": 0} for topic in ("open", "closed")]
+    for topic in ("open", "closed"):
+        assert gateway.ask("POST", f"{gateway.cluster()}/topics", {"topic_name": topic})[0] == 201
+        assert produce(gateway, topic, {"value": 1}, {"value": 2})[0] == 200
+    acls = [BINARY, "acls", "--bootstrap-server", node.bootstrap, "--add", "--topic", "closed",
+            "--allow-principal", "User:*", "--operation"]
+    subprocess.run([*acls, "Describe"], check=True)
+    gateway.ask("POST", "/consumers/g", {
+        "name": "one", "format": "json", "auto.offset.reset": "earliest", "fetch.min.bytes": 10_000})
+    one = "/consumers/g/instances/one"
+
+    def read(options=""):
+        status, reply = gateway.ask("GET", f"{one}/records?timeout=30000{options}")
+        return [record["value"] for record in reply] if status == 200 else status
+
+    gateway.ask("POST", f"{one}/assignments", {"partitions": partitions[:1]})
+    assert read("&max_bytes=1") == [1]
+    # The next read has the second record, and waits for more until the error arrives.
+    gateway.ask("POST", f"{one}/assignments", {"partitions": partitions})
+    assert read() == [2]
+    assert read() == 403
+    subprocess.run([*acls, "Read"], check=True)
+    gateway.ask("POST", f"{one}/positions/beginning", {"partitions": partitions[1:]})
+    assert read("&max_bytes=1") == [1]
+
+
 def test_records_are_answered_while_the_request_goes_on(gateway, new_topic):
     topic = new_topic()
     connection = gateway.connect()

@@ -176,13 +176,19 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         while true {
             batches.append(next)
             count += next.records.count
-            guard count < task.clients.pollLimit, let more = try await consumer.poll(timeout: .zero)
-            else { return batches }
-            next = more
+            guard count < task.clients.pollLimit else { return batches }
+            do {
+                guard let more = try await consumer.poll(timeout: .zero) else { return batches }
+                next = more
+            } catch {
+                // The task continues after a retriable error.
+                unread(batches)
+                throw error
+            }
         }
     }
 
-    /// Seeks back to the first records of batches that arrived after the task was paused.
+    /// Seeks back to the first records of batches that the task does not process.
     private func unread(_ batches: [ConsumerBatch]) {
         for batch in batches.reversed() {
             guard let first = batch.records.first else { continue }

@@ -46,6 +46,8 @@ actor ConsumerInstance {
     private var pattern: SubscriptionPattern?
     /// Fetched records that did not fit into the last response.
     private var rest: ConsumerBatch?
+    /// An error that followed the records of the last response. The next read reports it.
+    private var deferredError: ClientError?
     /// The uncommitted position of each partition after the records returned so far.
     private var read: [TopicPartition: CommittedOffset] = [:]
     /// The offsets that can be auto-committed: the positions when the latest read request started.
@@ -121,7 +123,7 @@ actor ConsumerInstance {
         let old = reader
         committer?.cancel()
         await commitAutomatically(read)
-        (reader, pattern) = (nil, nil)
+        (reader, pattern, deferredError) = (nil, nil, nil)
         (topics, rest, read, handled) = ([], nil, [:], [:])
         await old?.close()
     }
@@ -271,12 +273,19 @@ actor ConsumerInstance {
         isReading = true
         defer { isReading = false }
         await commitSoon()
+        if let error = deferredError.take() { throw error }
         var records = ConsumedRecords(options.format)
         let end = ContinuousClock.now + (timeout ?? options.timeout)
         while records.isEmpty || records.bytes.count < maxBytes {
             if rest == nil {
                 let wait = records.bytes.count > options.minBytes ? .zero : end - .now
-                rest = try await reader.poll(timeout: max(wait, .zero))
+                do throws(ClientError) {
+                    rest = try await reader.poll(timeout: max(wait, .zero))
+                } catch {
+                    // The records collected so far count as read, so they must be returned.
+                    if records.isEmpty { throw error }
+                    deferredError = error
+                }
             }
             guard let batch = rest else { break }
             let (given, failure) = await add(batch, to: &records, upTo: maxBytes)
