@@ -1,4 +1,4 @@
-"""A distributed worker that may not read one of its topics for a while."""
+"""A distributed worker that may not read its group or one of its topics for a while."""
 
 import json
 import subprocess
@@ -33,7 +33,7 @@ def node(new_server):
     node = new_server(**{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                          "allow.everyone.if.no.acl.found": "true"})
     node.start()
-    acls(node, "--add --allow-principal User:* --operation All --topic *")
+    acls(node, "--add --allow-principal User:* --operation All --topic * --group *")
     return node
 
 
@@ -76,9 +76,11 @@ def test_a_source_never_starts_from_old_offsets(node, worker, tmp_path):
 def test_configs_are_read_again_and_required_for_a_start(node, worker):
     acls(node, f"--add {denial('g-configs')}")
     wait_for(lambda: "internal topic g-configs" in worker.output.read_text(), "a denied read", 60)
-    assert "Allow Read" in worker.call("PUT", "/connectors/c/pause", status=500)["message"]
+    assert "is stored" in worker.call("PUT", "/connectors/c/pause", status=500)["message"]
+    assert "earlier change" in worker.call("DELETE", "/connectors/c", status=500)["message"]
     acls(node, f"--remove --force {denial('g-configs')}")
     worker.wait_for_states("c", "PAUSED", "PAUSED")
+    worker.call("PUT", "/connectors/c/resume", status=202)
 
     worker.stop()
     acls(node, f"--add {denial('g-configs')}")
@@ -86,3 +88,14 @@ def test_configs_are_read_again_and_required_for_a_start(node, worker):
     worker.spawn()
     assert worker.process.wait(60) != 0
     assert "cannot read the internal topic g-configs" in worker.tail()
+
+
+def test_a_worker_joins_again_once_it_may(node, worker, tmp_path):
+    denied = "--deny-principal User:* --operation Read --group g"
+    acls(node, f"--add {denied}")
+    wait_for(lambda: worker.output.read_text().count("cannot join the Connect group") > 1, "two denials", 60)
+    worker.wait_for_states("c", "UNASSIGNED", "UNASSIGNED")
+    (tmp_path / "file").write_text("one\ntwo\n")
+    acls(node, f"--remove --force {denied}")
+    wait_for(lambda: positions(worker) == [8], "the second offset", 60)
+    assert lines(node) == ["one", "two"]

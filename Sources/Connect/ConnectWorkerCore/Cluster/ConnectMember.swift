@@ -37,11 +37,15 @@ package struct ConnectMember: MemberMachine {
         /// does not include have stopped.
         case assigned(GroupAssignment)
         case left
+        /// The group's ACL is missing. The member revokes its work, and keeps trying to join.
+        case denied(ClientError)
         /// A fatal error, which a retry would not fix.
         case failed(ClientError)
     }
 
     package typealias Member = GroupMember<GroupCall>
+
+    private static let deniedPause = Duration.seconds(1)
 
     private let settings: Settings
     package var network: Network<GroupCall>
@@ -59,6 +63,8 @@ package struct ConnectMember: MemberMachine {
     /// The send time of the last request that the coordinator responded to.
     private var lastContact: ClientInstant?
     private var requestedAt: ClientInstant?
+    /// When to join again after a denial.
+    private var deniedUntil: ClientInstant?
     private var isReady = false
     private var isLeaving = false
     private var hasEnded = false
@@ -102,7 +108,7 @@ package struct ConnectMember: MemberMachine {
         } while !network.completions.isEmpty
         nextWake = [
             network.nextWake(now: now), member.nextWake(after: now), reassignmentTime, lostAt,
-            waitsSince.map { $0 + settings.syncTimeout },
+            waitsSince.map { $0 + settings.syncTimeout }, deniedUntil,
         ].compactMap { $0 }.filter { $0 > now }.min()
     }
 
@@ -113,6 +119,7 @@ package struct ConnectMember: MemberMachine {
             return
         }
         guard !isLeaving else { return member.leave(&network, now) }
+        if let deniedUntil, now < deniedUntil { return }
         if let lostAt, lostAt <= now {
             releaseAll()
             member.mustRejoin = true
@@ -200,6 +207,13 @@ package struct ConnectMember: MemberMachine {
             case .evicted:
                 member.step()
                 if !group.share.isEmpty { releaseAll() }
+            case .fatal(let error)
+            where error.kafkaError == .groupAuthorizationFailed && !isLeaving && !member.hasEnded:
+                let wasMember = member.isMember
+                member.step()
+                if wasMember { releaseAll() }
+                deniedUntil = now + Self.deniedPause
+                outputs.append(.denied(error))
             case .fatal(let error): fail(error)
             }
         }

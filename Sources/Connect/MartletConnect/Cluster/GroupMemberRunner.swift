@@ -38,6 +38,12 @@ final class GroupMemberRunner: Sendable {
                 switch output {
                 case .assigned(let assignment): tell(assignment)
                 case .left: departure.end()
+                case .denied(let error):
+                    log.error(
+                        """
+                        the worker cannot join the Connect group \(settings.groupID) until it is \
+                        allowed to Read it: \(error)
+                        """)
                 case .failed(let error):
                     log.critical(
                         "the worker cannot join the Connect group \(settings.groupID): \(error)")

@@ -17,6 +17,8 @@ final class SharedTopic: Sendable {
         /// For each partition, the offset up to which records have been consumed and passed to the
         /// `read` callback.
         var positions: [TopicPartition: Offset] = [:]
+        /// The end offsets of a write that could not be read back yet, and the reason.
+        var unread: (ends: [TopicPartition: Offset], reason: String)?
         var reading: Task<Void, Never>?
         var isClosed = false
         /// When to repeat a denied creation; `nil` if none is outstanding.
@@ -217,6 +219,7 @@ final class SharedTopic: Sendable {
 
     private func endWaits() {
         let ended = state.withLock { state in
+            if let unread = state.unread, state.hasReached(unread.ends) { state.unread = nil }
             let ended = state.waits.filter { state.hasReached($0.value.ends) }
             for id in ended.keys { state.waits[id] = nil }
             return ended.values
@@ -263,6 +266,10 @@ final class SharedTopic: Sendable {
     func write(
         _ records: [(key: [UInt8], value: [UInt8]?)], as leader: LeaderWriter? = nil
     ) async throws {
+        // The caller has decided without that write, and could undo or repeat it.
+        if let unread = state.withLock({ $0.unread }) {
+            throw RunFailure("an earlier change is not applied yet: \(unread.reason)")
+        }
         let records = records.map {
             ProducerRecord(topic: topic.name, key: $0.key, value: $0.value)
         }
@@ -277,7 +284,10 @@ final class SharedTopic: Sendable {
             guard let offset = place.offset else { continue }
             ends[TopicPartition(topic: topic.name, partition: place.partition)] = offset + 1
         }
-        try await wait(for: ends)
+        do { try await wait(for: ends) } catch {
+            state.withLock { $0.unread = (ends, "\(error)") }
+            throw RunFailure("the change is stored, but not applied yet: \(error)")
+        }
     }
 
     /// Writes records in order, and waits until they are acknowledged.

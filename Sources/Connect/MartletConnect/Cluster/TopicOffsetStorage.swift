@@ -22,8 +22,10 @@ final class TopicOffsetStorage: TransactionalOffsets, EncodedOffsets {
         }
     }
 
-    /// Sinks need no offsets, and each lookup first reads to the end.
-    func start(_ admin: Admin) async throws { try await topic.start(admin, requiresRecords: false) }
+    func start(_ admin: Admin, requiresRecords: Bool = true) async throws {
+        try await topic.start(admin, requiresRecords: requiresRecords)
+    }
+
     func close() async { await topic.close() }
 
     func offsets(of connector: String) async throws -> SourceOffsets {

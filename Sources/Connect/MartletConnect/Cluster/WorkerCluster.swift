@@ -94,7 +94,8 @@ final class WorkerCluster: Sendable {
     /// - Throws: the same errors as `SharedTopic.start`, after closing all connections.
     func start(_ admin: Admin) async throws {
         do {
-            try await offsets.start(admin)
+            // Sinks run without these two topics, and an offset lookup first reads to the end.
+            try await offsets.start(admin, requiresRecords: false)
             try await statuses.start(admin, requiresRecords: false)
             try await configs.start(admin)
         } catch {
