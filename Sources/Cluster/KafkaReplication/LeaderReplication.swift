@@ -57,6 +57,11 @@ extension PartitionReplica {
         guard leaderEpoch != nil,
             let index = followers.firstIndex(where: { $0.broker == fetch.broker })
         else { return progress }
+        // A delayed fetch of the follower's previous process describes another log, and its epoch
+        // would make the controller reject every ISR with this follower. A lower epoch is current
+        // only after a quorum recovery.
+        let isOlder = fetch.brokerEpoch < followers[index].brokerEpoch ?? -1
+        if isOlder, fetch.brokerEpoch >= 0, !isEligible { return progress }
         if !quietSessions.isEmpty { interruptQuiet(ofFollowerAt: index, by: fetch, now: now) }
         let before = followers[index]
         let leaderEnd = log.logEndOffset

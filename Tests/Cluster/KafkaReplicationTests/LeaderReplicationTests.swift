@@ -191,6 +191,18 @@ import Testing
         #expect(fetch(by: 3, at: 0).proposal == nil)
     }
 
+    @Test func fetchOfAnEarlierProcessIsIgnored() throws {
+        lead(isr: [1, 2])
+        try append(5)
+        fetch(by: 2, at: 3, epoch: 9)
+        fetch(by: 2, at: 5, epoch: 8, isEligible: false)
+        #expect(replica.highWatermark == Offset(3))
+        #expect(fetch(by: 3, at: 5).proposal?.isr.map(\.brokerEpoch) == [-1, 9, 7])
+        // After a quorum recovery, the metadata confirms a lower epoch.
+        fetch(by: 2, at: 5, epoch: 8)
+        #expect(replica.highWatermark == Offset(5))
+    }
+
     @Test func highWatermarkWaitsForPendingISRAddition() throws {
         lead(isr: [1, 2])
         try append(5)
