@@ -210,7 +210,7 @@ package struct GroupMember<Tag> {
     }
 
     /// Delays coordinator requests with exponential backoff.
-    mutating func backOff(_ network: inout Network<Tag>, _ now: ClientInstant) {
+    package mutating func backOff(_ network: inout Network<Tag>, _ now: ClientInstant) {
         failures += 1
         notBefore = now + network.retryPause(failures)
     }

@@ -45,8 +45,6 @@ package struct ConnectMember: MemberMachine {
 
     package typealias Member = GroupMember<GroupCall>
 
-    private static let deniedPause = Duration.seconds(1)
-
     private let settings: Settings
     package var network: Network<GroupCall>
     private var member: Member
@@ -63,8 +61,6 @@ package struct ConnectMember: MemberMachine {
     /// The send time of the last request that the coordinator responded to.
     private var lastContact: ClientInstant?
     private var requestedAt: ClientInstant?
-    /// When to join again after a denial.
-    private var deniedUntil: ClientInstant?
     private var isReady = false
     private var isLeaving = false
     private var hasEnded = false
@@ -108,7 +104,7 @@ package struct ConnectMember: MemberMachine {
         } while !network.completions.isEmpty
         nextWake = [
             network.nextWake(now: now), member.nextWake(after: now), reassignmentTime, lostAt,
-            waitsSince.map { $0 + settings.syncTimeout }, deniedUntil,
+            waitsSince.map { $0 + settings.syncTimeout },
         ].compactMap { $0 }.filter { $0 > now }.min()
     }
 
@@ -119,7 +115,6 @@ package struct ConnectMember: MemberMachine {
             return
         }
         guard !isLeaving else { return member.leave(&network, now) }
-        if let deniedUntil, now < deniedUntil { return }
         if let lostAt, lostAt <= now {
             releaseAll()
             member.mustRejoin = true
@@ -212,7 +207,7 @@ package struct ConnectMember: MemberMachine {
                 let wasMember = member.isMember
                 member.step()
                 if wasMember { releaseAll() }
-                deniedUntil = now + Self.deniedPause
+                member.backOff(&network, now)
                 outputs.append(.denied(error))
             case .fatal(let error): fail(error)
             }
