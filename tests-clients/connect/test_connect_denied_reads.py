@@ -1,18 +1,13 @@
 """A distributed worker that may not read its group or one of its topics for a while."""
 
 import json
-import subprocess
 
 import pytest
 import readers
 from connect_worker import DistributedWorker, source
-from martlet_server import BINARY, wait_for
+from martlet_server import wait_for
 
 pytestmark = pytest.mark.slow
-
-
-def acls(node, options):
-    subprocess.run([BINARY, "acls", "--bootstrap-server", node.bootstrap, *options.split()], check=True)
 
 
 def denial(topic):
@@ -33,7 +28,7 @@ def node(new_server):
     node = new_server(**{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                          "allow.everyone.if.no.acl.found": "true"})
     node.start()
-    acls(node, "--add --allow-principal User:* --operation All --topic * --group *")
+    node.acls("--add --allow-principal User:* --operation All --topic * --group *")
     return node
 
 
@@ -54,7 +49,7 @@ def test_a_source_never_starts_from_old_offsets(node, worker, tmp_path):
         with open(tmp_path / "file", "a") as file:
             print(line, file=file)
 
-    acls(node, f"--add {denial('g-offsets')}")
+    node.acls(f"--add {denial('g-offsets')}")
     wait_for(lambda: "internal topic g-offsets" in worker.output.read_text(), "a denied read", 60)
     append("two")
     wait_for(lambda: "Allow Read" in str(worker.get("/connectors/c/offsets", status=None)), "an error", 60)
@@ -65,7 +60,7 @@ def test_a_source_never_starts_from_old_offsets(node, worker, tmp_path):
     worker.wait_for_states("c", "RUNNING", "FAILED")
     assert "g-offsets" in worker.get("/connectors/c/status")["tasks"][0]["trace"]
 
-    acls(node, f"--remove --force {denial('g-offsets')}")
+    node.acls(f"--remove --force {denial('g-offsets')}")
     wait_for(lambda: positions(worker) == [8], "the second offset", 60)
     worker.call("POST", "/connectors/c/tasks/0/restart", status=204)
     append("three")
@@ -74,16 +69,16 @@ def test_a_source_never_starts_from_old_offsets(node, worker, tmp_path):
 
 
 def test_configs_are_read_again_and_required_for_a_start(node, worker):
-    acls(node, f"--add {denial('g-configs')}")
+    node.acls(f"--add {denial('g-configs')}")
     wait_for(lambda: "internal topic g-configs" in worker.output.read_text(), "a denied read", 60)
     assert "is stored" in worker.call("PUT", "/connectors/c/pause", status=500)["message"]
     assert "earlier change" in worker.call("DELETE", "/connectors/c", status=500)["message"]
-    acls(node, f"--remove --force {denial('g-configs')}")
+    node.acls(f"--remove --force {denial('g-configs')}")
     worker.wait_for_states("c", "PAUSED", "PAUSED")
     worker.call("PUT", "/connectors/c/resume", status=202)
 
     worker.stop()
-    acls(node, f"--add {denial('g-configs')}")
+    node.acls(f"--add {denial('g-configs')}")
     worker.output.unlink()
     worker.spawn()
     assert worker.process.wait(60) != 0
@@ -92,10 +87,10 @@ def test_configs_are_read_again_and_required_for_a_start(node, worker):
 
 def test_a_worker_joins_again_once_it_may(node, worker, tmp_path):
     denied = "--deny-principal User:* --operation Read --group g"
-    acls(node, f"--add {denied}")
+    node.acls(f"--add {denied}")
     wait_for(lambda: worker.output.read_text().count("cannot join the Connect group") > 1, "two denials", 60)
     worker.wait_for_states("c", "UNASSIGNED", "UNASSIGNED")
     (tmp_path / "file").write_text("one\ntwo\n")
-    acls(node, f"--remove --force {denied}")
+    node.acls(f"--remove --force {denied}")
     wait_for(lambda: positions(worker) == [8], "the second offset", 60)
     assert lines(node) == ["one", "two"]

@@ -156,21 +156,17 @@ def test_a_late_acl_yields_a_compacted_topic_of_offset_syncs(clusters, mirror):
     east.overrides |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                        "allow.everyone.if.no.acl.found": "true"}
     east.start()
-
-    def acls(options):
-        subprocess.run([BINARY, "acls", "--bootstrap-server", east.bootstrap, *options.split()], check=True)
-
     produce(east, "orders", b"one")
-    acls("--add --allow-principal User:* --operation All --topic * --cluster")
+    east.acls("--add --allow-principal User:* --operation All --topic * --cluster")
     denial = f"--deny-principal User:* --operation Create --topic {syncs} --cluster"
-    acls(f"--add {denial}")
+    east.acls(f"--add {denial}")
     # The checkpoint connector would create the topic too, and a topic of heartbeats would restart the task.
     disabled = ["west->east", "emit.checkpoints", "sync.group.offsets", "emit.heartbeats"]
     process = mirror(**{f"{key}.enabled": "false" for key in disabled})
     wait_for(lambda: "east.orders" in topics(west) and values(west, "east.orders") == [b"one"], "the record", 60)
     assert syncs not in topics(east)
 
-    acls(f"--remove --force {denial}")
+    east.acls(f"--remove --force {denial}")
     produce(east, "orders", b"two")
     wait_for(lambda: syncs in topics(east), "the topic of offset syncs", 60)
     produce(east, "orders", b"three")

@@ -150,6 +150,9 @@ class Server:
         if self.process is not None:
             self.process.send_signal(signal.SIGCONT)
 
+    def acls(self, options):
+        subprocess.run([BINARY, "acls", "--bootstrap-server", self.bootstrap, *options.split()], check=True)
+
     def tail(self, lines=30):
         text = self.output.read_text(errors="replace") if self.output.exists() else ""
         return "\n".join(text.splitlines()[-lines:])
