@@ -260,9 +260,8 @@ def test_an_error_does_not_drop_the_records_before_it(new_server, tmp_path, requ
     for topic in ("open", "closed"):
         assert gateway.ask("POST", f"{gateway.cluster()}/topics", {"topic_name": topic})[0] == 201
         assert produce(gateway, topic, {"value": 1}, {"value": 2})[0] == 200
-    acls = [BINARY, "acls", "--bootstrap-server", node.bootstrap, "--add", "--topic", "closed",
-            "--allow-principal", "User:*", "--operation"]
-    subprocess.run([*acls, "Describe"], check=True)
+    allow = "--add --topic closed --allow-principal User:* --operation"
+    node.acls(f"{allow} Describe")
     gateway.ask("POST", "/consumers/g", {
         "name": "one", "format": "json", "auto.offset.reset": "earliest", "fetch.min.bytes": 10_000})
     one = "/consumers/g/instances/one"
@@ -276,9 +275,8 @@ def test_an_error_does_not_drop_the_records_before_it(new_server, tmp_path, requ
     # The next read has the second record, and waits for more until the error arrives.
     gateway.ask("POST", f"{one}/assignments", {"partitions": partitions})
     assert read() == [2]
-    assert read() == 403
-    subprocess.run([*acls, "Read"], check=True)
-    gateway.ask("POST", f"{one}/positions/beginning", {"partitions": partitions[1:]})
+    assert [read(), read()] == [403, 403]
+    node.acls(f"{allow} Read")
     assert read("&max_bytes=1") == [1]
 
 

@@ -134,6 +134,11 @@ public final class Consumer: Sendable {
         }
     }
 
+    /// Reads again from the partitions that an error has stopped, without moving their positions.
+    package func retryFailedPartitions() {
+        loop.enter { core, now in (core.retryFailedPartitions(now: now), true) }
+    }
+
     /// Returns the offset after the last processed record. A record counts as processed once the
     /// next one is requested. Returns `nil` while the initial position is being looked up.
     public func position(of partition: TopicPartition) throws(ClientError) -> Offset? {

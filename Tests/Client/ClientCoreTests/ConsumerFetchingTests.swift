@@ -198,6 +198,66 @@ import Testing
         #expect(driver.core.takeError() == nil && cluster.count(.fetch) == 1)
     }
 
+    @Test func retryKeepsBufferedRecordsAndDropsTheOldError() throws {
+        let first = try Batches.batch(["a"], at: 0)
+        let denied = KafkaError.topicAuthorizationFailed
+        cluster.read { part, _ in
+            part.fetchOffset == 0
+                ? .init(partitionIndex: 0, highWatermark: 2, records: .bytes(first))
+                : .init(partitionIndex: 0, errorCode: denied.code)
+        }
+        let driver = try driver()
+        #expect(try driver.error().kafkaError == denied)
+        #expect(try retry(driver) == ["a"] && cluster.count(.fetch) == 3)
+        serve(try Batches.batch(["b"], at: 1), to: 2)
+        #expect(try retry(driver) == ["b"])
+        #expect(driver.core.takeError() == nil)
+    }
+
+    @Test func retryWaitsForTheReportAndABackoff() throws {
+        cluster.read { _, _ in .init(partitionIndex: 0, errorCode: KafkaError.invalidRequest.code) }
+        let driver = try driver()
+        try driver.run(for: .seconds(1)) { false }
+        #expect(try retry(driver).isEmpty && cluster.count(.fetch) == 1)
+        #expect(try driver.error().kafkaError == .invalidRequest)
+        let began = driver.now
+        driver.core.retryFailedPartitions(now: began)
+        #expect(try driver.error().kafkaError == .invalidRequest)
+        #expect(driver.now - began >= .milliseconds(80))
+    }
+
+    @Test func retryRepeatsAFailedPositionLookup() throws {
+        cluster.securityFailures[.listOffsets] = [.topicAuthorizationFailed]
+        serve(try Batches.batch(["a"], at: 0), to: 1)
+        let driver = try driver()
+        #expect(try driver.error().kafkaError == .topicAuthorizationFailed)
+        #expect(try retry(driver) == ["a"] && cluster.count(.listOffsets) == 2)
+    }
+
+    @Test func retryDoesNotSkipAnUndecodableChunk() throws {
+        serve(try Batches.batch(["a"], at: 0), to: 1)
+        let driver = try driver()
+        try driver.run { cluster.count(.fetch) >= 2 }
+        let taken = driver.core.takeChunk()
+        let chunk = try #require(taken)
+        driver.core.failPartition(of: chunk)
+        driver.core.release(chunk)
+        #expect(try retry(driver) == ["a"])
+    }
+
+    @Test func retryDoesNotInventAPosition() throws {
+        serve(try Batches.batch(["a"], at: 0), to: 1)
+        #expect(try retry(driver { $0.offsetReset = .none }).isEmpty)
+        #expect(cluster.count(.fetch) == 0)
+    }
+
+    /// Retries the failed partitions, and returns the values that are buffered a second later.
+    private func retry(_ driver: ConsumerDriver) throws -> [String] {
+        driver.core.retryFailedPartitions(now: driver.now)
+        try driver.run(for: .seconds(1)) { false }
+        return try driver.read()
+    }
+
     @Test func reportsBrokersWithoutFetchSupport() throws {
         cluster.off(.fetch)
         #expect(

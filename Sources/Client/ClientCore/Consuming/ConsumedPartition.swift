@@ -5,7 +5,7 @@ import KafkaWire
 /// The states are `unknown` (no position) → `requesting` (ListOffsets in flight) → `fetching`, and
 /// back to `unknown` if the offset is out of range. When the leader epoch changes, `fetching` →
 /// `validating` checks that the position is still in the log (KIP-320). `failed` lasts until a
-/// seek.
+/// seek or a retry.
 final class ConsumedPartition {
     enum State {
         /// The partition has no position. It must be looked up with ListOffsets, as the search
@@ -16,7 +16,8 @@ final class ConsumedPartition {
         case requesting
         case fetching
         case validating
-        case failed
+        /// A retry repeats `search`, or else fetches from the position if there is one.
+        case failed(ClientError? = nil, search: OffsetSearch? = nil)
     }
 
     let id: TopicPartition

@@ -120,7 +120,7 @@ public struct ConsumerCore: ClientMachine {
         let fresh = Set(wanted).subtracting(order).sorted()
         replaceAssignment(Array(Set(wanted)))
         guard group == nil else { return awaitCommitted(fresh, now) }
-        for id in fresh where settings.positionSearch == nil { partitions[id]?.state = .failed }
+        for id in fresh where settings.positionSearch == nil { partitions[id]?.state = .failed() }
     }
 
     mutating func replaceAssignment(_ wanted: [TopicPartition]) {
@@ -210,7 +210,7 @@ public struct ConsumerCore: ClientMachine {
         }
     }
 
-    /// Stops consuming the partition of a chunk that cannot be decoded, until the next seek. The
+    /// Stops consuming the partition of a chunk that cannot be decoded, until a seek or retry. The
     /// position stays before the corrupt batch, and the data fetched after it is dropped. The
     /// caller must still `release` the chunk.
     package mutating func failPartition(of chunk: FetchedChunk) {
@@ -218,8 +218,35 @@ public struct ConsumerCore: ClientMachine {
         else { return }
         partition.generation = takeGeneration()
         partition.bufferedBytes = 0
-        partition.state = .failed
+        partition.fetchOffset = partition.position ?? chunk.fetchOffset
+        partition.fetchEpoch = partition.positionEpoch
+        partition.state = .failed()
         discard { $0.partition == chunk.partition }
+    }
+
+    /// Stops fetching a partition, and reports why.
+    mutating func fail(
+        _ partition: ConsumedPartition, _ error: ClientError, search: OffsetSearch? = nil
+    ) {
+        partition.state = .failed(error, search: search)
+        emit(error)
+    }
+
+    /// Repeats the fetches and position lookups that failed, after a backoff. Unreported denials
+    /// are dropped, because each partition of a topic has one. Other errors must be taken first.
+    package mutating func retryFailedPartitions(now: ClientInstant) {
+        for id in order {
+            guard let partition = partitions[id],
+                case .failed(let error, let search) = partition.state,
+                search != nil || partition.position != nil
+            else { continue }
+            if let unreported = errors.firstIndex(where: { $0 == error }) {
+                guard error?.kafkaError == .topicAuthorizationFailed else { continue }
+                errors.remove(at: unreported)
+            }
+            partition.state = search.map { .unknown($0) } ?? .fetching
+            delay(partition, now)
+        }
     }
 
     /// Records that the reader has started waiting for records.

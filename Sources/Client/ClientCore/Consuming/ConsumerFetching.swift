@@ -207,13 +207,12 @@ extension ConsumerCore {
         do throws(BatchError) {
             // Safe because `UInt8` has no padding.
             var batches = unsafe BatchIterator(frame.span.bytes.extracting(range))
-            var next = partition.fetchOffset
+            var (next, epoch) = (partition.fetchOffset, partition.fetchEpoch)
             while let batch = try batches.next() {
                 next = max(next, batch.header.nextOffset)
-                if batch.header.magic == 2 {
-                    partition.fetchEpoch = batch.header.partitionLeaderEpoch
-                }
+                if batch.header.magic == 2 { epoch = batch.header.partitionLeaderEpoch }
             }
+            partition.fetchEpoch = epoch
             guard next > partition.fetchOffset else { return }
             let aborted = (part.abortedTransactions ?? []).map {
                 (ProducerID($0.producerID), Offset($0.firstOffset))
@@ -225,8 +224,8 @@ extension ConsumerCore {
                     aborted: aborted.sorted { $0.1 < $1.1 }))
             partition.fetchOffset = next
         } catch {
-            partition.state = .failed
-            emit(.corruptRecords("\(partition.id) at offset \(partition.fetchOffset): \(error)"))
+            let place = "\(partition.id) at offset \(partition.fetchOffset)"
+            fail(partition, .corruptRecords("\(place): \(error)"))
         }
     }
 
@@ -241,8 +240,7 @@ extension ConsumerCore {
         }
         // `UNKNOWN_SERVER_ERROR` may be transient too.
         guard error.isRetriable || error == .unknownServerError else {
-            partition.state = .failed
-            return emit(.broker(error, message: "cannot fetch from \(partition.id)"))
+            return fail(partition, .broker(error, message: "cannot fetch from \(partition.id)"))
         }
         let endpoint = answer.nodeEndpoints.first { $0.nodeID == part.currentLeader.leaderID }
         let isNewer = network.metadata.adopt(
@@ -260,8 +258,8 @@ extension ConsumerCore {
 
     private mutating func outOfRange(_ partition: ConsumedPartition) {
         guard let search = settings.positionSearch else {
-            partition.state = .failed
-            return emit(.offsetOutOfRange("offset \(partition.fetchOffset) of \(partition.id)"))
+            return fail(
+                partition, .offsetOutOfRange("offset \(partition.fetchOffset) of \(partition.id)"))
         }
         partition.lookUp(search, generation: takeGeneration())
     }

@@ -146,12 +146,11 @@ extension ConsumerCore {
         mark(item, isAsking: false)
         network.refresh.request()
         switch item.origin {
-        case .position(let generation, _):
+        case .position(let generation, let search):
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
             if error.isRetriable { return delay(partition, now) }
-            partition.state = .failed
-            emit(error)
+            fail(partition, error, search: search)
         case .question(let number):
             guard offsetQueries[number] != nil else { return }
             offsetQueries[number]?.lastError = error
@@ -312,8 +311,7 @@ extension ConsumerCore {
             "\(partition.id) now ends at offset \(part.endOffset), but the consumer's position "
             + "was \(partition.fetchOffset)"
         guard let search = settings.positionSearch else {
-            partition.state = .failed
-            return emit(.logTruncated(place))
+            return fail(partition, .logTruncated(place))
         }
         if isKnown {
             partition.seek(

@@ -261,7 +261,7 @@ extension ConsumerCore {
         } else {
             for id in order {
                 guard case .awaitingCommitted = partitions[id]?.state else { continue }
-                partitions[id]?.state = .failed
+                partitions[id]?.state = .failed()
             }
         }
         group?.step(out: .failed)

@@ -132,7 +132,7 @@ extension ConsumerCore {
         } else if let search = settings.positionSearch {
             partition.state = .unknown(search)
         } else {
-            partition.state = .failed
+            partition.state = .failed()
             emit(
                 .offsetOutOfRange(
                     "the group has no committed offset for \(id), and auto.offset.reset is none"))

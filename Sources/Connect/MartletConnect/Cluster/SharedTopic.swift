@@ -166,7 +166,7 @@ final class SharedTopic: Sendable {
             do throws(ClientError) {
                 if let due = nextAttempt, due <= .now {
                     nextAttempt = nil
-                    try resumePartitions()
+                    consumer.retryFailedPartitions()
                 }
                 try await readBatch()
                 endWaits()
@@ -200,13 +200,6 @@ final class SharedTopic: Sendable {
             let positions = consumer.positions.mapValues(\.offset)
             state.withLock { $0.positions.merge(positions) { max($0, $1) } }
         }
-    }
-
-    /// The consumer fetches a failed partition again only after a seek.
-    private func resumePartitions() throws(ClientError) {
-        let positions = state.withLock { $0.positions }
-        for (partition, offset) in positions { try consumer.seek(partition, to: offset) }
-        try consumer.seekToBeginning(consumer.assignment.filter { positions[$0] == nil })
     }
 
     private func failWaits(_ error: any Error) {

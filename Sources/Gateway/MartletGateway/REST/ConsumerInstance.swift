@@ -48,6 +48,8 @@ actor ConsumerInstance {
     private var rest: ConsumerBatch?
     /// An error that followed the records of the last response. The next read reports it.
     private var deferredError: ClientError?
+    /// Whether a poll has failed. The read after the error's report retries the failed partitions.
+    private var needsRetry = false
     /// The uncommitted position of each partition after the records returned so far.
     private var read: [TopicPartition: CommittedOffset] = [:]
     /// The offsets that can be auto-committed: the positions when the latest read request started.
@@ -274,6 +276,8 @@ actor ConsumerInstance {
         defer { isReading = false }
         await commitSoon()
         if let error = deferredError.take() { throw error }
+        if needsRetry { reader.consumer.retryFailedPartitions() }
+        needsRetry = false
         var records = ConsumedRecords(options.format)
         let end = ContinuousClock.now + (timeout ?? options.timeout)
         while records.isEmpty || records.bytes.count < maxBytes {
@@ -282,6 +286,7 @@ actor ConsumerInstance {
                 do throws(ClientError) {
                     rest = try await reader.poll(timeout: max(wait, .zero))
                 } catch {
+                    needsRetry = true
                     // The records collected so far count as read, so they must be returned.
                     if records.isEmpty { throw error }
                     deferredError = error
