@@ -35,7 +35,12 @@ public struct Simulation {
     /// streams instance's open transaction may take two more minutes to time out.
     private static func settleSeconds(of options: SimulationOptions) -> Int64 {
         let skew: Int64 = options.skewMs > 0 && options.clients.counters > 0 ? 120 : 0
-        let session = options.groupSessionMs * (1000 + options.changes.driftPermille) / 1_000_000
+        var sessionMs = options.groupSessionMs
+        if options.clients.counters > 0 {
+            let configured = options.configs["group.streams.session.timeout.ms"]
+            sessionMs = max(sessionMs, configured.flatMap { Int64($0) } ?? 45_000)
+        }
+        let session = sessionMs * (1000 + options.changes.driftPermille) / 1_000_000
         return 60 + skew + session
     }
     /// The interval between checks of whether the work has finished, in ns of virtual time.
