@@ -55,15 +55,19 @@ final class ClusterChecker {
         }
     }
 
-    /// Returns the offset up to which a partition is known to be committed, based on the sampled
-    /// high watermarks of its leaders and on the offsets that clients received.
+    /// Returns the offset that a reader must reach to have all committed records, based on the high
+    /// watermarks of the partition's leaders and on the offsets that clients received.
     ///
     /// A new leader's high watermark may start lower and catches up once its followers have
     /// fetched, so a reader that stops at the high watermark may not have read everything.
     func committed(_ key: PartitionKey) -> Int64 {
         guard let topic = image.topics[key.topic] else { return 0 }
         let known = highWatermarks[ReplicaKey(topic: topic.id, partition: key.partition)] ?? .zero
-        return max(known.rawValue, world.history.end(of: key))
+        // The samples miss the previous leader's last commits, which the new leader's log contains.
+        let current = leader(of: key).flatMap { replica($0, topic, key.partition) }?.locked {
+            $0.isEndUnknown ? $0.log.logEndOffset : $0.highWatermark
+        }
+        return max(known.rawValue, current?.rawValue ?? 0, world.history.end(of: key))
     }
 
     /// Returns the partition's leader according to the newest metadata on any node.
