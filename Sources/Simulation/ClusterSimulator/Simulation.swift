@@ -1,3 +1,4 @@
+import KafkaConfig
 import KafkaWire
 
 /// Runs one seed: injects faults, heals the cluster, rereads all data and checks it.
@@ -37,8 +38,11 @@ public struct Simulation {
         let skew: Int64 = options.skewMs > 0 && options.clients.counters > 0 ? 120 : 0
         var sessionMs = options.groupSessionMs
         if options.clients.counters > 0 {
-            let configured = options.configs["group.streams.session.timeout.ms"]
-            sessionMs = max(sessionMs, configured.flatMap { Int64($0) } ?? 45_000)
+            let key = "group.streams.session.timeout.ms"
+            let value = options.configs[key] ?? BrokerConfigs.definition(key)?.defaultValue
+            if let streamsMs = value.flatMap({ Int64($0) }) {
+                sessionMs = max(sessionMs, streamsMs)
+            }
         }
         let session = sessionMs * (1000 + options.changes.driftPermille) / 1_000_000
         return 60 + skew + session
