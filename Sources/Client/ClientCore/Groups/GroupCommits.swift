@@ -132,8 +132,8 @@ extension ConsumerCore {
         } else if let search = settings.positionSearch {
             partition.state = .unknown(search)
         } else {
-            partition.state = .failed()
-            emit(
+            fail(
+                partition,
                 .offsetOutOfRange(
                     "the group has no committed offset for \(id), and auto.offset.reset is none"))
         }
