@@ -38,10 +38,11 @@ package struct CatalogListing: Sendable {
         }
     }
 
-    /// Returns whether the writer's claim is the greatest. A catalog without its claim was written
-    /// to another store, such as an empty mount point.
-    package func confirms(_ writer: WriterID) -> Bool {
-        !fences(writer) && (contains(.claim(writer)) || PlantedBug.tierTrustedAbsence.isPlanted)
+    /// Returns whether the listing reaches the catalog, and its writer's claim is the greatest. If
+    /// either is missing, the catalog is in another store, such as an empty mount point.
+    package func confirms(_ version: CatalogVersion) -> Bool {
+        let isListed = contains(.claim(version.writer)) && reaches(version)
+        return !fences(version.writer) && (isListed || PlantedBug.tierTrustedAbsence.isPlanted)
     }
 
     /// Returns whether a later writer has claimed the partition.
@@ -90,7 +91,7 @@ package struct CatalogLoader {
             else { return confirm(result, then: then) }
             // This listing began after the catalog was first seen.
             found.isConfirmed =
-                earlier?.isConfirmed == true || found.listing.confirms(catalog.version.writer)
+                earlier?.isConfirmed == true || found.listing.confirms(catalog.version)
             then(.success(found))
         }
     }
@@ -160,9 +161,7 @@ package struct CatalogLoader {
         list { result in
             then(
                 result.map {
-                    Found(
-                        catalog: catalog, isConfirmed: $0.confirms(catalog.version.writer),
-                        listing: $0)
+                    Found(catalog: catalog, isConfirmed: $0.confirms(catalog.version), listing: $0)
                 })
         }
     }

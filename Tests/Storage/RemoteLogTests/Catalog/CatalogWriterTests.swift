@@ -89,6 +89,21 @@ import Testing
         #expect(try reader.confirmed()?.endOffset == Offset(10))
     }
 
+    @Test func claimDoesNotConfirmACatalogFromAnotherStore() throws {
+        let leader = try established()
+        let mounted = store.objects
+        try leader.commit(adding: 1)
+        let reader = CatalogProcess(store)
+        var listings = 0
+        reader.intercept = { request in
+            if case .list = request { listings += 1 }
+            if listings == 2 { store.objects = mounted }
+            return nil
+        }
+        #expect(try reader.confirmed() == nil)
+        #expect(try reader.confirmed()?.endOffset == Offset(10))
+    }
+
     @Test func catalogThatLandsAfterItsTimeoutIsContainedInTheNext() throws {
         let leader = try established(segments: 2)
         var late: StoreRequest?
