@@ -212,6 +212,8 @@ final class PartitionUploader {
                 && known.found?.catalog != nil
         if let writer, writer.latest != nil {
             if plan.draft.endOffset < requiredEnd { return nil }
+            // A cut backup would lack the values that its last records have superseded.
+            if plan.draft.cut != nil, plan.awaitsReplacement { return nil }
             if !writer.isConfirmed || changesCatalog(plan) { return isSettled ? .commit : nil }
             return isSweepDue ? .sweep : nil
         }

@@ -15,6 +15,8 @@ final class UploadPlanner {
         var pending: [ClosedSegment] = []
         /// Whether a replacement of the backup needs records of the active segment.
         var needsRoll = false
+        /// Whether the backup must be replaced, and the draft does not do so yet.
+        var awaitsReplacement = false
         fileprivate var included: [SegmentUpload] = []
         /// The log's `cleaningCount`, if the draft replaces the whole backup.
         fileprivate var replacedAt: Int?
@@ -191,7 +193,7 @@ final class UploadPlanner {
             end = max(replacement.end, draft.endOffset)
         }
         replacement = (end, survey.cleaningCount)
-        var plan = Plan(draft: draft)
+        var plan = Plan(draft: draft, awaitsReplacement: true)
         plan.needsRoll = end > survey.closedEnd
         guard !plan.needsRoll else { return plan }
         let wanted = segments.prefix { $0.offsets.lowerBound < end }
@@ -202,7 +204,7 @@ final class UploadPlanner {
         }
         plan.included = wanted.compactMap { uploads[$0.offsets.lowerBound] }
         plan.draft.replaceSegments(with: plan.included.compactMap { $0.copy?.segment })
-        plan.replacedAt = survey.cleaningCount
+        (plan.replacedAt, plan.awaitsReplacement) = (survey.cleaningCount, false)
         return plan
     }
 }
