@@ -22,7 +22,8 @@ TICKS = os.sysconf("SC_CLK_TCK")
 # what is free now may be that of a server which another worker starts again in a moment.
 WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 WORKERS = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
-OWN_PORTS = range(10_000 + WORKER, 32_768, WORKERS)
+# Browsers refuse to connect to some ports, of which 10080 is the highest.
+OWN_PORTS = range(10_081 + WORKER, 32_768, WORKERS)
 PORTS = iter(random.SystemRandom().sample(OWN_PORTS, len(OWN_PORTS)))
 
 
