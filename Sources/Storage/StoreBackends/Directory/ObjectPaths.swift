@@ -99,14 +99,11 @@ struct ObjectPaths: Sendable {
     /// miss both. The directory is thus read twice, because reading a large one is not atomic, and
     /// again if an entry disappears meanwhile.
     private func entries(of directory: Entry, prefix: String) throws(FileError) -> [Entry] {
+        let start = Array(prefix.utf8.dropFirst(directory.key.utf8.count))
         var entries: [Entry] = []
         for _ in 0..<Self.maxListAttempts {
-            let names = try Set(names(in: directory) + names(in: directory)).filter { name in
-                guard Self.isSplit(name) else {
-                    return (directory.key + name).utf8.starts(with: prefix.utf8)
-                }
-                return zip((directory.key + name).utf8.dropLast(), prefix.utf8).allSatisfy(==)
-            }
+            var names = Set(try names(in: directory, startingWith: start))
+            names.formUnion(try self.names(in: directory, startingWith: start))
             entries = []
             for name in names {
                 if let entry = try entry(name, in: directory) { entries.append(entry) }
@@ -116,7 +113,9 @@ struct ObjectPaths: Sendable {
         return entries
     }
 
-    private func names(in directory: Entry) throws(FileError) -> [String] {
+    private func names(
+        in directory: Entry, startingWith start: [UInt8] = []
+    ) throws(FileError) -> [String] {
         let names: [String]
         do { names = try fileSystem.list(directory.path) } catch {
             guard error.isAbsent, directory.path != root else { throw error }
@@ -124,7 +123,10 @@ struct ObjectPaths: Sendable {
         }
         // NFS renames a deleted file that is still open to `.nfs` and a hexadecimal number.
         return names.filter { name in
-            name != Self.temporaryDirectory && name != "lost+found"
+            let isWanted =
+                Self.isSplit(name)
+                ? zip(name.utf8.dropLast(), start).allSatisfy(==) : name.utf8.starts(with: start)
+            return isWanted && name != Self.temporaryDirectory && name != "lost+found"
                 && name.droppingBytePrefix(".nfs").flatMap { Hex.decode($0.utf8) } == nil
         }
     }
