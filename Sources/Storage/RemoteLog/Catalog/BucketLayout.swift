@@ -55,7 +55,7 @@ package struct BucketLayout: Hashable, Sendable {
     /// Returns the key without its suffix if `key` names one of a segment's three objects.
     package static func segmentKey(ofObject key: String) -> String? {
         guard let dot = key.lastIndex(of: "."),
-            [".log", ".indexes", ".rsm-manifest"].contains(String(key[dot...])),
+            RemoteSegment.suffixes.contains(String(key[dot...])),
             let name = key[..<dot].split(separator: "/").last, name.utf8.count == 43,
             Int64(name.prefix(20)) != nil, KafkaUUID(String(name.suffix(22))) != nil
         else { return nil }

@@ -65,6 +65,18 @@ package final class Catalog: Sendable {
         return keys
     }
 
+    /// Returns the keys that are not in `referencedKeys`, without the memory for that set.
+    package func unreferencedKeys(among keys: [String]) -> [String] {
+        let own = Set(pages.map(\.key) + [layout.catalogKey(version)])
+        let stems = Set(([segments] + abandoned.map(\.segments)).joined().lazy.map(\.key))
+        return keys.filter { key in
+            guard let suffix = RemoteSegment.suffixes.first(where: { key.hasSuffix($0) }) else {
+                return !own.contains(key)
+            }
+            return !stems.contains(String(key.dropLast(suffix.count)))
+        }
+    }
+
     /// The offset after the last uploaded record; the log start offset if there are no segments.
     package var endOffset: Offset { segments.last?.used.upperBound ?? logStartOffset }
 

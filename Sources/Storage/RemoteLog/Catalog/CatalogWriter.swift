@@ -195,9 +195,8 @@ extension CatalogLoader {
         store.list(layout.segmentsPrefix(topic: catalog.topic)) { result in
             result.continuing(then) { objects in
                 store.scheduler.inBackground {
-                    let named = catalog.referencedKeys
-                    return objects.map(\.key).filter {
-                        !named.contains($0) && BucketLayout.segmentKey(ofObject: $0) != nil
+                    catalog.unreferencedKeys(among: objects.map(\.key)).filter {
+                        BucketLayout.segmentKey(ofObject: $0) != nil
                     }
                 } then: { (keys: [String]) in
                     then(.success(PlantedBug.tierUnsweptUpload.isPlanted ? [] : keys))

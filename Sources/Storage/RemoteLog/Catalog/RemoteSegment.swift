@@ -21,6 +21,9 @@ package struct RemoteSegment: Hashable, Sendable {
         }
     }
 
+    /// The endings of the objects' keys.
+    static let suffixes = [".rsm-manifest", ".indexes", ".log"]
+
     /// The key of the objects, without their suffixes.
     package var key: String
     /// The offsets that the objects cover. The lower bound is the base offset of the indexes.
@@ -55,5 +58,5 @@ package struct RemoteSegment: Hashable, Sendable {
     /// The key of the manifest, which is written last.
     package var manifestKey: String { key + ".rsm-manifest" }
     /// The keys of all three objects.
-    package var objectKeys: [String] { [manifestKey, indexesKey, logKey] }
+    package var objectKeys: [String] { Self.suffixes.map { key + $0 } }
 }

@@ -231,21 +231,37 @@ extension StoreClient {
 }
 
 extension CatalogLoader {
-    /// Returns the keys of these catalogs, their pages and their segments. A catalog that is
-    /// missing pins nothing.
+    /// Returns the candidates that are these catalogs, their pages or objects of their segments. A
+    /// catalog that is missing pins no other object.
+    ///
+    /// - Parameter known: Any catalog of the partition. Its pages are not read again.
     package func keys(
-        pinnedBy versions: [CatalogVersion], then: @escaping StoreClient.Then<Set<String>>
+        among candidates: [String], pinnedBy versions: Set<CatalogVersion>, known: Catalog?,
+        then: @escaping StoreClient.Then<Set<String>>
     ) {
-        var keys: Set<String> = []
-        inParallel(Set(versions).sorted(), limit: 1) { version, done in
-            read(version) { result in
+        var pinned = Set(versions.map(layout.catalogKey)).intersection(candidates)
+        // Each upload supersedes a catalog, whose key alone shows whether it is pinned.
+        var undecided = candidates.filter { key in
+            switch BucketLayout.parse(key)?.entry {
+            case .claim, .catalog: false
+            case .page, nil: true
+            }
+        }
+        inParallel(versions.sorted(), limit: 1) { version, done in
+            guard !undecided.isEmpty else { return done(.success(())) }
+            read(version, known: known) { result in
                 if case .failure(let error) = result, error.kind == .notFound {
                     return done(.success(()))
                 }
-                done(result.map { keys.formUnion($0.referencedKeys) })
+                done(
+                    result.map { catalog in
+                        let rest = catalog.unreferencedKeys(among: undecided)
+                        pinned.formUnion(Set(undecided).subtracting(rest))
+                        undecided = rest
+                    })
             }
         } then: { result in
-            then(result.map { keys })
+            then(result.map { pinned })
         }
     }
 }

@@ -71,6 +71,34 @@ import Testing
         #expect(try CatalogProcess(store).confirmed()?.endOffset == expected)
     }
 
+    @Test func pinsAreCheckedWithoutReadingKnownPages() throws {
+        let leader = try established(segments: 10)
+        let pinned = try #require(leader.writer.latest)
+        try leader.commit(adding: 3, start: 30)
+        func check(_ keys: [String]) throws -> (pinned: Set<String>, reads: Int) {
+            let reader = CatalogProcess(store)
+            let found = try reader.run {
+                reader.loader.keys(
+                    among: keys, pinnedBy: [pinned.version], known: leader.writer.latest, then: $0)
+            }
+            return (found, reader.requests.count)
+        }
+        // The pinned catalog and its expired page are read.
+        #expect(try check(Array(store.objects.keys)) == (pinned.referencedKeys, 2))
+        let catalogs = store.objects.keys.filter { $0.contains("/catalog-") }
+        #expect(try check(catalogs) == ([Samples.layout.catalogKey(pinned.version)], 0))
+    }
+
+    @Test func unreferencedKeysExcludeAbandonedSegments() {
+        let branch = CatalogBranch(
+            sinceMs: 0, epochs: [], segments: Samples.segments(0..<30, id: 2))
+        let sample = Samples.catalog(Samples.segments(0..<30), abandoned: [branch])
+        let catalog = CatalogEncoding(sample, pageSize: 2).catalog
+        let stem = catalog.segments[0].key
+        let others = Samples.segment(0..<10, id: 3).objectKeys + [stem, stem + ".tmp"]
+        #expect(catalog.unreferencedKeys(among: others + catalog.referencedKeys) == others)
+    }
+
     @Test func restartedProcessFencesItsPredecessorInTheSameEpoch() throws {
         let old = try established()
         try Leader(store, epoch: 1, brokerEpoch: 5).open()

@@ -14,6 +14,8 @@ final class PinnedCatalogs {
         var keys: [String]
         let lag: DelayedDeletions.Lag
         let evidence: DelayedDeletions.Evidence
+        /// Its catalog shares most pages with the pinned ones.
+        weak var tracker: CatalogTracker?
     }
 
     private typealias Pins = [BucketLayout: CatalogVersion]
@@ -145,7 +147,10 @@ final class PinnedCatalogs {
         unchecked = []
         var outcome = Result<Void, StoreError>.success(())
         inParallel(batch, limit: Self.parallelPartitions) { [self] entry, done in
-            entry.objects.evidence.loader.keys(pinnedBy: Array(entry.versions)) { [self] result in
+            entry.objects.evidence.loader.keys(
+                among: entry.objects.objectKeys, pinnedBy: entry.versions,
+                known: entry.objects.tracker?.found?.catalog
+            ) { [self] result in
                 switch result {
                 case .success(let pinned):
                     release(entry.objects, except: pinned)

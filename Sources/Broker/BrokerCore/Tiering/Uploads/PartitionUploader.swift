@@ -392,7 +392,7 @@ final class PartitionUploader {
         guard let version = writer?.latest?.version else { return }
         let objects = PinnedCatalogs.Obsolete(
             segments: segments, keys: keys, lag: gauges.deletionLag,
-            evidence: .init(loader: known.loader, version: version))
+            evidence: .init(loader: known.loader, version: version), tracker: known)
         services.pins.delete(objects, overridesPins: survey.config.tiering == nil)
     }
 
