@@ -19,13 +19,6 @@ import Testing
         #expect(outcome.tierCounts[.wrongView] > 0)
     }
 
-    /// A replica that lacks the epochs of compacted records becomes the leader.
-    @Test(arguments: [1683, 1893]) func backupStaysWholeUntilItIsReplaced(seed: UInt64) {
-        let outcome = Simulation.run(SimulationOptions(seed: seed, shape: .tiers, hasDamage: true))
-        #expect(outcome.violations == [], "\(outcome.details.joined(separator: "\n"))")
-        #expect(outcome.tierCounts[.cut] > 0)
-    }
-
     @Test func uncleanElectionsCutUploadedRecords() {
         let outcomes = (UInt64(1)...60).lazy.map {
             Simulation.run(SimulationOptions(seed: $0, shape: .tiers))

@@ -12,10 +12,11 @@ import Testing
     private let test: UploadingNode
 
     init() throws {
-        test = try UploadingNode([
-            "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0",
-            "delete.retention.ms": "0",
-        ])
+        test = try UploadingNode(
+            [
+                "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0",
+                "delete.retention.ms": "0",
+            ], broker: ["martlet.remote.resume.enable": "false"])
     }
 
     /// Produces one segment for each key. A key that starts with `-` is a tombstone for the rest.
@@ -60,6 +61,30 @@ import Testing
         try produce("f", "g")
         test.run(seconds: 3)
         #expect(try test.uploaded == 0..<7 && test.segmentWrites == 1)
+    }
+
+    /// The log loses its end, and the store is down when the next leader first reads it.
+    @Test func cutWaitsForItsReplacementAndPausesTheCleaner() throws {
+        try produce("a", "b", "c", "d", "e")
+        test.run(seconds: 3)
+        let disk = test.node.fileSystem
+        for name in try disk.list("/data/t-0") where Int(name.prefix(20)) ?? 0 >= 3 {
+            try disk.remove("/data/t-0/" + name)
+        }
+        test.stores.fails = { _ in TestStores.down }
+        try test.kill()
+        try produce("x", "y")
+        test.run(seconds: 3)
+        test.stores.fails = { _ in nil }
+        test.stores.holds = { $0.writes(".log") }
+        test.run(seconds: 8)
+        #expect(try storedKeys() == ["a", "b", "c", "d"])
+        let cell = try test.cell
+        #expect(cell.locked { _ in cell.holds.pausesCleaner })
+        test.stores.holds = { _ in false }
+        test.node.releaseHeld()
+        test.run(seconds: 3)
+        #expect(try storedKeys() == ["a", "b", "c", "x"])
     }
 
     /// The tombstone is compacted away before it is uploaded, so appending would restore its key.

@@ -110,6 +110,8 @@ final class PartitionUploader {
             survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
         needsRoll = mayWrite && (plan?.needsRoll == true || survey.closedEnd < requiredEnd)
         if let writer, writer.latest != nil, !writer.isFenced, hasCatalog, let plan, mayWrite {
+            // No commit can clear the failures before the claim yet. Uploads count their own.
+            if step == nil, awaitsUploads(plan) { retry = RetryState() }
             if !plan.draft.isChanged { uploads?.accept(plan) }
             uploads?.start(plan, for: writer, isBackup: survey.isBackup)
         }
@@ -211,14 +213,18 @@ final class PartitionUploader {
             || plan.draft.logStartOffset <= base?.logStartOffset ?? .zero
                 && known.found?.catalog != nil
         if let writer, writer.latest != nil {
-            if plan.draft.endOffset < requiredEnd { return nil }
-            // A cut backup would lack the values that its last records have superseded.
-            if plan.draft.cut != nil, plan.awaitsReplacement { return nil }
+            if awaitsUploads(plan) { return nil }
             if !writer.isConfirmed || changesCatalog(plan) { return isSettled ? .commit : nil }
             return isSweepDue ? .sweep : nil
         }
         if writer != nil || needsClaim(plan) { return isSettled ? .claim : nil }
         return isSweepDue ? .findOrphans : nil
+    }
+
+    /// Returns whether the next catalog must wait for uploads. A backup that is only cut would lack
+    /// the values that its last records have superseded.
+    private func awaitsUploads(_ plan: UploadPlanner.Plan) -> Bool {
+        plan.draft.endOffset < requiredEnd || plan.draft.cut != nil && plan.awaitsReplacement
     }
 
     private func needsClaim(_ plan: UploadPlanner.Plan) -> Bool {
