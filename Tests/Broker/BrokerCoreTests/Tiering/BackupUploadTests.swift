@@ -84,7 +84,8 @@ import Testing
         test.stores.holds = { _ in false }
         test.node.releaseHeld()
         test.run(seconds: 3)
-        #expect(try storedKeys() == ["a", "b", "c", "x"])
+        let replaced = try storedKeys()
+        #expect(replaced == ["a", "b", "c", "x", "y"])
     }
 
     /// The tombstone is compacted away before it is uploaded, so appending would restore its key.
