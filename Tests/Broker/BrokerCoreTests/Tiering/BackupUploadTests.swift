@@ -9,15 +9,13 @@ import Testing
 
 /// Tests the copy of a compacted topic in the store.
 @Suite struct BackupUploadTests {
-    private let test: UploadingNode
+    private static let configs = [
+        "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "0",
+    ]
 
-    init() throws {
-        test = try UploadingNode(
-            [
-                "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0",
-                "delete.retention.ms": "0",
-            ], broker: ["martlet.remote.resume.enable": "false"])
-    }
+    private var test: UploadingNode
+
+    init() throws { test = try UploadingNode(Self.configs) }
 
     /// Produces one segment for each key. A key that starts with `-` is a tombstone for the rest.
     private func produce(_ keys: String...) throws {
@@ -64,7 +62,8 @@ import Testing
     }
 
     /// The log loses its end, and the store is down when the next leader first reads it.
-    @Test func cutWaitsForItsReplacementAndPausesTheCleaner() throws {
+    @Test mutating func cutWaitsForItsReplacementAndPausesTheCleaner() throws {
+        test = try UploadingNode(Self.configs, broker: ["martlet.remote.resume.enable": "false"])
         try produce("a", "b", "c", "d", "e")
         test.run(seconds: 3)
         let disk = test.node.fileSystem
