@@ -232,7 +232,7 @@ extension StoreClient {
 
 extension CatalogLoader {
     /// Returns the candidates that are these catalogs, their pages or objects of their segments. A
-    /// catalog that is missing pins no other object.
+    /// catalog that is missing pins all pages and segments, because it may return with its mount.
     ///
     /// - Parameter known: Any catalog of the partition. Its pages are not read again.
     package func keys(
@@ -251,6 +251,8 @@ extension CatalogLoader {
             guard !undecided.isEmpty else { return done(.success(())) }
             read(version, known: known) { result in
                 if case .failure(let error) = result, error.kind == .notFound {
+                    pinned.formUnion(undecided)
+                    undecided = []
                     return done(.success(()))
                 }
                 done(

@@ -184,6 +184,37 @@ import TierStatus
         try test.stores.expectNoOrphans(test.topicID)
     }
 
+    /// An old copy of the store answers only the listing of the pins, or the read of their catalog.
+    @Test(arguments: [false, true]) func briefWrongMountSparesThePoint(isListing: Bool) throws {
+        let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
+        test.run(seconds: 2)
+        let copy = test.stores.objects
+        try test.produce(keys: ["a", "b"])
+        try test.backUp("first")
+        test.run(seconds: 15)
+        let pinned = try test.pinnedCatalog(of: "t")
+        test.stores.holds = { request in
+            switch request {
+            case .list(ClusterObjects.prefix): isListing
+            case .get(pinned.layout.catalogKey(pinned.version), _): !isListing
+            default: false
+            }
+        }
+        // The end of a round makes the node list the pins again.
+        #expect(try test.step(.prepare) == nil && test.step(.end) == nil)
+        try test.produce(keys: ["a", "b", "c"])
+        test.clean()
+        test.run(seconds: 15)
+        try #require(try test.offsets(in: test.catalog).first == 2 && !test.stores.held.isEmpty)
+        let current = test.stores.objects
+        test.stores.objects = copy
+        test.releaseUploads()
+        test.stores.objects = current
+        test.run(seconds: 15)
+        #expect(try test.offsets(in: test.pinnedCatalog(of: "t")).starts(with: [0, 1]))
+        try expectRelease(test)
+    }
+
     /// The write of a point fails, and takes effect after a restart, compaction and a long time.
     @Test func latePointIsComplete() throws {
         let (test, write) = try failWrite(ofPins: false)

@@ -95,9 +95,15 @@ final class StoreHistory {
         if PlantedBug.tierTrustedAbsence.isPlanted { return true }
         if isActive, objects.probes.contains(ClusterObjects.claimProbeKey) { return true }
         // Version 0.2.0-dev and a restore leave a store with backups, but without marks.
-        guard let seen else {
+        guard seen != nil else {
             return objects.hasHistory || config.term == 0 && !objects.backups.isEmpty
         }
+        return reachesSeenMark(objects)
+    }
+
+    /// Returns whether a listing is at least as recent as the last one that was compared.
+    func reachesSeenMark(_ objects: ClusterObjects) -> Bool {
+        guard let seen else { return true }
         return objects.marks.contains { $0 >= seen && $0 != written }
     }
 

@@ -91,6 +91,11 @@ final class StoreOwnership {
     /// Throws `pause` unless this node may write to the store.
     func requireToken() throws(StoreError) { if token == nil { throw pause } }
 
+    /// Returns whether a listing is of the verified store, and has the history of its last check.
+    func recognizes(_ objects: ClusterObjects) -> Bool {
+        token.map(objects.isOwned) == true && history.reachesSeenMark(objects)
+    }
+
     /// Checks the store now, because it seems to have lost objects.
     func recheck() { if token != nil { check() } }
 

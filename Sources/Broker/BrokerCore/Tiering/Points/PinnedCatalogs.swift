@@ -96,10 +96,8 @@ final class PinnedCatalogs {
         isListed = true
         context.scheduler.client().listCluster { [self] result in
             result.continuing(then) { objects in
-                // An empty mount point has no points either.
-                guard let owner = ownership.token, objects.isOwned(by: owner) else {
-                    return then(.failure(ownership.pause))
-                }
+                // An empty mount point or an old copy of the store lacks pins that still hold.
+                guard ownership.recognizes(objects) else { return then(.failure(ownership.pause)) }
                 let entries = objects.pointPins + objects.points
                 stored = stored.filter { entries.contains($0.key) }
                 inParallel(entries.filter { stored[$0] == nil }, limit: 1, load) {
