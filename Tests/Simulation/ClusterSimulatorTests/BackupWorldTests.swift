@@ -4,7 +4,9 @@ import Testing
 
 /// Clusters that lose all their disks and are restored.
 @Suite struct BackupWorldTests {
-    @Test(arguments: 1...4) func nothingIsSkippedAndSeedsAreDeterministic(seed: UInt64) throws {
+    /// Seed 9333 restores a share group that was created before the state topic.
+    @Test(arguments: [1, 2, 3, 4, 9333] as [UInt64])
+    func nothingIsSkippedAndSeedsAreDeterministic(seed: UInt64) throws {
         let options = SimulationOptions(seed: seed, shape: .backups)
         let outcome = Simulation.run(options)
         #expect(outcome.violations == [])

@@ -119,6 +119,8 @@ final class RestoredContents {
         }
         let offsets = indices(of: TopicName.consumerOffsets)
         let states = indices(of: TopicName.shareGroupState)
+        // The first share group precedes the state topic, and must repeat its initialization.
+        guard !states.isEmpty else { return }
         for (key, record) in repairs {
             let targets = record is ShareRecord ? states : offsets
             guard !targets.isEmpty, let value = try record.encodedValue() else { continue }
