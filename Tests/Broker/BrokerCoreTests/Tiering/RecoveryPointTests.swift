@@ -184,7 +184,7 @@ import TierStatus
         try test.stores.expectNoOrphans(test.topicID)
     }
 
-    /// An old copy of the store answers only the listing of the pins, or the read of their catalog.
+    /// An old copy of the store serves only the listing of the pins, or the read of their catalog.
     @Test(arguments: [false, true]) func briefWrongMountSparesThePoint(isListing: Bool) throws {
         let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
         test.run(seconds: 2)
