@@ -224,28 +224,54 @@ import Testing
         }
     }
 
-    @Test(arguments: [true, false])
-    func shareCoordinatorsAreReconciled(hasState: Bool) throws {
+    enum ShareLoss: CaseIterable { case group, state, stateTopic, excludedStateTopic }
+
+    @Test(arguments: ShareLoss.allCases)
+    func shareCoordinatorsAreReconciled(loss: ShareLoss) throws {
         let id = try cluster.tier("jobs", [batches(0, 1, 2)]).topicID
         let group = GroupRecord.sharePartitions(
             .init(groupID: "workers"),
             .init(initializedTopics: [.init(topicID: id, topicName: "jobs", partitions: [0])]))
         let key = SharePartitionKey(groupID: "workers", topicID: id, partition: 0)
         let state = ShareRecord.snapshot(key, ShareSnapshotValue(startOffset: 1))
-        if hasState {
+        if loss == .group {
             try cluster.addTopic(Self.offsets, [:])
-            try cluster.backUp(TopicName.shareGroupState, [LostCluster.batch(at: 0, state)])
         } else {
-            try cluster.addTopic(TopicName.shareGroupState, [:])
             try cluster.backUp(Self.offsets, [LostCluster.batch(at: 0, group)])
         }
-        try cluster.restore()
+        if loss == .state {
+            try cluster.addTopic(TopicName.shareGroupState, [:])
+        } else if loss != .stateTopic {
+            try cluster.backUp(TopicName.shareGroupState, [LostCluster.batch(at: 0, state)])
+        }
+        let config = "share.coordinator.state.topic.num.partitions=1"
+        let output =
+            try loss == .excludedStateTopic
+            ? cluster.restore(1, "--override", config, "--exclude-topic", TopicName.shareGroupState)
+            : cluster.restore(1, "--override", config)
+        let isCreated = loss == .stateTopic || loss == .excludedStateTopic
+        #expect(output.contains("the state of share groups") == isCreated)
         #expect(try cluster.log(Self.offsets).localRecords().last?.value == group.encodedValue())
         let last = try #require(try cluster.log(TopicName.shareGroupState).localRecords().last)
         let (name, value) = (last.key ?? [], last.value ?? [])
         let decoded = try ShareRecord.decode(key: name.span.bytes, value: value.span.bytes)
         var start: Int64?
         if case .snapshot(key, let snapshot)? = decoded { start = snapshot?.startOffset }
-        #expect(start == (hasState ? 1 : 0))
+        #expect(start == (loss == .group ? 1 : 0))
+    }
+
+    @Test(arguments: [([1], "1"), ([1, 2, 3], "2")] as [([Int32], String)])
+    func newShareStateTopicIsProtected(brokers: [Int32], minimum: String) throws {
+        let cluster = try LostCluster(brokers: brokers)
+        let id = try cluster.tier("jobs", [batches(0)]).topicID
+        let group = GroupRecord.sharePartitions(
+            .init(groupID: "workers"),
+            .init(initializingTopics: [.init(topicID: id, topicName: "jobs", partitions: [0])]))
+        try cluster.backUp(Self.offsets, [LostCluster.batch(at: 0, group)])
+        try cluster.restore()
+        let (image, name) = (try cluster.image(), TopicName.shareGroupState)
+        let topic = try #require(image.topics.sorted.first { $0.name == name })
+        #expect(topic[0]?.replicas.count == brokers.count)
+        #expect(image.configs[.topic(name)]["min.insync.replicas"] == minimum)
     }
 }

@@ -125,14 +125,25 @@ package struct ClusterRestore<Store: SynchronousStore> {
             listed.adopting(as: version, ignoring: untiered, from: $0, then: $1)
         }
         let isSingle = options.replacesSoleBroker && survey.backup?.brokers.count ?? 1 == 1
-        let planner = RestorePlanner(
+        var planner = RestorePlanner(
             survey: survey, brokers: options.brokers ?? (isSingle ? [nodeID] : nil),
             excludedTopics: options.excludedTopics,
             staticConfigs: staticConfigs)
         let clusterID = options.clusterID ?? "\(KafkaUUID.random(using: &random))"
+        let first = try draft(by: planner, clusterID: clusterID, entry, version, &random)
+        guard first.lacksShareState else { return first }
+        // The state topic was excluded, or the first share group preceded it.
+        planner.newShareState = .random(using: &random)
+        return try draft(by: planner, clusterID: clusterID, entry, version, &random)
+    }
+
+    private func draft(
+        by planner: RestorePlanner, clusterID: String, _ entry: ClusterObjects.Backup,
+        _ version: CatalogVersion, _ random: inout some RandomNumberGenerator
+    ) throws -> RestoreDraft {
         let planned = try planner.plan(clusterID: clusterID, using: &random)
         var draft = RestoreDraft(
-            plan: planned.plan, entry: entry, survey: survey, version: version,
+            plan: planned.plan, entry: entry, survey: planner.survey, version: version,
             deleted: planned.deleted)
         try validate(draft.stored)
         let controller = try controller(of: draft.stored)

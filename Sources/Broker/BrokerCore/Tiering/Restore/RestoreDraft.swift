@@ -14,6 +14,8 @@ package struct RestoreDraft {
     let deleted: [KafkaUUID]
     /// The unusable objects that the operator has not accepted.
     var findings: [StoreVerification.Finding] = []
+    /// Whether the plan has share groups, but no topic for their state.
+    var lacksShareState = false
 
     package var stored: StoredPlan { StoredPlan(plan: plan, entry: entry) }
 
@@ -45,7 +47,7 @@ package struct RestoreDraft {
         let contents = try RestoredContents(selection.logs, of: plan.topics, store)
         try contents.reserveSchemaIDs(in: registries, generation: entry.owner.generation)
         try contents.limitLaterRecords()
-        try contents.reconcileShareGroups(nowMs: entry.writtenMs)
+        lacksShareState = try !contents.reconcileShareGroups(nowMs: entry.writtenMs)
         plan.choices = ["\(RestoreLimit.option) \(limit.rawValue)"]
         if let incomplete {
             plan.choices.append("\(IncompleteSegments.option) \(incomplete.rawValue)")

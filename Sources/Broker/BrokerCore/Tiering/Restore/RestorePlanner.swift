@@ -16,6 +16,8 @@ struct RestorePlanner {
     var excludedTopics: [String] = []
     /// The restoring node's configs, for the defaults of topics that the backup lacks.
     var staticConfigs: ConfigSet = [:]
+    /// The ID of an empty share state topic to add to the plan.
+    var newShareState: KafkaUUID?
 
     /// Returns the plan, and the deleted topics that still have objects.
     func plan(
@@ -86,7 +88,7 @@ struct RestorePlanner {
                     plan.omitted.append("the earlier topic \(name), with the ID \(earlier.id)")
                 }
             }
-            (byName[name], generations[name]) = (unlistedTopic(name, topic), created)
+            (byName[name], generations[name]) = (unlistedTopic(name, topic.id, plan), created)
         }
         for name in excludedTopics {
             guard byName.removeValue(forKey: name) != nil else {
@@ -95,22 +97,32 @@ struct RestorePlanner {
             }
             plan.omitted.append("the topic \(name): it was excluded")
         }
+        if let id = newShareState {
+            byName[TopicName.shareGroupState] = unlistedTopic(TopicName.shareGroupState, id, plan)
+            plan.omitted.append("the state of share groups: they start at the log start")
+        }
         plan.topics = byName.values.filter { !deleted.contains($0.id) }.sorted { $0.name < $1.name }
         return deleted.filter { survey.topics[$0] != nil }.sorted()
     }
 
     /// Returns a topic that the backup lacks, with configs under which it loses no record.
-    private func unlistedTopic(_ name: String, _ stored: StoreSurvey.Topic) -> ClusterBackup.Topic {
-        var topic = ClusterBackup.Topic(name: name, id: stored.id, configs: [:], partitions: [])
+    private func unlistedTopic(_ name: String, _ id: KafkaUUID, _ plan: ClusterBackup)
+        -> ClusterBackup.Topic
+    {
+        var topic = ClusterBackup.Topic(name: name, id: id, configs: [:], partitions: [])
+        let stored = survey.topics[id]?.partitions ?? [:]
         if let kind = InternalTopic(named: name) {
-            let settings = ControllerSettings(
-                nodeID: 0, clusterID: "", staticConfigs: staticConfigs)
+            // The replicas that the topic gets limit its `min.insync.replicas`.
+            var configs = staticConfigs
+            configs[ConfigKey.shareCoordinatorStateTopicReplicationFactor.name] =
+                "\(min(plan.brokers.count, RestoredAssignment.defaultFactor))"
+            let settings = ControllerSettings(nodeID: 0, clusterID: "", staticConfigs: configs)
             let creation = Controller(image: .empty, settings: settings).creation(of: kind)
             for config in creation.configs { topic.configs[config.name] = config.value }
             topic.partitions = Array(
                 repeating: .init(replicas: [], leaderEpoch: 0),
                 count: Int(min(creation.numPartitions, Self.maxPartitions)))
-        } else if stored.partitions.values.contains(where: { $0.catalog?.isBackup == true }) {
+        } else if stored.values.contains(where: { $0.catalog?.isBackup == true }) {
             topic.configs = ["cleanup.policy": "compact"]
         } else {
             topic.configs = ["retention.ms": "-1", "retention.bytes": "-1"]

@@ -110,7 +110,8 @@ final class RestoredContents {
     }
 
     /// Makes the group coordinator and the share coordinator agree on each share-partition.
-    func reconcileShareGroups(nowMs: Int64) throws {
+    /// Returns false, and changes nothing, if that needs a state topic that the plan lacks.
+    func reconcileShareGroups(nowMs: Int64) throws -> Bool {
         let starts = Dictionary(logs.map { ($0.catalog.layout, $0.offsets.lowerBound) }) { $1 }
         let byID = Dictionary(topics.map { ($0.id, $0) }) { $1 }
         let repairs = groups.shareRepairs(nowMs: nowMs) { id, index in
@@ -119,8 +120,7 @@ final class RestoredContents {
         }
         let offsets = indices(of: TopicName.consumerOffsets)
         let states = indices(of: TopicName.shareGroupState)
-        // The first share group precedes the state topic, and must repeat its initialization.
-        guard !states.isEmpty else { return }
+        guard !states.isEmpty else { return repairs.isEmpty }
         for (key, record) in repairs {
             let targets = record is ShareRecord ? states : offsets
             guard !targets.isEmpty, let value = try record.encodedValue() else { continue }
@@ -128,6 +128,7 @@ final class RestoredContents {
             logs[targets[Int(index)]].appended.append(
                 .init(key: try record.encodedKey(), value: value))
         }
+        return true
     }
 
     // MARK: Reports
