@@ -261,15 +261,18 @@ import Testing
     }
 
     @Test(arguments: [([1], "1"), ([1, 2, 3], "2")] as [([Int32], String)])
-    func newShareStateTopicIsProtected(brokers: [Int32], minimum: String) throws {
+    func nodesAgreeOnTheNewShareStateTopic(brokers: [Int32], minimum: String) throws {
         let cluster = try LostCluster(brokers: brokers)
         let id = try cluster.tier("jobs", [batches(0)]).topicID
         let group = GroupRecord.sharePartitions(
             .init(groupID: "workers"),
             .init(initializingTopics: [.init(topicID: id, topicName: "jobs", partitions: [0])]))
         try cluster.backUp(Self.offsets, [LostCluster.batch(at: 0, group)])
-        try cluster.restore()
-        let (image, name) = (try cluster.image(), TopicName.shareGroupState)
+        let name = TopicName.shareGroupState
+        try cluster.addTopic(name, [:])
+        for node in brokers { try cluster.restore(node, "--exclude-topic", name) }
+        let image = try cluster.image()
+        #expect(try brokers.allSatisfy { try cluster.image(of: $0) == image })
         let topic = try #require(image.topics.sorted.first { $0.name == name })
         #expect(topic[0]?.replicas.count == brokers.count)
         #expect(image.configs[.topic(name)]["min.insync.replicas"] == minimum)

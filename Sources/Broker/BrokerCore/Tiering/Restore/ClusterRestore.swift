@@ -148,6 +148,7 @@ package struct ClusterRestore<Store: SynchronousStore> {
         try validate(draft.stored)
         let controller = try controller(of: draft.stored)
         try draft.selectRecords(until: options.limit, incomplete: options.incomplete, store)
+        draft.plan.choices += options.excludedTopics.map { "--exclude-topic \($0)" }
         try ExpiredRecords.apply(
             options.expiredRecords, to: &draft.plan, draft.survey, controller,
             nowMs: entry.writtenMs)

@@ -209,7 +209,10 @@ struct RestoreCommand {
     /// Returns `stored` unless the options contradict it.
     private func checked(_ stored: StoredPlan) throws(Failure) -> StoredPlan {
         let plan = stored.plan
-        let excluded = options.values("--exclude-topic")
+        // A plan can replace an excluded share state topic with an empty one.
+        let excluded = options.values("--exclude-topic").filter {
+            !plan.choices.contains("--exclude-topic \($0)")
+        }
         guard brokers ?? plan.brokers == plan.brokers,
             options.value("--cluster-id") ?? plan.clusterID == plan.clusterID,
             !plan.topics.contains(where: { excluded.contains($0.name) }),
