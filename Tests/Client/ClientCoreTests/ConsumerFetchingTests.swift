@@ -31,6 +31,30 @@ import Testing
         }
     }
 
+    /// Returns a consumer of partitions with these leaders, among three brokers.
+    private func driver(leaders: [Int32], bufferBytes: Int) throws -> ConsumerDriver {
+        cluster.brokers = [0, 1, 2]
+        cluster.add("t", leaders: leaders)
+        let driver = ConsumerDriver(cluster) { $0.bufferBytes = bufferBytes }
+        let ids = leaders.indices.map { TopicPartition(topic: "t", partition: Int32($0)) }
+        try driver.core.assign(ids, now: driver.now)
+        return driver
+    }
+
+    @Test func waitingFetchesLeaveRoomForOtherBrokers() throws {
+        cluster.on(FetchRequest.self) { _, _ in nil }
+        let driver = try driver(leaders: (0..<120).map { $0 % 3 }, bufferBytes: 64 << 20)
+        try driver.run { cluster.count(.fetch) == 3 }
+        #expect(cluster.nodes(.fetch).sorted() == [0, 1, 2])
+    }
+
+    @Test(arguments: [1, 2]) func brokersTakeTurnsInASmallBuffer(megabytes: Int) throws {
+        serve([], to: 0)
+        let driver = try driver(leaders: [0, 0, 0, 0, 1, 2], bufferBytes: megabytes << 20)
+        try driver.run { cluster.count(.fetch) >= 30 }
+        #expect(cluster.nodes(.fetch).suffix(9).sorted() == [0, 0, 0, 1, 1, 1, 2, 2, 2])
+    }
+
     /// The consumer uses a preferred read replica until the metadata expires, as long as that
     /// replica has the offset (KIP-392).
     @Test func fetchesFromPreferredReplicaWhileAvailable() throws {

@@ -61,6 +61,8 @@ public struct ConsumerCore: ClientMachine {
     /// The assigned partitions. Each fetch starts at a different one, for fairness.
     var order: [TopicPartition] = []
     var firstInOrder = 0
+    /// The broker of the latest fetch. The one after it has the first claim on the buffer.
+    var lastBroker = BrokerID.none
     var sessions: [BrokerID: ClientFetchSession] = [:]
     var fetches: [BrokerID: FetchInFlight] = [:]
     /// The deadline for closing the fetch sessions; set once fetching has stopped.

@@ -55,9 +55,17 @@ extension ConsumerCore {
                 wanted.append((broker, [id]))
             }
         }
+        // A fetch holds its room in the buffer while it waits at an idle broker. Brokers therefore
+        // get equal shares, and take turns if the buffer is too small for all of them.
+        let share = max(settings.partitionMaxBytes, settings.bufferBytes / max(1, wanted.count))
+        wanted.sort { [lastBroker] in
+            ($0.broker > lastBroker ? 0 : 1, $0.broker) < (
+                $1.broker > lastBroker ? 0 : 1, $1.broker
+            )
+        }
         for (broker, ids) in wanted where fetches[broker] == nil {
             guard network.isReady(.broker(broker), now: now) else { continue }
-            send(ids, to: broker, now)
+            send(ids, to: broker, share: share, now)
         }
     }
 
@@ -81,7 +89,9 @@ extension ConsumerCore {
         return leader == BrokerID.none ? nil : leader
     }
 
-    private mutating func send(_ ids: [TopicPartition], to broker: BrokerID, _ now: ClientInstant) {
+    private mutating func send(
+        _ ids: [TopicPartition], to broker: BrokerID, share: Int, _ now: ClientInstant
+    ) {
         let asked = fetches.values.reduce(0) { $0 + $1.bytes }
         let room = settings.bufferBytes - bufferedBytes - asked
         // Fetch only if the buffer has room for one partition's maximum. That much guarantees
@@ -93,7 +103,7 @@ extension ConsumerCore {
         guard let version = network.version(of: .fetch, key, atMost: usesNames ? 12 : .max) else {
             return emit(.unsupportedRequest(.fetch, broker: "\(key)"))
         }
-        let bytes = min(settings.fetchMaxBytes, room)
+        let bytes = min(settings.fetchMaxBytes, share, room)
         var request = FetchRequest(
             maxWaitMs: settings.fetchMaxWait.wholeMilliseconds,
             minBytes: Int32(clamping: settings.fetchMinBytes), maxBytes: Int32(clamping: bytes),
@@ -118,6 +128,7 @@ extension ConsumerCore {
         sessions[broker, default: .init()].fill(
             &request, wanted, version: version,
             partitionMaxBytes: Int32(clamping: settings.partitionMaxBytes))
+        lastBroker = broker
         fetches[broker] = FetchInFlight(
             generations: generations, bytes: min(bytes, ids.count * settings.partitionMaxBytes),
             usesSession: version >= 7)
