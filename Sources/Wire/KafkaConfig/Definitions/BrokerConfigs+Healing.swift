@@ -14,6 +14,11 @@ extension BrokerConfigs {
             "martlet.repair.accepted.loss", .list, nil, .any, .low, .perBroker,
             "Damaged offset ranges that the broker may discard. `martlet scrub` sets it."),
         implemented(
+            "martlet.replica.slow.ms", .long, "200", .between(0, 3_600_000), .medium, .clusterWide,
+            "Milliseconds from which a sync or a replication round trip is slow. A replica "
+                + "withdraws if it stays that slow, and far slower than its peers; 0 disables this."
+        ),
+        implemented(
             "martlet.scrub.bytes.per.second", .long, "8388608", .atLeast(1024), .low, .clusterWide,
             "Maximum rate at which a node reads its logs to verify them."),
         implemented(

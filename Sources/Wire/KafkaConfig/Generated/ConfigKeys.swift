@@ -216,6 +216,7 @@ extension ConfigKey<Int64> {
     public static var martletRemoteS3TimeoutMs: Self { Self("martlet.remote.s3.timeout.ms") }
     public static var martletRemoteSourcePollMs: Self { Self("martlet.remote.source.poll.ms") }
     public static var martletRemoteUploadIntervalMs: Self { Self("martlet.remote.upload.interval.ms") }
+    public static var martletReplicaSlowMs: Self { Self("martlet.replica.slow.ms") }
     public static var martletScrubBytesPerSecond: Self { Self("martlet.scrub.bytes.per.second") }
     public static var martletScrubIntervalMs: Self { Self("martlet.scrub.interval.ms") }
     public static var martletShareDelayMaxMs: Self { Self("martlet.share.delay.max.ms") }
