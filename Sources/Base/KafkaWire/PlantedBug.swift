@@ -197,6 +197,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case hastyElection = "hasty-election"
     /// A leader whose disk has stalled keeps its partitions.
     case ignoredStall = "ignored-stall"
+    /// A replica that is far slower than its peers stays in sync.
+    case ignoredSlowness = "ignored-slowness"
     /// A directory that was full keeps rejecting writes after space is freed.
     case foreverFull = "forever-full"
     // Links

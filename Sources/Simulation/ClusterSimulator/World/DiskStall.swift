@@ -1,14 +1,19 @@
 /// The state of a disk whose syncs hang or are slow. Reads and writes use the page cache.
 final class DiskStall {
-    /// The additional duration of each sync of a partition or a journal, in microseconds.
+    /// The additional duration of each sync, in microseconds.
     var extraUs: Int64 = 0
     private(set) var isHung = false
-    /// Whether the metadata log is on the hung disk, so that the controller thread blocks too.
+    /// Whether the metadata log is on that disk, so that the controller thread blocks too.
     private(set) var includesMetadata = false
     private var waiting: [() -> Void] = []
 
     /// Blocks all syncs until `end`.
     func hang(includesMetadata: Bool) { (isHung, self.includesMetadata) = (true, includesMetadata) }
+
+    /// Lengthens each sync by `ms` until `end`.
+    func slow(byMs ms: Int64, includesMetadata: Bool) {
+        (extraUs, self.includesMetadata) = (ms * 1000, includesMetadata)
+    }
 
     /// Completes the blocked syncs, and restores the disk's speed.
     func end() {

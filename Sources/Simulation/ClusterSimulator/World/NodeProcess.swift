@@ -278,12 +278,16 @@ final class NodeProcess {
     }
 
     private func run(_ job: BackgroundJob) {
+        let before = node.disk.syncCount
         let (result, effects) = job.run()
         wake(effects.wakes, except: nil)
         for (directory, error) in effects.failures {
             onController { $0.fail(directory: directory, reason: error.description) }
         }
-        complete(job.ticket, result)
+        // As much as the replacement of one file takes.
+        let delayUs = min(Int64(node.disk.syncCount - before), 2) * node.stall.extraUs
+        guard delayUs > 0 else { return complete(job.ticket, result) }
+        node.after(delayUs * 1000, generation) { [self] in complete(job.ticket, result) }
     }
 
     private func resume(_ id: ConnectionID) {
@@ -317,21 +321,18 @@ final class NodeProcess {
         post(us: 1...200, after: &lastControllerPost) { [self] in runController(work) }
     }
 
-    /// Runs one task of the controller thread. If it syncs a hung disk, its effects and all later
-    /// tasks wait for that disk.
+    /// Runs one task of the controller thread. If it syncs a slow or hung disk, its effects and all
+    /// later tasks wait for that disk.
     private func runController(_ work: @escaping (NodeController) -> Void) {
         guard blockedTasks == nil else {
             blockedTasks?.append(work)
             return
         }
-        let syncs = node.disk.syncCount
-        work(controller)
+        let syncs = node.countingSyncs { work(controller) }
         let effects = controller.takeEffects()
-        guard node.stall.includesMetadata, node.disk.syncCount > syncs else {
-            return carryOut(effects)
-        }
+        guard node.stall.includesMetadata, syncs > 0 else { return carryOut(effects) }
         blockedTasks = []
-        node.afterSync(us: 0, generation) { [self] in
+        node.afterSync(us: (syncs - 1) * node.stall.extraUs, generation) { [self] in
             carryOut(effects)
             for task in exchange(&blockedTasks, with: nil) ?? [] {
                 node.run(generation) { [self] in runController(task) }

@@ -38,6 +38,8 @@ final class SimulatedNode {
     private var death: (calls: Int, cause: () -> Void)?
     /// Events of a halted process, in order; `nil` while it runs.
     private var halted: [() -> Void]?
+    /// The disk's number of syncs when the running task of the controller thread started.
+    private var syncsBeforeTask: Int?
 
     init(_ world: SimulatedWorld, id: Int32, monotonicOffset: Int64) {
         self.world = world
@@ -245,6 +247,22 @@ final class SimulatedNode {
         }
     }
 
+    /// Runs a task of the controller thread, whose clock includes the task's slow syncs. Returns
+    /// the number of those syncs.
+    func countingSyncs(of task: () -> Void) -> Int64 {
+        let before = disk.syncCount
+        syncsBeforeTask = before
+        task()
+        syncsBeforeTask = nil
+        return Int64(disk.syncCount - before)
+    }
+
+    private var controllerNow: ClockReading {
+        guard let syncsBeforeTask, stall.includesMetadata else { return now }
+        let us = Int64(disk.syncCount - syncsBeforeTask) * stall.extraUs
+        return ClockReading(wallMs: now.wallMs + us / 1000, monotonicNs: monotonicNow + us * 1000)
+    }
+
     // MARK: Environment
 
     func makeSurroundings() -> NodeEnvironment {
@@ -271,7 +289,7 @@ final class SimulatedNode {
 
     func makeClock() -> @Sendable () -> ClockReading {
         let node = UncheckedReference(self)
-        return { node.value.now }
+        return { node.value.controllerNow }
     }
 }
 
