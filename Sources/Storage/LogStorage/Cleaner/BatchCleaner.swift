@@ -28,6 +28,8 @@ struct BatchCleaner {
         /// The time by which delete horizons have passed, if `now` is not trusted for that. New
         /// horizons count from `now`, which is later.
         var expiryMs: Int64?
+        /// The offsets that the pass does not map, because the checkpoint has them as cleaned.
+        var unmapped = Offset.zero..<Offset.zero
     }
 
     /// The result of cleaning a batch.
@@ -47,6 +49,10 @@ struct BatchCleaner {
     /// Aborted transactions to add to the cleaned segment's transaction index. The caller drains
     /// this array.
     var listed: [AbortedTransaction] = []
+    /// The first tombstone that no pass has mapped, although it is below the cleaner's checkpoint,
+    /// which has no checksum. Its key's earlier records may remain, so it gets no delete horizon,
+    /// and the next pass must start with it.
+    private(set) var firstUnmappedTombstone: Offset?
 
     init(rules: Rules) { self.rules = rules }
 
@@ -63,6 +69,7 @@ struct BatchCleaner {
         }
         let kept: Kept =
             batch.dropsAllRecords ? Kept(changed: true) : try filter(bytes, header, batch, map)
+        firstUnmappedTombstone = firstUnmappedTombstone ?? kept.unmappedTombstone
         guard kept.records.isEmpty else { return try rewrite(header, batch, kept) }
         // The legacy formats have no producer IDs and cannot represent an empty batch.
         guard stays, header.magic == 2 else { return .dropped }
@@ -126,6 +133,7 @@ struct BatchCleaner {
         /// Whether records were dropped or the batch uses a legacy format.
         var changed: Bool
         var hasTombstone = false
+        var unmappedTombstone: Offset?
     }
 
     private func filter(
@@ -141,6 +149,12 @@ struct BatchCleaner {
             if header.isControl || retains(record, header, map) {
                 let isTombstone = record.value == nil && record.offset <= map.latestOffset
                 kept.hasTombstone = kept.hasTombstone || isTombstone
+                // The pass that maps a tombstone gives it a delete horizon.
+                if isTombstone, header.magic == 2, header.deleteHorizonMs == nil, !header.isControl,
+                    rules.unmapped.contains(record.offset)
+                {
+                    kept.unmappedTombstone = kept.unmappedTombstone ?? record.offset
+                }
                 kept.records.append(record)
             } else {
                 kept.changed = true
@@ -171,7 +185,7 @@ struct BatchCleaner {
         _ header: RecordBatchHeader, _ batch: Class, _ kept: Kept
     ) throws(BatchError) -> Outcome {
         let begins =
-            header.deleteHorizonMs == nil
+            header.deleteHorizonMs == nil && kept.unmappedTombstone == nil
             && (batch.isEmptyMarker || (kept.hasTombstone && !header.isControl))
         if !kept.changed && !begins { return .kept }
         var options = RecordBatchBuilder.Options(like: header)

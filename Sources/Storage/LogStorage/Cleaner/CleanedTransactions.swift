@@ -3,7 +3,7 @@ import KafkaWire
 
 /// Tracks transactions while the cleaner scans a log in offset order (KIP-98).
 ///
-/// Aborted transactions are read from the transaction index, because an abort marker follows the
+/// Aborted transactions come from an `AbortScan`, because an abort marker follows the
 /// data that it aborts. A transaction counts as seen while any of its batches remains. Its marker
 /// must be retained for that long, or consumers would treat the data as undecided or committed.
 struct CleanedTransactions {
@@ -15,11 +15,11 @@ struct CleanedTransactions {
     /// Aborted transactions that start later in the log, in reverse order.
     private var upcoming: [AbortedTransaction] = []
     private var aborted: [ProducerID: Aborted] = [:]
-    /// Producers with a transaction in progress at the scan position that is not in the aborted
-    /// transaction index, and is therefore committed.
+    /// Producers with a transaction in progress at the scan position that is not among the
+    /// aborted ones, and is therefore committed.
     private var committed: Set<ProducerID> = []
 
-    /// Adds the transaction index entries for the part of the log that is scanned next. Duplicate
+    /// Adds the aborted transactions of the part of the log that is scanned next. Duplicate
     /// entries are allowed.
     mutating func add(_ transactions: [AbortedTransaction]) {
         upcoming += transactions.filter { aborted[$0.producerID]?.entry != $0 }
@@ -31,7 +31,7 @@ struct CleanedTransactions {
     mutating func isAborted(_ batch: RecordBatchHeader) -> Bool {
         begin(upTo: batch.lastOffset)
         guard batch.isTransactional, !PlantedBug.revivedAbort.isPlanted else { return false }
-        // If the scan starts mid-log, the index also lists transactions that have already ended.
+        // If the scan starts mid-log, the list also has transactions that have already ended.
         if let found = aborted[batch.producerID], found.entry.lastOffset > batch.lastOffset {
             aborted[batch.producerID]?.isSeen = true
             return true

@@ -1,36 +1,14 @@
 import KafkaRecords
 import KafkaWire
 
-/// The input of a cleaning pass, captured under the partition's lock (`PartitionLog.cleanerInput`).
-public struct CleanerInput: Sendable {
-    let directory: String
-    let fileSystem: any FileSystem
-    let config: LogConfig
-    /// The log's truncation count. Segment contents may differ after a truncation.
-    let generation: Int
-    let repairCount: Int
-    let gapLimit: Offset?
-    let gaps: GapRules
-    let logStartOffset: Offset
-    /// The base offset of the segment after `segments`.
-    let segmentsEnd: Offset
-    let flushedOffset: Offset
-    /// All closed segments below `range.firstUncleanableOffset`, oldest first.
-    let segments: [CleanerSegment]
-    /// The aborted transactions in the transaction indexes of `segments`.
-    let aborted: [AbortedTransaction]
-    let lastRecords: [ProducerID: BatchCleaner.LastRecord]
-    let highWatermark: Offset
-    let range: CleanableRange
-}
-
 /// One cleaning pass of one log, in steps that each do a bounded amount of I/O.
 ///
 /// States: mapping (reads the dirty segments and records each key's last offset) → cleaning (copies
 /// a group without its superseded records) → waiting for the lock (the new segment is complete on
 /// disk) → swapping → swapped → cleaning the next group … → done. Only the swap modifies the log
 /// and needs the partition's lock. Groups are swapped one at a time, oldest first, so a pass can
-/// safely stop after any group.
+/// safely stop after any group. The first transactional batch suspends mapping or cleaning for an
+/// `AbortScan`.
 public final class CleanerWork {
     /// The caller's next action.
     public enum Step: Sendable, Equatable {
@@ -52,11 +30,20 @@ public final class CleanerWork {
         case done
     }
 
+    /// Whether the pass knows which transactions were aborted.
+    private enum Outcomes {
+        /// No transactional batch has been read.
+        case unknown
+        case scanning(AbortScan)
+        case known
+    }
+
     let input: CleanerInput
     private let settings: CleanerSettings
     private(set) var state: State
     private var map: OffsetMap
     private var mapTransactions = CleanedTransactions()
+    private var outcomes = Outcomes.unknown
     private var cleaner: BatchCleaner
     /// The groups of segments that each become one cleaned segment, as index ranges of
     /// `input.segments`.
@@ -79,7 +66,8 @@ public final class CleanerWork {
         self.input = input
         self.settings = settings
         gapLimit = input.gapLimit
-        let dirty = input.range.firstUncleanableOffset - input.range.firstDirtyOffset
+        let firstDirty = input.range.firstDirtyOffset
+        let dirty = input.range.firstUncleanableOffset - firstDirty
         map = OffsetMap(
             memoryLimit: settings.dedupeBufferBytes, loadFactor: settings.dedupeBufferLoadFactor,
             keys: Int(max(0, dirty)), secret: KeyHash.Secret(using: &generator))
@@ -88,11 +76,10 @@ public final class CleanerWork {
                 now: now, deleteRetentionMs: input.config.deleteRetentionMs,
                 decompressionLimit: input.config.maxDecompressedBatchBytes,
                 highWatermark: input.highWatermark, lastRecords: input.lastRecords,
-                expiryMs: expiryMs))
-        mapTransactions.add(input.aborted)
-        cleaner.transactions.add(input.aborted)
-        result = CleaningResult(endOffset: input.range.firstDirtyOffset)
-        let first = input.segments.lastIndex { $0.baseOffset <= input.range.firstDirtyOffset }
+                expiryMs: expiryMs,
+                unmapped: min(input.logStartOffset, firstDirty)..<firstDirty))
+        result = CleaningResult(endOffset: firstDirty)
+        let first = input.segments.lastIndex { $0.baseOffset <= firstDirty }
         state = .mapping(index: first ?? 0, walk: nil)
     }
 
@@ -100,6 +87,7 @@ public final class CleanerWork {
     ///
     /// After an error, call `cancel`. The log is then unchanged or cleaned up to some group.
     public func step() throws(CleanerError) -> Step {
+        if case .scanning(let scan) = outcomes { return try continueScan(scan) }
         switch state {
         case .mapping(let index, let walk): return try mapChunk(index, walk)
         case .cleaning(let group, let index, let walk): return try cleanChunk(group, index, walk)
@@ -107,7 +95,9 @@ public final class CleanerWork {
         case .waiting: return .needsLock
         case .swapping: preconditionFailure("only log recovery can finish a failed segment swap")
         case .swapped(let group): return try finishSwap(group)
-        case .done: return .done(result)
+        case .done:
+            let end = cleaner.firstUnmappedTombstone ?? result.endOffset
+            return .done(CleaningResult(endOffset: end))
         }
     }
 
@@ -120,6 +110,7 @@ public final class CleanerWork {
         case .swapped: isInUse = true
         case .sealing, .waiting, .swapping, .done: break
         }
+        if case .scanning(var scan) = exchange(&outcomes, with: .unknown) { scan.close() }
         state = .done
         guard let writer, !isInUse else { return }
         sometimes(.cleaningGivenUp)
@@ -164,6 +155,37 @@ public final class CleanerWork {
         }
     }
 
+    // MARK: Reading
+
+    private func continueScan(_ scan: AbortScan) throws(CleanerError) -> Step {
+        var scan = scan
+        defer { outcomes = scan.isDone ? .known : .scanning(scan) }
+        let bytes = try scan.step(reading: settings.ioBufferBytes)
+        if scan.isDone {
+            mapTransactions.add(scan.aborted)
+            cleaner.transactions.add(scan.aborted)
+        }
+        return .again(bytes: bytes)
+    }
+
+    /// Passes the next batches of `walk` to `body`, and returns the number of bytes read. Stops
+    /// before a transactional batch until the outcomes are known.
+    private func readChunk(
+        of walk: inout SegmentWalk,
+        _ body: (RawSpan, RecordBatchHeader) throws(CleanerError) -> Bool
+    ) throws(CleanerError) -> Int {
+        guard !walk.isAtEnd else { return 0 }
+        walk.pausesAtTransactions = if case .known = outcomes { false } else { true }
+        let bytes = try walk.next(settings.ioBufferBytes, body)
+        if walk.isPaused { outcomes = .scanning(AbortScan(input)) }
+        return bytes
+    }
+
+    private func reopen(_ open: SegmentWalk?, _ index: Int) throws(CleanerError) -> SegmentWalk {
+        if let open { return open }
+        return try input.walk(ofSegment: index)
+    }
+
     // MARK: Mapping
 
     private func mapChunk(_ index: Int, _ open: SegmentWalk?) throws(CleanerError) -> Step {
@@ -171,12 +193,9 @@ public final class CleanerWork {
         var walk = try reopen(open, index)
         let path = walk.path
         var isFull = false
-        var bytes = 0
-        if !walk.isAtEnd {
-            bytes = try walk.next(settings.ioBufferBytes) { (batch, header) throws(CleanerError) in
-                isFull = try !self.map(batch, header, path)
-                return !isFull
-            }
+        let bytes = try readChunk(of: &walk) { (batch, header) throws(CleanerError) in
+            isFull = try !self.map(batch, header, path)
+            return !isFull
         }
         if isFull {
             walk.close()
@@ -189,7 +208,7 @@ public final class CleanerWork {
         walk.close()
         // Advance the offset map to the segment's end: any offsets missing there were removed by an
         // earlier pass.
-        map.advance(to: end(of: index) - 1)
+        map.advance(to: input.end(ofSegment: index) - 1)
         state = .mapping(index: index + 1, walk: nil)
         return .again(bytes: bytes)
     }
@@ -227,23 +246,6 @@ public final class CleanerWork {
         } catch {
             throw .corrupt(path: path, reason: "\(error)")
         }
-    }
-
-    private func reopen(_ open: SegmentWalk?, _ index: Int) throws(CleanerError) -> SegmentWalk {
-        if let open { return open }
-        let segment = input.segments[index]
-        let end = input.segments.dropFirst(index + 1).first?.baseOffset ?? input.segmentsEnd
-        // Records below the log start offset may be missing.
-        let gaps = end > input.logStartOffset ? input.gaps : GapRules(denseFrom: end)
-        return try SegmentWalk(
-            segment, BatchOrder(gaps: gaps, next: segment.baseOffset, end: end),
-            in: input.directory, fileSystem: input.fileSystem)
-    }
-
-    /// Returns the base offset of the next segment.
-    private func end(of index: Int) -> Offset {
-        index + 1 < input.segments.count
-            ? input.segments[index + 1].baseOffset : input.range.firstUncleanableOffset
     }
 
     // MARK: Cleaning
@@ -298,12 +300,9 @@ public final class CleanerWork {
         let path = walk.path
         keepLegacyTombstones(in: index)
         let before = writer.count
-        var bytes = 0
-        if !walk.isAtEnd {
-            bytes = try walk.next(settings.ioBufferBytes) { (batch, header) throws(CleanerError) in
-                try self.clean(batch, header, path, writer)
-                return true
-            }
+        let bytes = try readChunk(of: &walk) { (batch, header) throws(CleanerError) in
+            try self.clean(batch, header, path, writer)
+            return true
         }
         let written = writer.count - before
         if walk.isAtEnd {
@@ -372,7 +371,7 @@ public final class CleanerWork {
         sometimes(.segmentEmptied, when: writer.count == 0)
         try Self.io { () throws(FileError) in
             try raiseGapLimit()
-            try writer.seal(end: end(of: groups[group].upperBound - 1))
+            try writer.seal(end: input.end(ofSegment: groups[group].upperBound - 1))
         }
         state = .waiting(group: group)
         return .needsLock

@@ -43,9 +43,11 @@ extension PartitionLog {
     public func cleanerInput(
         _ range: CleanableRange, highWatermark: Offset
     ) throws(LogError) -> CleanerInput {
-        let closed = segments.dropLast().prefix { $0.baseOffset < range.firstUncleanableOffset }
-        let aborted = try abortedTransactions(
-            from: segments[0].baseOffset, upTo: range.firstUncleanableOffset)
+        try reading { () throws(FileError) in try active.writeDeferred() }
+        let all = segments.map {
+            CleanerSegment(baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
+        }
+        let closed = all.dropLast().prefix { $0.baseOffset < range.firstUncleanableOffset }
         var lastRecords: [ProducerID: BatchCleaner.LastRecord] = [:]
         for producer in activeProducers() {
             lastRecords[producer.producerID] = BatchCleaner.LastRecord(
@@ -55,19 +57,17 @@ extension PartitionLog {
         return CleanerInput(
             directory: directory, fileSystem: fileSystem, config: config,
             generation: unsynced.generation, repairCount: damage.repairCount, gapLimit: gapLimit,
-            gaps: manifest.gaps,
-            logStartOffset: logStartOffset, segmentsEnd: segments[closed.count].baseOffset,
-            flushedOffset: flushedOffset,
-            segments: closed.map {
-                CleanerSegment(
-                    baseOffset: $0.baseOffset, logBytes: $0.size, modified: $0.modified)
-            }, aborted: aborted, lastRecords: lastRecords, highWatermark: highWatermark,
-            range: range)
+            gaps: manifest.gaps, logStartOffset: logStartOffset, logEndOffset: logEndOffset,
+            flushedOffset: flushedOffset, segments: Array(closed),
+            laterSegments: Array(all[closed.count...]), lastRecords: lastRecords,
+            highWatermark: highWatermark, range: range)
     }
 
-    /// Returns whether `work` must stop, because the log was deleted, is damaged or was repaired.
+    /// Returns whether `work` must stop, because the log is damaged, or was deleted, repaired or
+    /// truncated.
     package func supersedes(_ work: CleanerWork) -> Bool {
         isRetired || hasDamage || work.repairCount != damage.repairCount
+            || work.input.generation != unsynced.generation
     }
 
     /// Adds the swap that `work` has ready to the manifest, and returns the indexes of the segments
@@ -80,9 +80,7 @@ extension PartitionLog {
         let ready = work.readySegment
         let first = segments.firstIndex { $0.baseOffset == ready.replaced.first?.baseOffset }
         guard let first, failure == nil, !moving.isActive, allowsCleaning, !supersedes(work),
-            work.input.directory == directory,
-            work.input.generation == unsynced.generation,
-            matches(ready.replaced, at: first)
+            work.input.directory == directory, matches(ready.replaced, at: first)
         else { throw .superseded }
         let range = first..<first + ready.replaced.count
         let end = segments[range.upperBound].baseOffset

@@ -1,7 +1,7 @@
 import KafkaRecords
 import KafkaWire
 
-/// The state of a closed segment, captured by the cleaner under the partition's lock.
+/// The state of a segment, captured by the cleaner under the partition's lock.
 struct CleanerSegment: Sendable, Equatable {
     var baseOffset: Offset
     /// The size of the log file in bytes, which is fixed for a closed segment.
@@ -10,12 +10,16 @@ struct CleanerSegment: Sendable, Equatable {
     var modified: Int64
 }
 
-/// Reads a closed segment sequentially, several complete batches at a time. It throws `corrupt`
+/// Reads a segment sequentially, several complete batches at a time. It throws `corrupt`
 /// at damage and at missing records, which compaction would otherwise turn into a valid gap.
 struct SegmentWalk {
     let path: String
     let size: Int
     private(set) var position = 0
+    /// Whether `next` stops before a transactional batch.
+    var pausesAtTransactions = false
+    /// Whether the last call of `next` has stopped for that reason.
+    private(set) var isPaused = false
     private let file: any StorageFile
     private var order: BatchOrder
     private var shifts: ShiftCheck
@@ -66,8 +70,9 @@ struct SegmentWalk {
         var bytes = try read(max(count, RecordBatchHeader.logOverhead))
         let first = batchSize(bytes)
         if let first, first > bytes.count { bytes = try read(first) }
+        isPaused = false
         let consumed = try walk(bytes, body)
-        guard consumed > 0 else {
+        guard consumed > 0 || isPaused else {
             throw .corrupt(path: path, reason: "incomplete record batch at position \(position)")
         }
         position += consumed
@@ -111,6 +116,10 @@ struct SegmentWalk {
                 throw .corrupt(path: path, reason: "\(error)")
             }
             guard let batch else { return batches.position }
+            if pausesAtTransactions, batch.header.isTransactional {
+                isPaused = true
+                return batch.range.lowerBound
+            }
             let (start, next) = (position + batch.range.lowerBound, order.next)
             guard order.accept(batch.header) else {
                 throw .corrupt(path: path, reason: order.invalidBatch(at: start))
