@@ -131,6 +131,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case discardedSwap = "discarded-swap"
     /// Compaction treats aborted records as committed.
     case revivedAbort = "revived-abort"
+    /// Tombstones and markers expire before an absent replica has them, and it continues its log.
+    case missedTombstone = "missed-tombstone"
     // Groups
     /// The group coordinator accepts offset commits from members of a stale generation.
     case staleCommit = "stale-commit"

@@ -95,14 +95,15 @@ final class ScriptedCluster {
     }
 
     /// Sends one record to the leader with `acks=all` and a timeout of one second. Returns the
-    /// error code; `nil` without a leader or a response.
+    /// error code; `nil` without a leader or a response. Without `bytes`, it is a tombstone.
     func produce(
-        _ topic: String, _ index: Int32 = 0, key: UInt8 = 1, bytes: Int = 100
+        _ topic: String, _ index: Int32 = 0, key: UInt8 = 1, bytes: Int? = 100
     ) throws -> Int16? {
         guard let leader = partition(topic, index)?.leader, leader >= 0 else { return nil }
         var builder = RecordBatchBuilder(.init())
         builder.append(
-            timestamp: world.wallMs, key: [key], value: Array(repeating: 7, count: bytes))
+            timestamp: world.wallMs, key: [key], value: bytes.map { Array(repeating: 7, count: $0) }
+        )
         let records = try builder.finish()
         let request = ProduceRequest(
             acks: -1, timeoutMs: 1000,

@@ -136,6 +136,12 @@ final class DamageReports: @unchecked Sendable {
                     highWatermark: records.highWatermark, kept: records.files.directory)))
     }
 
+    /// Reports that a follower copies a log again, and the directory that keeps its old one.
+    func outdated(_ partition: TopicPartition, leader: BrokerID, kept: SetAside?) {
+        lock.locked { counts.bytes += kept?.bytes ?? 0 }
+        report(.replication(.outdated(partition, leader: leader.rawValue, kept: kept?.directory)))
+    }
+
     /// Takes a replica offline if it violates an invariant. Returns the requests to wake. The
     /// caller holds the partition's lock.
     func check(_ replica: PartitionReplica) -> [WaitTicket] {

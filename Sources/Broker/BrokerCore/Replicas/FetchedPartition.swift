@@ -1,3 +1,4 @@
+import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
@@ -20,6 +21,11 @@ struct FetchedPartition {
     /// Until when an empty replica tries to skip the uploaded records (monotonic ns); `nil` before
     /// its first attempt.
     var skipDeadline: Int64?
+    /// Whether the replica was in the ISR when its fetch position was last read.
+    var wasInSync = false
+    /// Until when this leader's gaps need no `GapReview` (monotonic ms); `nil` before the first
+    /// one, and once the replica has caught up.
+    var acceptsGapsUntilMs: Int64?
 
     /// The fetch state of a partition.
     enum Phase: Equatable {
@@ -32,10 +38,57 @@ struct FetchedPartition {
         /// The fetch offset was out of range, and the leader's log start and end offsets are being
         /// requested.
         case comparing
+        /// The leader's log has a gap, and a `GapReview` is running.
+        case reviewing
         /// The log is being rebuilt from the remote store (`ReplicaRebuild`).
         case rebuilding
         /// The partition is backing off after an error, until the given time (monotonic ns).
         case backingOff(until: Int64)
+    }
+
+    /// Appends the records and applies the leader's high watermark. Returns the new position.
+    func append(
+        _ data: FetchResponse.PartitionData, _ records: RawSpan, from leader: BrokerID,
+        at position: PartitionReplica.FetchPosition, on loop: BrokerLoop
+    ) throws(NodeError) -> PartitionReplica.FetchPosition {
+        let replica = cell.enter()
+        defer { cell.leave() }
+        guard replica.follows(leader, in: epoch),
+            replica.log.logEndOffset == position.offset
+        else {
+            sometimes(.answerOfOldRole)
+            throw NodeError("its role or log has changed")
+        }
+        do {
+            if !records.isEmpty {
+                try replica.appendAsFollower(records, epoch: epoch)
+                loop.traffic.countReplicated(bytes: records.byteCount)
+            }
+            var wakes = try replica.learn(
+                highWatermark: Offset(data.highWatermark),
+                logStartOffset: Offset(data.logStartOffset))
+            wakes += loop.view.damage?.check(replica) ?? []
+            if !wakes.isEmpty { loop.emit(.wake(wakes)) }
+            return replica.position
+        } catch AppendError.io(let cause) {
+            loop.emit(.directoryFailed(path: cell.logDirectory, cause))
+            throw NodeError(cause.description)
+        } catch AppendError.kafka(_, let reason) {
+            throw NodeError(
+                "the leader's log is damaged after offset \(position.offset): \(reason)")
+        } catch {
+            throw NodeError("\(error)")
+        }
+    }
+
+    /// Returns whether the replica is empty and may start after the uploaded records (KIP-1023).
+    func maySkip(now: ClockReading, on loop: BrokerLoop) -> Bool {
+        guard loop.view.settings.replication.skipsUploaded,
+            now.monotonicNs < skipDeadline ?? .max
+        else { return false }
+        return cell.locked {
+            $0.log.config.tiering?.mode == .tiered && $0.log.localStartOffset == $0.log.logEndOffset
+        }
     }
 }
 

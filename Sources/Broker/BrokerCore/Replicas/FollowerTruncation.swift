@@ -26,6 +26,9 @@ struct FollowerTruncation: Sendable {
             case start
             /// Empty the log and restart it at `offset`, after records in the remote store.
             case restart(LogRestart, wallMs: Int64)
+            /// Like `start`, for a log that may lack tombstones or markers (`GapReview`). It is set
+            /// aside unless it is redundant.
+            case outdated(isRedundant: Bool)
         }
         let kind: Kind
         let offset: Offset
@@ -38,6 +41,7 @@ struct FollowerTruncation: Sendable {
             switch kind {
             case .epoch, .end: end(in: replica)
             case .start, .restart: hasDiverged ? Offset.zero : offset
+            case .outdated(let isRedundant): isRedundant ? replica.log.logEndOffset : Offset.zero
             }
         }
 
@@ -47,7 +51,7 @@ struct FollowerTruncation: Sendable {
             case .epoch(let epoch):
                 replica.truncationOffset(divergingEpoch: epoch, endOffset: offset)
             case .end: offset
-            case .start, .restart: Offset.zero
+            case .start, .restart, .outdated: Offset.zero
             }
         }
 
@@ -56,7 +60,7 @@ struct FollowerTruncation: Sendable {
         func needsRebuild(of replica: PartitionReplica) -> Bool {
             guard replica.log.hasRemoteHead else { return false }
             switch kind {
-            case .start, .restart: return false
+            case .start, .restart, .outdated: return false
             case .epoch, .end: return end(in: replica) < replica.log.localStartOffset
             }
         }
@@ -160,11 +164,15 @@ struct FollowerTruncation: Sendable {
             if dropsRemote || target.needsRebuild(of: replica) { return }
             effects.wakes += replica.prepareLeaderTruncation()
         }
-        if let planned, let records = try replica.truncate(planned) {
+        var records: PartitionReplica.SetAsideRecords?
+        if let planned { records = try replica.truncate(planned) }
+        if case .outdated = target.kind {
+            view.damage?.outdated(cell.topicPartition, leader: leader, kept: records?.files)
+        } else if let records {
             view.damage?.setAside(records, of: cell.topicPartition, leader: leader)
         }
         switch target.kind {
-        case .start: try replica.truncateFullyAndStart(at: target.offset)
+        case .start, .outdated: try replica.truncateFullyAndStart(at: target.offset)
         case .restart(let state, let wallMs):
             // Tiering may have been turned off while the state was downloaded.
             guard let mode = replica.log.config.tiering?.mode, mode != .backup else { break }

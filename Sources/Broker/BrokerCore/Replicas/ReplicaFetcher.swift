@@ -76,7 +76,10 @@ final class ReplicaFetcher: Resumable {
         for (key, wanted) in plan.partitions {
             let known = partitions[key]
             guard known?.cell !== wanted.cell || known?.epoch != wanted.epoch else { continue }
-            new[key] = FetchedPartition(cell: wanted.cell, epoch: wanted.epoch)
+            // A copy from the same leader continues in its next epoch.
+            new[key] = FetchedPartition(
+                cell: wanted.cell, epoch: wanted.epoch,
+                acceptsGapsUntilMs: known?.cell === wanted.cell ? known?.acceptsGapsUntilMs : nil)
         }
         for key in Self.sorted(new) {
             partitions[key] = new[key]
@@ -137,6 +140,7 @@ final class ReplicaFetcher: Resumable {
             return drop(key)
         }
         partition.fetchedBy = nil
+        partition.wasInSync = replica.isInSync(loop.view.settings.nodeID)
         let position = replica.fetchPosition(
             durability: loop.view.settings.durability, ticket: ticket)
         if let position {
@@ -373,21 +377,29 @@ final class ReplicaFetcher: Resumable {
             return truncate(key, target, on: loop)
         }
         // The high watermark never passes a replica that is in sync.
-        if data.highWatermark > position.offset.rawValue, maySkip(partition, now: now, on: loop) {
+        if data.highWatermark > position.offset.rawValue, partition.maySkip(now: now, on: loop) {
             partitions[key]?.skipDeadline =
                 partition.skipDeadline ?? now.deadline(afterMs: Self.skipTimeoutMs)
             return rebuild(key, .empty, on: loop)
         }
         let records = if case .inFrame(let range) = data.records { range } else { 0..<0 }
+        if data.highWatermark > position.offset.rawValue || !partition.wasInSync {
+            let needsReview = partitions[key]?.needsReview(
+                body.extracting(records), at: position.offset,
+                highWatermark: Offset(data.highWatermark), now: now, on: loop)
+            if needsReview == true { return reviewGap(key, data, now: now, on: loop) }
+        } else if partition.acceptsGapsUntilMs != nil {
+            partitions[key]?.acceptsGapsUntilMs = nil
+        }
         let fits =
             records.isEmpty && !partition.lacksSpace
             || loop.hasSpace(toReplicate: records.count, in: partition.cell)
         if partition.lacksSpace == fits { partitions[key]?.lacksSpace = !fits }
         let reached: PartitionReplica.FetchPosition
         do {
-            reached = try append(
-                data, body.extracting(fits ? records : 0..<0), to: partition, at: position, on: loop
-            )
+            reached = try partition.append(
+                data, body.extracting(fits ? records : 0..<0), from: id.leader, at: position,
+                on: loop)
         } catch {
             return pause(key, because: error.description, now: now, on: loop)
         }
@@ -402,41 +414,6 @@ final class ReplicaFetcher: Resumable {
             backOff(key, until: now.deadline(afterMs: pauseMs), on: loop)
         } else {
             locate(key, on: loop)
-        }
-    }
-
-    /// Appends the records and applies the leader's high watermark. Returns the new position.
-    private func append(
-        _ data: FetchResponse.PartitionData, _ records: RawSpan, to partition: FetchedPartition,
-        at position: PartitionReplica.FetchPosition, on loop: BrokerLoop
-    ) throws(NodeError) -> PartitionReplica.FetchPosition {
-        let replica = partition.cell.enter()
-        defer { partition.cell.leave() }
-        guard replica.follows(id.leader, in: partition.epoch),
-            replica.log.logEndOffset == position.offset
-        else {
-            sometimes(.answerOfOldRole)
-            throw NodeError("its role or log has changed")
-        }
-        do {
-            if !records.isEmpty {
-                try replica.appendAsFollower(records, epoch: partition.epoch)
-                loop.traffic.countReplicated(bytes: records.byteCount)
-            }
-            var wakes = try replica.learn(
-                highWatermark: Offset(data.highWatermark),
-                logStartOffset: Offset(data.logStartOffset))
-            wakes += loop.view.damage?.check(replica) ?? []
-            if !wakes.isEmpty { loop.emit(.wake(wakes)) }
-            return replica.position
-        } catch AppendError.io(let cause) {
-            loop.emit(.directoryFailed(path: partition.cell.logDirectory, cause))
-            throw NodeError(cause.description)
-        } catch AppendError.kafka(_, let reason) {
-            throw NodeError(
-                "the leader's log is damaged after offset \(position.offset): \(reason)")
-        } catch {
-            throw NodeError("\(error)")
         }
     }
 
@@ -506,6 +483,29 @@ final class ReplicaFetcher: Resumable {
         }
     }
 
+    /// Runs a `GapReview` on an I/O thread, then fetches again.
+    private func reviewGap(
+        _ key: ReplicaKey, _ data: FetchResponse.PartitionData, now: ClockReading,
+        on loop: BrokerLoop
+    ) {
+        guard let partition = partitions[key] else { return }
+        suspend(key, .reviewing)
+        let review = GapReview(
+            cell: partition.cell, leader: id.leader, epoch: partition.epoch,
+            start: Offset(data.logStartOffset), view: loop.view, wallMs: now.wallMs)
+        loop.inBackground({ review.run(&$0) }) { [weak self, unowned loop] outcome, ended in
+            guard let self, self.isUnchanged(partition, in: .reviewing) else { return }
+            switch outcome {
+            case .harmless(let ms):
+                self.partitions[key]?.acceptGaps(forMs: ms, now: now)
+                self.locate(key, on: loop)
+            case .emptied: self.locate(key, on: loop)
+            case .postponed(let reason): self.pause(key, because: reason, now: ended, on: loop)
+            }
+            self.step(on: loop)
+        }
+    }
+
     /// Handles an out-of-range fetch offset by requesting the leader's log start and end offsets.
     private func findLeaderOffsets(_ key: ReplicaKey, now: ClockReading, on loop: BrokerLoop) {
         guard let partition = partitions[key],
@@ -545,18 +545,6 @@ final class ReplicaFetcher: Resumable {
     }
 
     // MARK: Tiered storage
-
-    /// Returns whether the replica is empty and may start after the uploaded records (KIP-1023).
-    private func maySkip(
-        _ partition: FetchedPartition, now: ClockReading, on loop: BrokerLoop
-    ) -> Bool {
-        guard loop.view.settings.replication.skipsUploaded,
-            now.monotonicNs < partition.skipDeadline ?? .max
-        else { return false }
-        return partition.cell.locked {
-            $0.log.config.tiering?.mode == .tiered && $0.log.localStartOffset == $0.log.logEndOffset
-        }
-    }
 
     /// Restarts the log after records that are in the remote store, then resumes fetching.
     private func rebuild(_ key: ReplicaKey, _ cause: ReplicaRebuild.Cause, on loop: BrokerLoop) {

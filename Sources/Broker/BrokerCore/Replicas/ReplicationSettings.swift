@@ -28,6 +28,8 @@ public struct ReplicationSettings: Equatable, Sendable {
     public var selectsByRack = false
     /// `follower.fetch.last.tiered.offset.enable` (KIP-1023)
     package var skipsUploaded = false
+    /// `martlet.tombstone.grace.ms`
+    package var tombstoneGraceMs: Int64 = 604_800_000
 
     /// `leader.replication.throttled.rate` and `follower.replication.throttled.rate`, in bytes per
     /// second; `nil` for unlimited.
@@ -73,6 +75,7 @@ public struct ReplicationSettings: Equatable, Sendable {
         leaderThrottledRate = rate(.leaderReplicationThrottledRate)
         followerThrottledRate = rate(.followerReplicationThrottledRate)
         skipsUploaded = configs.flag(.followerFetchLastTieredOffsetEnable)
+        tombstoneGraceMs = configs.number(.martletTombstoneGraceMs)
         selectsByRack =
             configs.text(.replicaSelectorClass)
             == "org.apache.kafka.common.replica.RackAwareReplicaSelector"

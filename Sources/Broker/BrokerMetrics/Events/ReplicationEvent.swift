@@ -15,6 +15,8 @@ public enum ReplicationEvent: Sendable {
     /// A follower has moved records that its leader lacks to the directory `kept`.
     case recordsSetAside(
         TopicPartition, leader: Int32, offsets: Range<Offset>, highWatermark: Offset, kept: String)
+    /// A follower copies a compacted log again, and has moved its old one to `kept` or deleted it.
+    case outdated(TopicPartition, leader: Int32, kept: String?)
     /// A replica has violated an invariant and is offline.
     case inconsistent(TopicPartition, reason: String)
 
@@ -43,6 +45,8 @@ public enum ReplicationEvent: Sendable {
                 [("partition", "\(partition)"), ("offset", "\(offset)"), ("start", "\(start)")])
         case .recordsSetAside(let partition, let leader, let offsets, let highWatermark, let kept):
             Self.setAsideMessage(partition, leader, offsets, highWatermark, kept)
+        case .outdated(let partition, let leader, let kept):
+            Self.outdatedMessage(partition, leader, kept)
         case .inconsistent(let partition, let reason):
             EventMessage(
                 "replica-inconsistent", .replication, .error,
@@ -77,6 +81,20 @@ public enum ReplicationEvent: Sendable {
                 ("partition", "\(partition)"), ("start", "\(start)"), ("end", "\(end)"),
                 ("kept", kept),
             ]
+        ).unlimited
+    }
+
+    private static func outdatedMessage(
+        _ partition: TopicPartition, _ leader: Int32, _ kept: String?
+    ) -> EventMessage {
+        let oldLog = kept.map {
+            ". The old log is in \($0): remove it with martlet set-aside once the replica is in sync"
+        }
+        return EventMessage(
+            "replica-outdated", .replication, .warn,
+            "copying \(partition) again from broker \(leader), whose compaction may have removed "
+                + "tombstones or transaction markers that this replica lacks\(oldLog ?? "")",
+            [("partition", "\(partition)"), ("leader", "\(leader)"), ("kept", kept ?? "")]
         ).unlimited
     }
 

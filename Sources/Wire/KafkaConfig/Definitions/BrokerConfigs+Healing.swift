@@ -28,5 +28,10 @@ extension BrokerConfigs {
         implemented(
             "martlet.scrub.request", .string, nil, .any, .low, .clusterWide,
             "The latest request to verify logs immediately. `martlet scrub` sets it."),
+        implemented(
+            "martlet.tombstone.grace.ms", .long, "604800000", .atLeast(1000), .low, .clusterWide,
+            "Milliseconds beyond delete.retention.ms for which compaction keeps tombstones and "
+                + "transaction markers while a replica is out of sync. A new replica must copy a "
+                + "compacted log within the sum of both."),
     ]
 }

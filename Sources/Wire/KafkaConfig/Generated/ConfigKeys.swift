@@ -227,6 +227,7 @@ extension ConfigKey<Int64> {
     public static var martletShareRetryBackoffMs: Self { Self("martlet.share.retry.backoff.ms") }
     public static var martletTableCommitIntervalMs: Self { Self("martlet.table.commit.interval.ms") }
     public static var martletTableMemoryMax: Self { Self("martlet.table.memory.max") }
+    public static var martletTombstoneGraceMs: Self { Self("martlet.tombstone.grace.ms") }
     public static var martletUnauthenticatedConnectionsMax: Self { Self("martlet.unauthenticated.connections.max") }
     public static var maxCompactionLagMs: Self { Self("max.compaction.lag.ms") }
     public static var maxConnectionCreationRate: Self { Self("max.connection.creation.rate") }

@@ -67,6 +67,13 @@ public final class NodeCleaner: @unchecked Sendable {
         let work: CleanerWork
         /// `file.delete.delay.ms`
         let deleteDelayMs: Int64
+        /// Whether tombstones and markers stay longer, for a replica outside the ISR (ADR 69).
+        let awaitsReplica: Bool
+
+        /// Whether the work must stop. A replica that has left the ISR may be copying the log.
+        var isSuperseded: Bool {
+            cell.locked { $0.log.supersedes(work) || $0.awaitsReplica && !awaitsReplica }
+        }
     }
 
     /// - Parameters:
@@ -197,9 +204,13 @@ public final class NodeCleaner: @unchecked Sendable {
         round.count += 1
         do {
             let (input, delay) = try cell.prepareCleaning(range)
+            let awaitsReplica = cell.locked { $0.awaitsReplica }
+            let graceMs = awaitsReplica ? round.view.settings.replication.tombstoneGraceMs : 0
             let work = CleanerWork(
-                input, settings: settings, now: round.now, expiryMs: round.expiryMs, using: &random)
-            round.cleaning = Cleaning(cell: cell, work: work, deleteDelayMs: delay)
+                input, settings: settings, now: round.now,
+                expiryMs: round.expiryMs.saturatingDifference(graceMs), using: &random)
+            round.cleaning = Cleaning(
+                cell: cell, work: work, deleteDelayMs: delay, awaitsReplica: awaitsReplica)
         } catch {
             environment.report(.log(.compactionFailed(cell.topicPartition, reason: "\(error)")))
             schedule.finish(cell.topicPartition)
@@ -250,7 +261,7 @@ public final class NodeCleaner: @unchecked Sendable {
     private func step(
         _ cleaning: Cleaning, _ round: Round, _ outcome: inout NodeMaintenance.Outcome
     ) throws(CleanerError) -> Offset? {
-        if cleaning.cell.locked({ $0.log.supersedes(cleaning.work) }) { throw .superseded }
+        if cleaning.isSuperseded { throw .superseded }
         switch try cleaning.work.step() {
         case .again(let bytes):
             pace(bytes)
@@ -292,6 +303,8 @@ public final class NodeCleaner: @unchecked Sendable {
         if cell.locked({ $0.log.isRetired }) { return }
         switch error {
         case .io(let cause): outcome.failures.append((cell.logDirectory, cause))
+        // The files may have been replaced during the read.
+        case .corrupt where cleaning.isSuperseded: break
         case .corrupt(let path, let reason):
             environment.report(.log(.logUncleanable(path: path, reason: reason)))
             schedule.markUncleanable(cell.topicPartition, reason: reason)
@@ -352,6 +365,14 @@ extension CleanerSettings {
         dedupeBufferBytes = Int(configs.number(.logCleanerDedupeBufferSize)) / cleaners
         ioBufferBytes = Int(configs.number(.logCleanerIOBufferSize)) / cleaners
         dedupeBufferLoadFactor = configs.real(.logCleanerIOBufferLoadFactor)
+    }
+}
+
+extension PartitionReplica {
+    /// Whether an assigned replica is outside the ISR, so that it may lack committed records.
+    fileprivate var awaitsReplica: Bool {
+        replicas.count > 1 && !replicas.allSatisfy(isInSync)
+            && !PlantedBug.missedTombstone.isPlanted
     }
 }
 
