@@ -21,6 +21,7 @@ import Foundation
 ///     simulate --damage …               damage the disk or the clock of one broker in three
 ///     simulate --tiers --damage …       give a node a wrong view of the remote store
 ///     simulate --healing …              inject gray faults, which must heal without an operator
+///     simulate --mixed …                combine damage, absences and slow disks with compaction
 ///     simulate --backups …              destroy all disks, restore, and let applications continue
 ///     simulate --links …                copy a cluster through a link, promote it, and reverse
 ///     simulate --marks --seeds 1...500  report coverage of rare paths; fail if one is never taken

@@ -14,17 +14,4 @@ import Testing
             #expect(hasClients || options.committingGroups > 1)
         }
     }
-
-    /// As in Apache Kafka, a replica that is offline for longer than `delete.retention.ms` misses
-    /// expired markers and tombstones, so a transaction stays open in its log.
-    @Test func markersOutliveReplicaOutages() throws {
-        for seed in 1...200 {
-            let options = SimulationOptions(seed: UInt64(seed))
-            let plan = try #require(options.cleaning)
-            if options.topology.nodes.count > 1 {
-                // Wall clocks may jump by a minute, either way.
-                #expect(plan.tombstoneMs > (options.seconds + 120) * 1000)
-            }
-        }
-    }
 }

@@ -276,37 +276,36 @@ final class ClusterChecker {
     }
 
     /// Compares the replicas of each partition, up to the high watermark.
-    func compareReplicas() {
+    func compareReplicas(except excluded: Set<Int32> = []) {
         guard world.nodes.count > 1 else { return }
         for topic in topics {
-            for partition in topic.partitions { compare(partition, of: topic) }
+            for partition in topic.partitions where !world.isDamaged(partition.leader) {
+                let nodes = recoverable(partition).filter { !excluded.contains($0) }
+                compare(partition.id, of: topic, on: nodes)
+            }
         }
     }
 
-    private func compare(_ partition: PartitionImage, of topic: TopicImage) {
-        let replicas = recoverable(partition)
-        if replicas.isEmpty || world.isDamaged(partition.leader) { return }
-        let cells = replicas.compactMap { id in
-            replica(id, topic, partition.id).map { (id, $0) }
+    private func compare(_ partition: Int32, of topic: TopicImage, on nodes: [Int32]) {
+        let name = "\(topic.name)-\(partition)"
+        let cells = nodes.compactMap { replica($0, topic, partition) }
+        guard cells.count == nodes.count else {
+            return world.violation("\(name): a replica is missing")
         }
-        guard cells.count == replicas.count,
-            let leader = cells.first(where: { $0.0 == partition.leader })
-        else {
-            return world.violation("\(topic.name)-\(partition.id): a replica is missing")
-        }
-        // Skip compacted partitions: each replica is compacted independently, so their bytes may
-        // differ.
-        guard !leader.1.locked({ $0.log.config.compact }) else { return }
-        let start = cells.map { $0.1.locked { $0.log.localStartOffset } }.max() ?? .zero
-        let end = leader.1.locked { $0.highWatermark }
-        let expected = leader.1.locked { Self.bytes($0.log, start, end) }
-        for (id, cell) in cells where id != leader.0 {
-            let found = cell.locked { Self.bytes($0.log, start, end) }
-            if found != expected {
-                world.violation(
-                    "\(topic.name)-\(partition.id): nodes \(leader.0) and \(id) differ below "
-                        + "offset \(end): \(expected?.count ?? -1), \(found?.count ?? -1) bytes")
-            }
+        guard let isCompacted = cells.first?.locked({ $0.log.config.compact }) else { return }
+        // Compaction may have used records that an unclean election has removed since.
+        if isCompacted, world.damageChecker?.mayHaveDiverged(topic.name) == true { return }
+        let start = cells.map { $0.locked { $0.log.localStartOffset } }.max() ?? .zero
+        let end = cells.map { $0.locked { $0.highWatermark } }.max() ?? .zero
+        let logs = cells.map { $0.locked { Self.bytes($0.log, start, end) } }
+        for (node, log) in zip(nodes, logs).dropFirst() {
+            let difference =
+                isCompacted
+                ? CompactedContents(logs[0]).difference(from: CompactedContents(log))
+                : log == logs[0] ? nil : "\(logs[0]?.count ?? -1), \(log?.count ?? -1) bytes"
+            guard let difference else { continue }
+            world.violation(
+                "\(name): nodes \(nodes[0]) and \(node) differ below offset \(end): \(difference)")
         }
     }
 
@@ -318,7 +317,10 @@ final class ClusterChecker {
             while position < end {
                 let read = try log.read(
                     from: position, maxBytes: 1 << 20, upTo: end, atLeastOneBatch: true)
-                guard let slice = read.slice, read.nextOffset > position else { return nil }
+                guard let slice = read.slice, read.nextOffset > position else {
+                    // Compaction may have removed all batches up to `end`.
+                    return log.config.compact && end <= log.logEndOffset ? bytes : nil
+                }
                 bytes += try slice.bytes()
                 position = read.nextOffset
             }

@@ -9,9 +9,6 @@ final class HealingScenario: Scenario {
     private let producer: DamageProducer
     private var readers = 0
 
-    /// The interval between evaluations of an expectation, in ns.
-    private static let pollNs: Int64 = 250_000_000
-
     init(_ world: SimulatedWorld, _ checker: HealingChecker) {
         (self.world, self.checker) = (world, checker)
         draws = Draws(seed: world.options.seed ^ 0x4EA1_FA17)
@@ -29,7 +26,7 @@ final class HealingScenario: Scenario {
             producer.start()
             // Without a consumer, only the scrubber finds damage.
             if draws.chance(50) { reread(with: SimulatedClient(world, "rereader")) }
-            run(steps.preparation[...]) { [self] in inject(plan.faults[...]) }
+            world.run(steps.preparation[...], draws) { [self] in inject(plan.faults[...]) }
         }
     }
 
@@ -48,30 +45,8 @@ final class HealingScenario: Scenario {
         guard let fault = faults.first else { return world.heal() }
         guard world.admitsFault() else { return inject(faults.dropFirst()) }
         checker.counts.count(fault: fault)
-        run((steps.steps(of: fault) + steps.recovery)[...]) { [self] in inject(faults.dropFirst()) }
-    }
-
-    /// Runs steps in order. The first violation ends the fault period.
-    private func run(
-        _ list: ArraySlice<HealingStep>, waitedNs: Int64 = 0, then done: @escaping () -> Void
-    ) {
-        guard world.violations.isEmpty else { return world.heal() }
-        let next = { [self] in run(list.dropFirst(), then: done) }
-        switch list.first {
-        case nil: done()
-        case .run(let action):
-            action()
-            next()
-        case .pause(let ms): world.scheduler.after(draws.draw(ms) * 1_000_000, next)
-        case .expect(let ms, let obstacle):
-            guard let reason = obstacle() else { return next() }
-            if waitedNs >= ms * 1_000_000 {
-                world.violation(reason + (ms > 0 ? " (waited \(ms) ms)" : ""))
-            }
-            world.scheduler.after(Self.pollNs) { [self] in
-                run(list, waitedNs: waitedNs + Self.pollNs, then: done)
-            }
-        }
+        let all = steps.steps(of: fault) + steps.recovery
+        world.run(all[...], draws) { [self] in inject(faults.dropFirst()) }
     }
 
     // MARK: Final checks
@@ -97,7 +72,7 @@ final class HealingScenario: Scenario {
             guard position < checker.ledger.end, world.violations.isEmpty else {
                 return readers -= 1
             }
-            world.scheduler.after(Self.pollNs) { [self] in readToEnd(on: node, client) }
+            world.scheduler.after(HealingStep.pollNs) { [self] in readToEnd(on: node, client) }
         }
         .readFromEarliest(notBelow: start)
     }

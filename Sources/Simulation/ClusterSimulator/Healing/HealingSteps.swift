@@ -2,14 +2,6 @@ import ClusterController
 import KafkaRecords
 import KafkaWire
 
-/// One step of a `--healing` world.
-enum HealingStep {
-    case run(() -> Void)
-    case pause(ms: ClosedRange<Int64>)
-    /// Waits until `obstacle` returns `nil`. Its result at the deadline is a violation.
-    case expect(withinMs: Int64, obstacle: () -> String?)
-}
-
 /// Defines the course of each fault, and the cluster's obligations while it lasts.
 struct HealingSteps {
     private let world: SimulatedWorld

@@ -40,6 +40,7 @@ final class Scenarios: Scenario {
             all.append(TierScenario(world, plan, checker))
         }
         if let checker = world.healingChecker { all.append(HealingScenario(world, checker)) }
+        if let plan = world.options.mixed { all.append(MixedScenario(world, plan)) }
         self.all = all
         coordinatorLogs = world.options.cleaning.map { CoordinatorLogs(world, $0) }
     }

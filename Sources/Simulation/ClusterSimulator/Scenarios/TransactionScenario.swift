@@ -24,10 +24,12 @@ final class TransactionScenario: Scenario {
     func start() {
         var configs = [("internal.segment.bytes", "\(world.options.segmentBytes)")]
         if world.options.changes.compactsTransactions {
+            let tombstoneMs =
+                world.options.mixed?.tombstoneMs ?? world.operators.draw(0...20) * 1000
             configs = [
                 ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01"),
                 ("internal.segment.bytes", "\(min(world.options.segmentBytes, 4096))"),
-                ("delete.retention.ms", "\(world.operators.draw(0...20) * 1000)"),
+                ("delete.retention.ms", "\(tombstoneMs)"),
                 ("file.delete.delay.ms", "300"),
             ]
         }

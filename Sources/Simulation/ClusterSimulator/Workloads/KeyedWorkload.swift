@@ -21,6 +21,7 @@ final class KeyedWorkload {
     private(set) var last: [UInt8: UInt32?] = [:]
 
     static let keys: UInt8 = 7
+    private static let writesPerKey: Int64 = 5
     private static let bursts: ClosedRange<Int64> = 10...40
 
     init(_ world: SimulatedWorld, _ key: PartitionKey, records: Int) {
@@ -50,6 +51,7 @@ final class KeyedWorkload {
     }
 
     private func next() {
+        if world.isHealed, world.options.mixed != nil { remaining = 0 }
         guard remaining > 0 else { return }
         if burst > 0 {
             burst -= 1
@@ -62,7 +64,9 @@ final class KeyedWorkload {
     }
 
     private func write() {
-        let recordKey = UInt8(world.draw(0...Int64(Self.keys) - 1))
+        // A long run moves on to new keys, so that no later write hides a missed tombstone.
+        let firstKey = world.options.mixed == nil ? 0 : Int64(sequence) / Self.writesPerKey
+        let recordKey = UInt8(firstKey + world.draw(0...Int64(Self.keys) - 1))
         let isTombstone = world.chance(20)
         world.history.keyedWrites.append((recordKey, isTombstone))
         send(recordKey, isTombstone ? nil : UInt32(sequence))

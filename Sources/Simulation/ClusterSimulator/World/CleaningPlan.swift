@@ -13,8 +13,7 @@ struct CleaningPlan: Sendable {
     var pauseUs: Int64
     /// Mean virtual time between two kills of a node during log compaction, in ms.
     var killMs: Int64
-    /// `delete.retention.ms`. As in Kafka, a replica that is offline for longer misses tombstones
-    /// and markers, so none expire in worlds with followers.
+    /// `delete.retention.ms`.
     var tombstoneMs: Int64
     /// The range of the number of records written to the compacted topic that these settings add:
     /// about ten segments, or thirty without replication.
@@ -34,7 +33,7 @@ struct CleaningPlan: Sendable {
         checkpointMs = drawn(1900, 60_000, 60_000)
         killMs = drawn(10_000, 20_000)
         keyedRecords = hasFollowers ? 30...70 : 150...250
-        tombstoneMs = hasFollowers ? 86_400_000 : drawn(0, 1000, 20_000)
+        tombstoneMs = drawn(0, 1000, 20_000)
     }
 
     /// Configs of a compacted topic.

@@ -16,6 +16,12 @@ extension SimulationOptions {
     /// Removes a kind of fault or a workload from the simulation.
     public mutating func exclude(_ part: SimulatedPart) {
         guard has(part) else { return }
+        remove(part)
+        excluded.append(part)
+    }
+
+    /// Like `exclude`, for a part that a kind of world never has.
+    mutating func remove(_ part: SimulatedPart) {
         switch part {
         case .crash: crashMs = 0
         case .reset: resetMs = 0
@@ -39,7 +45,6 @@ extension SimulationOptions {
         case .readers: clients.members = 0
         case .copiers: clients.copiers = 0
         }
-        excluded.append(part)
     }
 
     /// Returns whether the simulation includes this kind of fault or workload.

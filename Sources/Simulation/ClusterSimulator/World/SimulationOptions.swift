@@ -22,6 +22,9 @@ public enum SimulatedShape: String, Sendable {
     case backups
     /// Two or three small clusters, of which one copies another through a link and is promoted.
     case links
+    /// Three brokers with transactions and expiring tombstones, and with damage, long absences and
+    /// slow disks.
+    case mixed
 
     /// The minimum numbers of client operations and faults in every `short` simulation.
     public static let minOperations = 500
@@ -40,6 +43,7 @@ public enum SimulatedShape: String, Sendable {
         case "tier": self = .tiers
         case "link": self = .links
         case _ where bug.healingFault != nil: self = .healing
+        case _ where bug.mixedFault != nil: self = .mixed
         default: return nil
         }
     }
@@ -126,6 +130,8 @@ public struct SimulationOptions: Sendable {
     var backups: BackupPlan?
     /// The clusters and the cases of a `links` simulation.
     var links: LinkPlan?
+    /// The faults of a `mixed` simulation.
+    var mixed: MixedPlan?
     /// The controller's session timeout for brokers, in ms; `nil` for the default.
     var brokerSessionMs: Int64?
     /// Node settings by Kafka's keys.
@@ -185,7 +191,8 @@ public struct SimulationOptions: Sendable {
         if let topologies { topology = pick(topologies) }
         if hasDamage, shape == .any { damage = DamagePlan(seed: seed) }
         if shape == .healing { healing = HealingPlan(seed: seed) }
-        topology = damage?.topology ?? healing?.topology ?? topology
+        if shape == .mixed { mixed = MixedPlan(seed: seed) }
+        topology = damage?.topology ?? healing?.topology ?? mixed?.topology ?? topology
         if topology.nodes.count > 1 { drawCluster(&random) }
         if shape == .short { lighten() }
         configs["group.consumer.session.timeout.ms"] = "\(groupSessionMs)"
@@ -196,6 +203,7 @@ public struct SimulationOptions: Sendable {
         if let tiers { addTierWorkloads(tiers) }
         if let damage { addDamageWorkloads(damage) }
         if let healing { addHealingWorkload(healing) }
+        if let mixed { addMixedWorkloads(mixed) }
         if shape == .backups { addBackupWorkloads() }
         if shape == .links { addLinkWorkloads() }
         guard damage == nil, [.any, .alone, .short].contains(shape) else { return }
@@ -215,7 +223,7 @@ public struct SimulationOptions: Sendable {
     private var topologies: [Topology]? {
         let apart = Topology.apart(controllers: 1, brokers: 3)
         return switch shape {
-        case .any, .alone, .healing: nil
+        case .any, .alone, .healing, .mixed: nil
         case .short:
             [.combined(3), .combined(3), .combined(3, voters: 1), .combined(5, voters: 3), apart]
         // Selects the faults of a cluster. `LinkPlan` has the actual topologies.
@@ -334,7 +342,7 @@ public struct SimulationOptions: Sendable {
 
     private var planSummaries: [String?] {
         [cleaning?.summary, shares?.summary, tiers?.summary, damage?.summary, healing?.summary]
-            + [backups?.summary, links?.summary]
+            + [backups?.summary, links?.summary, mixed?.summary]
     }
 
     private var faultSummary: String {
