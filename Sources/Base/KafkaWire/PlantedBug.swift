@@ -188,6 +188,8 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case inferredStart = "inferred-start"
     /// Time-based retention trusts one node's wall clock.
     case trustedClock = "trusted-clock"
+    /// Time-based retention trusts the time index.
+    case trustedTimeIndex = "trusted-time-index"
     // Healing
     /// The scrubber does not compare the checksums of batches.
     case blindScrub = "blind-scrub"

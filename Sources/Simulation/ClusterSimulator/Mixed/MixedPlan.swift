@@ -95,6 +95,7 @@ extension PlantedBug {
     var mixedFault: MixedFault? {
         switch self {
         case .missedTombstone: .absence
+        case .trustedTimeIndex: .lostIndexes
         case .ignoredSlowness: .slowDisk
         default: nil
         }
