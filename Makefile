@@ -327,6 +327,7 @@ simulate-seeds: build-tests
 	$(call seeds,20,--backups)
 	$(call seeds,48,--damage)
 	$(call seeds,48,--healing)
+	$(call seeds,20,--mixed)
 	$(call seeds,30,--links)
 	$(call seeds,35)
 	$(call seeds,120,--alone)

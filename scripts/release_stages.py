@@ -152,6 +152,7 @@ STAGES = [
     *seeds("tiers", "--tiers", 20_000, 10_000),
     *seeds("damage", "--damage", 10_000, 10_000),
     *seeds("healing", "--healing", 20_000, 10_000),
+    *seeds("mixed", "--mixed", 3_000, 3_000),
     *seeds("tiers-damage", "--tiers --damage", 10_000, 5_000),
     *seeds("backups", "--backups", 10_000, 5_000),
     *seeds("links", "--links", 20_000, 5_000),

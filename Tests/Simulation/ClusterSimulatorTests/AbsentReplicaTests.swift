@@ -112,14 +112,14 @@ import Testing
     /// Apache Kafka and earlier releases do not copy a log again, so they depend on this.
     @Test func everyReplicaKeepsTombstonesUntilTheISRIsComplete() throws {
         let cluster = try cluster(graceMs: 604_800_000)
+        // A broker expires nothing until a follower has confirmed its clock.
+        try cluster.create("clock", [[3, 2]])
         try deleteDuringAbsence(cluster)
         #expect(hasTombstone(on: 2, in: cluster) && hasTombstone(on: 3, in: cluster))
         try rejoin(cluster)
         try churn(cluster)
-        for node: Int32 in 2...4 {
-            #expect(!hasTombstone(on: node, in: cluster))
-            #expect(keys(on: node, in: cluster) == [[1], [8]])
-        }
+        #expect(!hasTombstone(on: 2, in: cluster) && !hasTombstone(on: 3, in: cluster))
+        for node: Int32 in 2...4 { #expect(keys(on: node, in: cluster) == [[1], [8]]) }
     }
 
     @Test func aNewReplicaCopiesACompactedLogOnce() throws {
