@@ -6,6 +6,7 @@ import LogStorage
 let fileTargets = [
     FuzzTarget("offset-checkpoint", fuzzOffsetCheckpoint),
     FuzzTarget("meta-properties", fuzzMetaProperties),
+    FuzzTarget("known-directories", fuzzKnownDirectories),
     FuzzTarget("partition-metadata", fuzzPartitionMetadata),
     FuzzTarget("epoch-checkpoint", fuzzEpochCheckpoint),
     FuzzTarget("producer-snapshot", fuzzProducerSnapshot),
@@ -62,6 +63,14 @@ private func fuzzMetaProperties(_ bytes: RawSpan) {
     guard let found = try? MetaProperties(parsing: bytes.toArray(), path: "file") else { return }
     let again = try? MetaProperties(parsing: found.encoded(), path: "file")
     require(again == found, "meta.properties changed in a round trip: \(found)")
+}
+
+private func fuzzKnownDirectories(_ bytes: RawSpan) {
+    guard let found = try? KnownDirectories(parsing: bytes.toArray(), path: "file"),
+        found.encoded().count <= KnownDirectories.byteLimit
+    else { return }
+    let again = try? KnownDirectories(parsing: found.encoded(), path: "file")
+    require(again == found, "martlet.directories changed in a round trip: \(found)")
 }
 
 private func fuzzPartitionMetadata(_ bytes: RawSpan) {

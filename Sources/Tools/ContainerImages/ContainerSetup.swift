@@ -148,7 +148,7 @@ package struct ContainerSetup {
 
     /// Formats the empty log directories if the environment sets a cluster ID or `process.roles`,
     /// or if a mounted file lists the voters. Otherwise it does nothing, and a single node formats
-    /// them itself at startup.
+    /// them itself at startup. So does any node that has already run on other directories.
     package func formatLogDirectories(of config: BrokerConfig, _ console: Console) throws {
         let requested = try container["CLUSTER_ID"] ?? bitnami?.clusterID()
         guard requested != nil || formatsByDefault, bitnami?.skipsFormatting != true
@@ -162,6 +162,10 @@ package struct ContainerSetup {
         // `CLUSTER_ID`. The node checks the stored IDs themselves at startup.
         guard (container["CLUSTER_ID"] != nil && !isConfigured) || stored.valid.isEmpty else {
             return
+        }
+        // Only the node can tell a new directory from the mount point of a missing volume.
+        if !stored.emptyDirectories.isEmpty, stored.hasBeenUsed(in: PosixFileSystem()) {
+            return try stored.verify(clusterID: requested)
         }
         var random = SystemRandomNumberGenerator()
         let fallback =

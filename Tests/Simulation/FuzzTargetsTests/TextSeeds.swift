@@ -6,6 +6,7 @@ extension Seeds {
             "#\ncluster.id=c\nversion=1\nnode.id=1\ndirectory.id=AAAAAAAAAAEAAAAAAAAAAg\n",
             "version=0\nbroker.id=3\n",
         ],
+        "known-directories": ["AAAAAAAAAAEAAAAAAAAAAg=/a\nAAAAAAAAAAEAAAAAAAAAAw=\n", ""],
         "console-filter": [
             ".a[-1].b >= 1.5e3 value:\"b\"\n{\"a\":[{\"b\":2000}]}",
             ".at<2025-03-31 header.\"x\"!=y\n{\"at\":\"2024-01-01T00:00:00Z\"}",

@@ -8,8 +8,8 @@ import MetadataQuorum
 
 /// Starts a node: directories, metadata log, registration, partitions; in this order.
 ///
-/// An empty set of directories is formatted by itself; a set that Kafka wrote opens in place,
-/// unless it holds state that opening it would damage (`TieredTopics`, `StoredMetadata`).
+/// New directories are formatted (`MountCheck`); a set that Kafka wrote opens in place, unless it
+/// holds state that opening it would damage (`TieredTopics`, `StoredMetadata`).
 public enum NodeStart {
     /// - Throws: `NodeError` with cause and remedy.
     public static func start(
@@ -21,6 +21,7 @@ public enum NodeStart {
         let fileSystem = environment.fileSystem
         let stored = try StoredMetadata(
             in: options.metadataDirectory, fileSystem, isAlone: options.isAlone)
+        let mounts = try MountCheck(options, environment)
         let tiered = TieredTopics(directories: options.logDirectories, fileSystem)
         if let reason = TieredTopics.startFailure(stored.replicasLackingStore(tiered, environment))
         {
@@ -28,7 +29,7 @@ public enum NodeStart {
         }
         do {
             let (directories, ensemble, replays) = try openDirectories(
-                options, environment, &random)
+                options, environment, mounts, &random)
             guard let clusterID = ensemble.clusterID else {
                 throw NodeError("no log directory has a cluster id")
             }
@@ -62,10 +63,12 @@ public enum NodeStart {
     // MARK: Directories
 
     private static func openDirectories(
-        _ options: NodeOptions, _ environment: NodeEnvironment, _ random: inout SplitMix64
+        _ options: NodeOptions, _ environment: NodeEnvironment, _ mounts: MountCheck,
+        _ random: inout SplitMix64
     ) throws -> (NodeDirectories, MetaPropertiesEnsemble, [JournalReplay.Result]) {
         let fileSystem = environment.fileSystem
-        var directories = try LogDirectories.open(options.logDirectories, in: fileSystem)
+        var directories = try LogDirectories.open(
+            options.logDirectories, keepingOffline: mounts.unmounted, in: fileSystem)
         let isApart = directories.directory(at: options.metadataDirectory) == nil
         let metadata =
             isApart ? try LogDirectories.open([options.metadataDirectory], in: fileSystem) : nil
@@ -76,19 +79,18 @@ public enum NodeStart {
         let space = DiskSpace(
             (directories.online + (metadata?.online ?? [])).map(\.path), environment)
         if ensemble.clusterID == nil {
-            guard options.isAlone else {
-                throw NodeError(
-                    "log directories \(options.logDirectories.joined(separator: ", ")) are not "
-                        + "formatted. Every node of a multi-node cluster needs the same cluster "
-                        + "id: run martlet storage format --cluster-id ID --config FILE on each")
-            }
+            guard options.isAlone else { throw MountCheck.unformatted(options) }
             let clusterID = KafkaUUID.random(using: &random).description
             ensemble.complete(
                 clusterID: clusterID, nodeID: options.nodeID, in: fileSystem, using: &random)
             try format(options, ensemble, fileSystem)
         } else {
-            ensemble.complete(clusterID: nil, nodeID: nil, in: fileSystem, using: &random)
+            try mounts.markReplacedVoter()
+            ensemble.complete(
+                clusterID: nil, nodeID: nil, skipping: Set(mounts.unmounted.keys), in: fileSystem,
+                using: &random)
         }
+        mounts.storeList(of: ensemble)
         directories.adopt(ensemble)
         let replays = try replayJournals(&directories, options, environment)
         for (path, reason) in directories.offline {

@@ -121,6 +121,8 @@ extension SimulatedNode {
         do throws(FileError) {
             try disk.removeTree(directory)
             try disk.createDirectory(directory)
+            let marker = "\(directory)/\(KnownDirectories.replacedMarkerName)"
+            try disk.replaceFile(marker, with: [], syncingDirectory: directory)
             try disk.syncDirectory("/")
         } catch {
             preconditionFailure("cannot empty a directory: \(error)")

@@ -13,8 +13,12 @@ public struct LogDirectories: Sendable {
     /// A directory that fails with an I/O error starts offline. Throws `locked` if another node
     /// uses a directory, and `inconsistent` if one is listed twice or none is usable. In both cases
     /// the locks acquired so far are released.
+    ///
+    /// - Parameter offline: the directories that start offline without being accessed, with the
+    ///   reason.
     public static func open(
-        _ paths: [String], in fileSystem: any FileSystem
+        _ paths: [String], keepingOffline offline: [String: String] = [:],
+        in fileSystem: any FileSystem
     ) throws(LogDirectoryError) -> LogDirectories {
         var directories = LogDirectories(all: [])
         do throws(LogDirectoryError) {
@@ -22,7 +26,12 @@ public struct LogDirectories: Sendable {
                 guard !directories.all.contains(where: { $0.path == path }) else {
                     throw .inconsistent("the log directory \(path) is listed twice in log.dirs")
                 }
-                directories.all.append(try open(path, fileSystem))
+                if let reason = offline[path] {
+                    directories.all.append(
+                        LogDirectory(path: path, state: .offline(reason: reason)))
+                } else {
+                    directories.all.append(try open(path, fileSystem))
+                }
             }
             guard !directories.online.isEmpty else {
                 let reasons = directories.offline.map { "\($0.directory): \($0.reason)" }

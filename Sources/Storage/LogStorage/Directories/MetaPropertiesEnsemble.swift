@@ -131,14 +131,15 @@ public struct MetaPropertiesEnsemble: Sendable {
     /// writes the changes.
     ///
     /// Directories that cannot be written become `failed`. Empty ones are skipped unless both IDs
-    /// are known from the arguments or from another directory.
+    /// are known from the arguments or from another directory, and so are those in `skipped`.
     public mutating func complete(
-        clusterID: String?, nodeID: BrokerID?, in fileSystem: any FileSystem,
+        clusterID: String?, nodeID: BrokerID?, skipping skipped: Set<String> = [],
+        in fileSystem: any FileSystem,
         using generator: inout some RandomNumberGenerator
     ) {
         let cluster = clusterID ?? self.clusterID
         let node = nodeID ?? self.nodeID
-        for index in entries.indices {
+        for index in entries.indices where !skipped.contains(entries[index].directory) {
             var changed: MetaProperties
             switch entries[index].found {
             case .failed: continue
