@@ -187,13 +187,14 @@ public final class PartitionLog {
         }
     }
 
-    /// Runs a read. An error does not mark the log as failed. Wrong contents, and a file that is
-    /// missing from the log's directory, are reported as `corrupt`, because the disk works.
+    /// Runs a read. An error does not mark the log as failed. Wrong contents, a bad block, and a
+    /// file that is missing from the log's directory are reported as `corrupt`.
     func reading<T>(_ body: () throws(FileError) -> T) throws(LogError) -> T {
         if let failure { throw .failed(failure) }
         do throws(FileError) {
             return try body()
         } catch {
+            if let reason = suspect(unreadable: error) { throw .corrupt(reason) }
             guard error.isDamage || error.isNotFound && (try? fileSystem.status(directory)) != nil
             else { throw .io(error) }
             suspect(file: error.path, reason: error.message, rewrites: true)

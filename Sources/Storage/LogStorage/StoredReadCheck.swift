@@ -86,6 +86,7 @@ struct StoredReadCheck {
             do throws(FileError) {
                 try findMarkers(in: segment, from: start, to: limit)
             } catch {
+                if log.suspect(unreadable: error) != nil { return }
                 guard segment.access.hasMissed else { throw error }
                 // One prefetch must suffice for the segment, however small the read is.
                 let file = try segment.file()

@@ -16,6 +16,9 @@ final class PosixFile: DiscardableFile {
     private let isDiscardable = Atomic(false)
     private let wasDiscarded = Atomic(false)
     private let dirty = Mutex(DirtyRange())
+    /// The block at which a read has failed last, and until when it counts as unreadable.
+    private let badBlock = Mutex<(Range<Int>, FileError, ContinuousClock.Instant)?>(nil)
+    private static let badBlockMemory = Duration.seconds(10)
 
     init(descriptor: Int32, path: String, space: ReclaimableSpace, cachedRead: @escaping CachedRead)
     {
@@ -78,6 +81,7 @@ final class PosixFile: DiscardableFile {
                 let error = FileError.current("read", path)
                 // Direct I/O rejects the unaligned read that follows a short one.
                 if error.code == EINVAL, mf_set_direct(descriptor, 0) == 1 { continue }
+                if error.isUnreadable { recordBadBlock(at: position + done, error) }
                 throw error
             }
             if count == 0 { break }
@@ -87,18 +91,35 @@ final class PosixFile: DiscardableFile {
         return done
     }
 
+    private func recordBadBlock(at position: Int, _ error: FileError) {
+        let start = position - position % FileError.blockBytes
+        let expiry = ContinuousClock.now + Self.badBlockMemory
+        badBlock.withLock { $0 = (start..<start + FileError.blockBytes, error, expiry) }
+    }
+
+    /// Throws if bytes that are not in memory have just been found unreadable. A caller that must
+    /// not block would otherwise prefetch them again, and each attempt may take a disk seconds.
+    private func checkNoBadBlock(at position: Int, count: Int) throws(FileError) {
+        guard let (block, error, expiry) = badBlock.withLock({ $0 }),
+            block.overlaps(position..<position + count), ContinuousClock.now < expiry
+        else { return }
+        throw error
+    }
+
     func readCached(
         at position: Int, into buffer: UnsafeMutableRawBufferPointer
     ) throws(FileError) -> Int? {
         let descriptor = number.load(ordering: .relaxed)
         guard let target = buffer.baseAddress else { return 0 }
         let count = retrying { cachedRead(descriptor, Int64(position), target, buffer.count) }
-        if count < 0 { return errno == EAGAIN ? nil : try read(at: position, into: buffer) }
-        try checkNotDiscarded("read")
+        if count < 0, errno != EAGAIN { return try read(at: position, into: buffer) }
+        if count >= 0 { try checkNotDiscarded("read") }
         if count == buffer.count { return count }
         // A short read means the end of either the file or the cached data: Linux 5.9 and 5.10
         // return 0 instead of EAGAIN.
-        return try position + count >= size ? count : nil
+        if count >= 0, try position + count >= size { return count }
+        try checkNoBadBlock(at: position, count: buffer.count)
+        return nil
     }
 
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
@@ -110,6 +131,7 @@ final class PosixFile: DiscardableFile {
         // succeeds if the check is merely unsupported.
         if status < 0 { _ = try readBytes(at: position, count: 1) }
         try checkNotDiscarded("read")
+        if status == 0 { try checkNoBadBlock(at: position, count: count) }
         return status != 0
     }
 

@@ -353,7 +353,7 @@ import Testing
         try append(0..<4, to: quorum)
         try quorum.writeSnapshot(of: (0..<4).map(topic), upTo: quorum.highWatermark, now: Self.now)
         { _ in 0 }
-        disk.fail(.init(operation: "read", suffix: suffix))
+        disk.fail(.init(operation: "read", suffix: suffix, code: 12))
         #expect(isIO { _ = try open(disk) })
         #expect(try open(disk).topics == expected(4))
     }

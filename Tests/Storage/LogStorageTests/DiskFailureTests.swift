@@ -19,7 +19,7 @@ import Testing
         let files = try TestLog.fileSystem()
         let log = try filled(files)
         #expect(log.segmentCount > 3)
-        files.fail(.init(operation: "read", suffix: suffix, isPermanent: true))
+        files.fail(.init(operation: "read", suffix: suffix, code: 12, isPermanent: true))
         for offset in [0, 7] as [Int64] {
             let error = #expect(throws: LogError.self) {
                 try log.read(
@@ -87,7 +87,7 @@ import Testing
         var reads = 0
         while true {
             let copy = files.afterKill()
-            copy.fail(.init(after: reads, operation: "read", suffix: name))
+            copy.fail(.init(after: reads, operation: "read", suffix: name, code: 12))
             do {
                 #expect(try TestLog.open(copy).logEndOffset == Offset(30))
                 break

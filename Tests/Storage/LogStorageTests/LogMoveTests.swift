@@ -156,7 +156,7 @@ import Testing
         let (files, log) = try filled()
         let move = LogMove(of: log, to: try Self.open(files, log))
         for _ in 0..<2 {
-            files.fail(.init(operation: "read", prefix: TestLog.directory))
+            files.fail(.init(operation: "read", prefix: TestLog.directory, code: 12))
             let error = #expect(throws: LogMoveError.self) {
                 try move.perform(try move.next(log), now: 1000)
             }
@@ -181,7 +181,7 @@ import Testing
             _ = try unsafe copy.appendReplicated(batch.bytes.span.bytes)
         }
         try copy.flush()
-        files.fail(.init(operation: "read", prefix: Self.future))
+        files.fail(.init(operation: "read", prefix: Self.future, code: 12))
         let move = LogMove(of: log, to: copy)
         files.fail(nil)
         guard case .truncate(to: .zero) = try move.next(log) else {

@@ -102,7 +102,11 @@ extension ShardCell {
             }
             let found = try read.get()
             guard let slice = found.slice else { return replay }
-            let bytes = try slice.bytes()
+            let bytes: [UInt8]
+            do throws(FileError) { bytes = try slice.bytes() } catch {
+                _ = partition.locked { $0.log.suspect(unreadable: error) }
+                throw error
+            }
             do throws(BatchError) {
                 // Bytes have no padding.
                 let end = try replay.replay(unsafe bytes.span.bytes, from: next, into: machine)

@@ -225,6 +225,8 @@ struct MoveStep {
             targetFailed(error, &outcome)
         case .failed(.original(.io(let error))), .failed(.original(.failed(let error))):
             outcome.failures.append((move.source, error))
+            // A repair waits for the end of the move.
+            if error.isUnreadable { cancel("\(error)", &outcome) }
         case .failed(.original(let error)):
             outcome.wakes += view.damage?.readFailed(error, in: move.cell.topicPartition) ?? []
             cancel("\(error)", &outcome)

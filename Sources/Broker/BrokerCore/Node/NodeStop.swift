@@ -67,7 +67,8 @@ struct NodeStop {
         guard logs.stage != .unopened else { return markUntouched() }
         // Logs that were not opened may still need recovery.
         guard logs.stage == .open else { return }
-        for directory in context.directories.online where !failed.contains(directory.path) {
+        let unclean = failed.union(context.directories.withheld.values.map(\.directory))
+        for directory in context.directories.online where !unclean.contains(directory.path) {
             do throws(FileError) {
                 try Journal.remove(in: directory.path, context.fileSystem)
                 try directory.cleanShutdownFile(in: context.fileSystem)

@@ -16,7 +16,11 @@ extension PartitionCell {
             case .success(let found): return found
             case .failure(let cold):
                 warmings = cold.hasAdvanced ? 0 : warmings + 1
-                do throws(FileError) { try cold.slice.prefetch() } catch { throw .io(error) }
+                do throws(FileError) { try cold.slice.prefetch() } catch {
+                    guard error.isUnreadable else { throw .io(error) }
+                    // Only a blocking attempt shows whether the lookup needs the bad block.
+                    warmings = Self.maxPrefetches
+                }
             }
         }
     }

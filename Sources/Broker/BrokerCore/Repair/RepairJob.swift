@@ -15,6 +15,8 @@ final class RepairJob {
     private(set) var status: RepairStatus
     /// The sources whose copies were damaged too when the repair was last blocked.
     private(set) var damagedSources: Set<RepairSource> = []
+    /// The error of the bad block that has started the job, until `BadBlockRate` has counted it.
+    var uncountedError: FileError?
     private unowned let loop: BrokerLoop
     private let reports: DamageReports
     private let work: RepairWork
@@ -38,6 +40,7 @@ final class RepairJob {
     ) {
         (self.cell, self.reports) = (cell, reports)
         self.loop = loop
+        uncountedError = finding.readError
         work = RepairWork(cell, segment: finding.segment)
         status = RepairStatus(
             partition: cell.topicPartition, topicID: cell.topicID, segment: finding.segment,

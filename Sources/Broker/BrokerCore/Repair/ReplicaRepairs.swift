@@ -16,6 +16,7 @@ final class ReplicaRepairs {
     /// copies take disk space.
     private var ready: [RepairJob] = []
     private var running = 0
+    private var badBlocks = BadBlockRate()
 
     /// Handles a new view, which may have a damaged replica or a new role for one.
     func viewChanged(on loop: BrokerLoop) {
@@ -36,6 +37,12 @@ final class ReplicaRepairs {
         running += 1
         job.takeTurn { [self, unowned loop] pauseMs, now in
             running -= 1
+            let directory = job.cell.logDirectory
+            if let error = job.uncountedError.take(),
+                let failure = badBlocks.record(error, in: directory, now: now.monotonicMs)
+            {
+                loop.emit(.directoryFailed(path: directory, failure))
+            }
             switch pauseMs {
             case nil: jobs[job.status.partition]?.removeAll { $0 === job }
             case 0: ready.insert(job, at: 0)

@@ -44,6 +44,7 @@ extension QuorumReplica {
         switch error {
         case .corrupt(let path, let reason): noteDamage(in: path, reason)
         case .log(.corrupt(let reason)): noteDamage(in: directory, reason)
+        case .io(let cause) where cause.isUnreadable: noteDamage(in: cause.path, cause.message)
         default: throw error
         }
     }

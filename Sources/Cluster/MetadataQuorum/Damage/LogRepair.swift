@@ -43,7 +43,8 @@ struct KeptFiles {
         }
     }
 
-    /// Copies a range of a file of the log to `newName` in `target`, atomically and durably.
+    /// Copies a range of a file of the log to `newName` in `target`, atomically and durably. A
+    /// copy in this directory has zeros in place of bad blocks.
     func copy(
         _ name: String, bytes: Range<Int>, to newName: String, in target: String
     ) throws(FileError) {
@@ -53,7 +54,11 @@ struct KeptFiles {
         try file.truncate(to: 0)
         let end = min(bytes.upperBound, try source.size)
         for start in stride(from: bytes.lowerBound, to: end, by: Self.chunkBytes) {
-            let chunk = try source.readBytes(at: start, count: min(Self.chunkBytes, end - start))
+            let count = min(Self.chunkBytes, end - start)
+            let chunk =
+                target == path
+                ? try source.readZeroingBadBlocks(at: start, count: count)
+                : try source.readBytes(at: start, count: count)
             // Safe because `UInt8` has no padding.
             try unsafe file.write(chunk.span.bytes, at: start - bytes.lowerBound)
         }

@@ -124,7 +124,10 @@ struct LogSurvey {
         _ file: any StorageFile, _ segment: SegmentFileName, from position: Int,
         _ next: inout Offset, collects: Bool
     ) throws(FileError) -> String? {
-        try MetadataLogFiles.scan(file, from: position) { header, position, bytes in
+        var isUnreadable = false
+        let flaw = try MetadataLogFiles.scan(
+            file, from: position, unreadable: { isUnreadable = true }
+        ) { header, position, bytes in
             // A batch's checksum covers neither its offset nor its epoch.
             guard header.baseOffset == next else { return "expected offset \(next)" }
             let epoch = header.partitionLeaderEpoch
@@ -143,6 +146,11 @@ struct LogSurvey {
             next = header.nextOffset
             return nil
         }
+        // Opening the log could not remove such an end.
+        if isUnreadable, let flaw {
+            damage = damage ?? MetadataDamage(path: path(segment.text), reason: flaw)
+        }
+        return flaw
     }
 
     private mutating func add(

@@ -37,14 +37,17 @@ enum MetadataLogFiles {
 
     /// Calls `body` with the header, position and bytes of each batch, until a batch is invalid or
     /// `body` returns a flaw. Returns the description of that flaw.
+    ///
+    /// - Parameter unreadable: called if the flaw is a bad block.
     static func scan(
-        _ file: any StorageFile, from start: Int = 0,
+        _ file: any StorageFile, from start: Int = 0, unreadable: () -> Void = {},
         _ body: (RecordBatchHeader, Int, ArraySlice<UInt8>) -> String?
     ) throws(FileError) -> String? {
         let size = try file.size
         var (position, count) = (start, chunkBytes)
         while position < size {
-            let bytes = try file.readBytes(at: position, count: min(count, size - position))
+            let (bytes, failure) = try file.readUpToBadBlock(
+                at: position, count: min(count, size - position))
             // Safe because `UInt8` has no padding.
             let span = unsafe bytes.span.bytes
             var batches = BatchIterator(span)
@@ -60,6 +63,10 @@ enum MetadataLogFiles {
             } catch {
                 return "invalid batch at byte \(position): \(error)"
             }
+            if let failure {
+                unreadable()
+                return "unreadable batch at byte \(position): \(failure.message)"
+            }
             guard batches.position == 0 else { continue }
             guard bytes.count == count, count < MetadataBatch.decompressedLimit else {
                 return "incomplete batch at byte \(position)"
@@ -74,7 +81,8 @@ enum MetadataLogFiles {
     static func position(of offset: Offset, in file: any StorageFile) throws(FileError) -> Int? {
         var window: UInt64 = 0
         for start in stride(from: 0, to: try file.size, by: chunkBytes) {
-            for (index, byte) in try file.readBytes(at: start, count: chunkBytes).enumerated() {
+            let bytes = try file.readZeroingBadBlocks(at: start, count: chunkBytes)
+            for (index, byte) in bytes.enumerated() {
                 window = window << 8 | UInt64(byte)
                 let position = start + index - 7
                 guard window == offset.rawValue, position >= 0 else { continue }

@@ -54,7 +54,7 @@ public struct LogDirectoryPlan: Sendable {
     public let checkpointed: Set<TopicPartition>
     /// The checkpointed high watermarks, whether or not the logs exist.
     public let highWatermarks: [TopicPartition: Offset]
-    /// The errors of corrupt checkpoints, which were treated as empty.
+    /// The errors of corrupt or unreadable checkpoints, which were treated as empty.
     public let damage: [LogDirectoryError]
 }
 
@@ -134,7 +134,7 @@ public enum LogDirectoryScan {
             do throws(LogDirectoryError) {
                 return try OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem).read()
             } catch {
-                guard case .corrupt = error else { throw error }
+                if case .io(let cause) = error, !cause.isUnreadable { throw error }
                 damage.append(error)
                 return [:]
             }

@@ -15,6 +15,8 @@ final class MemoryNode {
     let kind: Kind
     /// Whether the contents are absent from the simulated page cache.
     var isCold = false
+    /// The positions that cannot be read, even after a write.
+    var badBlock = 0..<0
     var modified: Int64 = 0
     /// A file's visible and durable contents.
     var bytes: [UInt8] = []
@@ -76,6 +78,7 @@ final class MemoryNode {
         let left = MemoryNode(kind)
         made[ObjectIdentifier(self)] = left
         left.modified = modified
+        left.badBlock = badBlock
         left.bytes = survival.bytes(of: self)
         left.durableBytes = left.bytes
         for (name, node) in survival.names(of: self).sorted(by: { $0.key < $1.key }) {

@@ -121,6 +121,7 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         let duplicate = MemoryNode(node.kind)
         made[ObjectIdentifier(node)] = duplicate
         duplicate.modified = node.modified
+        duplicate.badBlock = node.badBlock
         duplicate.bytes = node.bytes
         duplicate.durableBytes = node.durableBytes
         duplicate.changes = node.changes
@@ -143,6 +144,10 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
     }
     /// Sets the next fault, or none.
     public func fail(_ next: Failure?) { lock.withLock { _ in failure = next } }
+    /// Makes reads of these positions of a file fail with EIO, until the file is replaced.
+    package func setBadBlock(_ positions: Range<Int>, of path: String) {
+        lock.withLock { _ in find(path)?.badBlock = positions }
+    }
     /// Sets the modification time for later changes.
     public func setTime(_ ms: Int64) { lock.withLock { _ in time = ms } }
 
@@ -350,7 +355,9 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
 
     // MARK: Files
 
-    fileprivate func isCold(_ node: MemoryNode) -> Bool { lock.withLock { _ in node.isCold } }
+    fileprivate func isCold(_ node: MemoryNode, _ positions: Range<Int>) -> Bool {
+        lock.withLock { _ in node.isCold || node.badBlock.overlaps(positions) }
+    }
 
     fileprivate func prefetch(_ node: MemoryNode) { lock.withLock { _ in node.isCold = false } }
 
@@ -363,6 +370,9 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
             if node.isCold { waits += 1 }
             let count = max(0, min(buffer.count, node.bytes.count - position))
             guard count > 0 else { return 0 }
+            if node.badBlock.overlaps(position..<position + count) {
+                throw FileError(operation: "read", path: path, code: 5, message: "bad block")
+            }
             // `count` bytes fit into the buffer.
             unsafe buffer.copyBytes(from: node.bytes[position..<position + count])
             return count
@@ -425,15 +435,21 @@ private final class MemoryFile: StorageFile, @unchecked Sendable {
     func readCached(
         at position: Int, into buffer: UnsafeMutableRawBufferPointer
     ) throws(FileError) -> Int? {
-        if fileSystem.isCold(node) { return nil }
+        if fileSystem.isCold(node, position..<position + buffer.count) { return nil }
         return try unsafe fileSystem.read(node, path, at: position, into: buffer)
     }
     func isCached(at position: Int, count: Int) throws(FileError) -> Bool {
-        if fileSystem.isCold(node) { return false }
+        if fileSystem.isCold(node, position..<position + max(count, 0)) { return false }
         _ = try readBytes(at: position, count: 1)
         return true
     }
-    func prefetch(at position: Int, count: Int) { fileSystem.prefetch(node) }
+    func prefetch(at position: Int, count: Int) throws(FileError) {
+        fileSystem.prefetch(node)
+        // Only a bad block is still not in memory, and reading it throws.
+        if fileSystem.isCold(node, position..<position + max(count, 0)) {
+            _ = try readBytes(at: position, count: count)
+        }
+    }
     func write(_ bytes: RawSpan, at position: Int) throws(FileError) {
         let copy = unsafe bytes.withUnsafeBytes { unsafe Array($0) }
         try fileSystem.change(node, path, .write(copy, at: position))

@@ -117,7 +117,10 @@ extension LogManifest {
                 copies.append(bytes)
                 return (try parse(bytes, path: path), skipped)
             } catch {
-                if case .io(let cause) = error { throw cause }
+                // The second copy can replace an unreadable first one.
+                if case .io(let cause) = error, !cause.isUnreadable || name == copyName {
+                    throw cause
+                }
                 skipped.append(error.description)
             }
         }

@@ -106,7 +106,8 @@ package struct JournalReplay {
             else {
                 return
             }
-            let found = try existing(path)?.readBytes(at: entry.position, count: entry.count)
+            let found = try existing(path)?.readZeroingBadBlocks(
+                at: entry.position, count: entry.count)
             if found != batches { try keep(batches, as: name, beside: replica) }
             return
         }
@@ -211,7 +212,7 @@ extension StorageFile {
     fileprivate func hasOtherBatch(than batches: [UInt8], at position: Int) throws(FileError)
         -> Bool
     {
-        let found = try readBytes(at: position, count: batches.count)
+        let found = try readZeroingBadBlocks(at: position, count: batches.count)
         // Bytes have no padding.
         let expected = unsafe batches.span.bytes
         let actual = unsafe found.span.bytes
@@ -223,7 +224,7 @@ extension StorageFile {
             guard let header = try? RecordBatchHeader(actual, at: range.lowerBound),
                 try start + header.sizeInBytes <= size
             else { return false }
-            let other = try readBytes(at: start, count: header.sizeInBytes)
+            let other = try readZeroingBadBlocks(at: start, count: header.sizeInBytes)
             // A torn page can zero the offset or the epoch, which the CRC does not cover.
             let isTorn = zip(other, batches[range]).allSatisfy { $0 == $1 || $0 == 0 }
             return !isTorn && LogSegment.isBatch(other)

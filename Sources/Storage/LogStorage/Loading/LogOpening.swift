@@ -9,6 +9,8 @@ struct LoadedLog {
     var epochs: LogEpochs
     var unsynced: UnsyncedFiles
     var setAside: SetAside?
+    /// The bad blocks of the segments that recovery has skipped.
+    var unreadable: [FileError] = []
 }
 
 extension PartitionLog {
@@ -28,11 +30,13 @@ extension PartitionLog {
     ///   - logStartOffset: from the checkpoint. It applies if the log has no manifest.
     ///   - cleanedOffset: from `cleaner-offset-checkpoint`; the log may have gaps below it.
     ///   - now: milliseconds since the epoch.
+    ///   - unreadable: the failures of the earlier attempts of this call.
     /// - Throws: `corrupt` if `partition.metadata` is corrupt or belongs to another topic.
     public static func open(
         directory: String, topicPartition: TopicPartition, topicID: KafkaUUID?,
         config: LogConfig, fileSystem: any FileSystem, recoveryPoint: Offset,
-        logStartOffset: Offset, cleanedOffset: Offset = .zero, cleanShutdown: Bool, now: Int64
+        logStartOffset: Offset, cleanedOffset: Offset = .zero, cleanShutdown: Bool, now: Int64,
+        unreadable: UnreadableFiles = UnreadableFiles()
     ) throws(LogError) -> PartitionLog {
         let isNew: Bool
         let gapLimit: Offset?
@@ -55,6 +59,7 @@ extension PartitionLog {
             cleanedOffset: cleanedOffset, gapLimit: gapLimit, cleanShutdown: cleanShutdown,
             epochs: LeaderEpochCache(), now: now)
         if topicID == .metadataTopic { loader.gaps.denseFrom = .zero }
+        loader.ignoredFiles = unreadable.removed
         let names = try isNew ? [] : loader.prepare()
         do throws(FileError) {
             var loaded = try loader.load(names, isNew: isNew)
@@ -75,9 +80,18 @@ extension PartitionLog {
             for (base, reason) in log.losses {
                 log.suspect(at: base, reason: reason, rewrites: true)
             }
+            for error in loaded.unreadable { log.suspect(unreadable: error) }
             log.damage.restore(from: names, in: directory)
             return log
         } catch {
+            var unreadable = unreadable
+            if try unreadable.permitsRetry(after: error, fileSystem) {
+                return try open(
+                    directory: directory, topicPartition: topicPartition, topicID: topicID,
+                    config: config, fileSystem: fileSystem, recoveryPoint: recoveryPoint,
+                    logStartOffset: logStartOffset, cleanedOffset: cleanedOffset,
+                    cleanShutdown: cleanShutdown, now: now, unreadable: unreadable)
+            }
             throw error.isDamage ? .corrupt("\(error.path): \(error.message)") : .io(error)
         }
     }

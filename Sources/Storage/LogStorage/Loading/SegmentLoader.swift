@@ -105,6 +105,7 @@ struct SegmentLoader {
         var epochs = epochs
         var producers: ProducerTable?
         var aside = SetAsideFiles(directory: directory, fileSystem: fileSystem)
+        var unreadable: [FileError] = []
 
         var first = firstToRecover(segments, files, names)
         var end: Offset?
@@ -121,11 +122,8 @@ struct SegmentLoader {
             var recovery = SegmentRecovery(loader: self, segments: segments, snapshots: snapshots)
             recovery.epochs = epochs
             try recovery.run(from: first)
-            segments = recovery.segments
-            snapshots = recovery.snapshots
-            epochs = recovery.epochs
-            producers = recovery.producers
-            aside = recovery.aside
+            (segments, snapshots, epochs) = (recovery.segments, recovery.snapshots, recovery.epochs)
+            (producers, aside, unreadable) = (recovery.producers, recovery.aside, recovery.skipped)
             for segment in segments.dropFirst(first).dropLast() { unsynced.add(segment) }
             unsynced.namesChanged()
             end = try segments.last?.nextOffset()
@@ -157,7 +155,7 @@ struct SegmentLoader {
         return LoadedLog(
             offsets: offsets, segments: SegmentList(segments), producers: table,
             snapshots: SnapshotFiles(snapshots), epochs: history, unsynced: unsynced,
-            setAside: aside.result)
+            setAside: aside.result, unreadable: unreadable)
     }
 
     /// Removes the segments of a log that ends below its start offset. They are set aside unless

@@ -17,6 +17,8 @@ struct SegmentRecovery {
     var epochs = LeaderEpochCache()
     private(set) var producers: ProducerTable?
     private(set) var aside: SetAsideFiles
+    /// The bad blocks of the segments that were kept without a scan, for a repair.
+    private(set) var skipped: [FileError] = []
 
     init(loader: SegmentLoader, segments: [LogSegment], snapshots: [Offset]) {
         self.loader = loader
@@ -34,12 +36,12 @@ struct SegmentRecovery {
         let base = segments[first].baseOffset
         let logStart = max(loader.logStartOffset, segments[0].baseOffset)
         var kept = snapshots.filter { $0 <= base }
-        for stray in snapshots where stray > base { try loader.remove(stray) }
+        let later = snapshots.filter { $0 > base }
         let table = try ProducerReplay(loader: loader).table(
             upTo: base, Array(segments[..<first]), from: segments[0].baseOffset, &kept)
         snapshots = kept
-        epochs.truncate(fromEnd: base)
         var found = SegmentScan.Found(next: base, producers: table, epochs: epochs)
+        found.epochs.truncate(fromEnd: base)
         var index = first
         while index < segments.count,
             try continues(segments[index], found, logStart, index > first)
@@ -51,16 +53,54 @@ struct SegmentRecovery {
                 trustedBelow: loader.trustedBelow,
                 denseFrom: min(loader.gaps.denseFrom, end ?? Offset(.max)),
                 largestBatch: loader.config.maxMessageBytes)
-            let isWhole = try scan.run(&found, &aside)
+            var isWhole = true
+            do throws(FileError) {
+                isWhole = try scan.run(&found, &aside)
+            } catch {
+                try skip(index, after: error, later, &found)
+            }
             segments[index].closeFiles()
             index += 1
             if !isWhole { break }
         }
+        for stray in later where !snapshots.contains(stray) { try loader.remove(stray) }
         for segment in segments[index...] { try aside.take(segment, behind: found.next) }
         if index < segments.count || aside.result != nil { try aside.sync() }
         segments.removeSubrange(index...)
         producers = found.producers
         epochs = found.epochs
+    }
+
+    /// Continues after a segment with a bad block, if the manifest proves it closed and synced.
+    /// Its indexes, the epochs and the snapshot at its end were synced with it.
+    ///
+    /// - Parameter later: the snapshots that are deleted unless they are adopted here.
+    /// - Throws: `error`, unless the segment can be skipped.
+    private mutating func skip(
+        _ index: Int, after error: FileError, _ later: [Offset], _ found: inout SegmentScan.Found
+    ) throws(FileError) {
+        let old = segments[index]
+        guard error.isUnreadable, let end = segments.dropFirst(index + 1).first?.baseOffset,
+            let listed = loader.manifest?.segments.first(where: { $0.base == old.baseOffset }),
+            listed.end == end, listed.size == old.size
+        else { throw error }
+        // The scan has emptied the indexes in memory.
+        segments[index] = LogSegment(
+            directory: old.directory, baseOffset: old.baseOffset, size: old.size,
+            modified: old.modified, indexIntervalBytes: old.indexIntervalBytes,
+            fileSystem: old.fileSystem, now: loader.now)
+        if later.contains(end) { snapshots.append(end) }
+        var kept = snapshots
+        found.producers = try ProducerReplay(loader: loader).table(
+            upTo: end, Array(segments[...index]), from: segments[0].baseOffset, &kept)
+        snapshots = kept
+        for entry in epochs.entries where entry.startOffset < end {
+            if entry.epoch > found.epochs.latest {
+                found.epochs.assign(entry.epoch, at: entry.startOffset)
+            }
+        }
+        (found.next, found.hasGaps) = (end, false)
+        skipped.append(error)
     }
 
     /// Compares a segment's durable gaps with its index, before the scan replaces that.

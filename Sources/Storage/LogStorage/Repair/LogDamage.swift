@@ -13,6 +13,8 @@ package struct LogDamage {
         fileprivate(set) var rewrites: Bool
         /// The offsets that verification could not read. Reads of them fail.
         package fileprivate(set) var ranges: [Range<Offset>] = []
+        /// The error of the read that found the damage, if it met a bad block.
+        package fileprivate(set) var readError: FileError?
     }
 
     /// The findings, at most one for each segment.
@@ -47,9 +49,10 @@ package struct LogDamage {
     package subscript(segment: Offset) -> Finding? { findings.first { $0.segment == segment } }
 
     /// Adds a finding. A segment keeps its first reason.
-    mutating func add(_ segment: Offset, reason: String, rewrites: Bool) {
+    mutating func add(_ segment: Offset, reason: String, rewrites: Bool, error: FileError? = nil) {
         guard let index = findings.firstIndex(where: { $0.segment == segment }) else {
-            return findings.append(Finding(segment: segment, reason: reason, rewrites: rewrites))
+            return findings.append(
+                Finding(segment: segment, reason: reason, rewrites: rewrites, readError: error))
         }
         if rewrites { findings[index].rewrites = true }
     }
@@ -97,17 +100,27 @@ extension PartitionLog {
     /// Requests the verification of the segment that holds `offset`.
     ///
     /// - Parameter rewrites: whether to rebuild its indexes even if its batches are intact.
-    package func suspect(at offset: Offset, reason: String, rewrites: Bool) {
+    package func suspect(at offset: Offset, reason: String, rewrites: Bool, error: FileError? = nil)
+    {
         let index = segmentIndex(of: offset)
         guard order(ofSegment: index).end > logStartOffset else { return }
-        damage.add(segments[index].baseOffset, reason: reason, rewrites: rewrites)
+        damage.add(segments[index].baseOffset, reason: reason, rewrites: rewrites, error: error)
     }
 
     /// Like `suspect(at:reason:rewrites:)`, for the segment to which a file belongs.
     package func suspect(file path: String, reason: String, rewrites: Bool) {
-        guard let name = path.split(separator: "/").last, let file = SegmentFileName(String(name))
-        else { return }
+        guard let file = SegmentFileName(path: path) else { return }
         suspect(at: file.baseOffset, reason: "\(path): \(reason)", rewrites: rewrites)
+    }
+
+    /// Requests the rewrite of the segment in whose files a read has met a bad block. Returns the
+    /// reason to report, or `nil` for any other error.
+    @discardableResult
+    package func suspect(unreadable error: FileError) -> String? {
+        guard error.isUnreadable, let file = SegmentFileName(path: error.path) else { return nil }
+        let reason = "\(error.path): a block is unreadable (\(error.message))"
+        suspect(at: file.baseOffset, reason: reason, rewrites: true, error: error)
+        return reason
     }
 
     /// Removes a finding and its marker. A marker that survives a crash only costs a rewrite.

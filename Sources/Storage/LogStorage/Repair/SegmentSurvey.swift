@@ -77,8 +77,8 @@ struct DamagedFile {
 }
 
 extension FileError {
-    /// Whether a read failed because the file is missing or has a bad sector (EIO or EBADMSG).
-    package var isLostData: Bool { isNotFound || code == 5 || code == 74 }
+    /// Whether a read failed because the file is missing or has a bad block.
+    package var isLostData: Bool { isNotFound || Self.badBlockCodes.contains(code) }
 }
 
 /// Finds the damaged ranges of one segment, without the log's lock.

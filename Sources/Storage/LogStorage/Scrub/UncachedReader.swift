@@ -133,7 +133,7 @@ final class UncachedReader {
     /// Returns whether `error` shows a fault of this file: wrong contents, an unreadable block
     /// (EIO, or EBADMSG from a file system's checksum), or its absence from its directory.
     func isDamage(_ error: FileError) -> Bool {
-        error.isDamage || error.operation == "read" && [5, 74].contains(error.code)
+        error.isDamage || error.isUnreadable
             || error.isNotFound && (try? fileSystem.status(SmallFile.parent(of: path))) != nil
     }
 }

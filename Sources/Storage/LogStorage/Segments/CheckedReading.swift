@@ -45,8 +45,10 @@ extension LogSegment {
         do throws(FileError) {
             return try search(for: offset, order)
         } catch {
-            guard error.isDamage else { throw error }
-            if try rebuildIndexesIfIntact(order) { return try search(for: offset, order) }
+            guard error.isDamage || error.isUnreadable else { throw error }
+            if error.isDamage, try rebuildIndexesIfIntact(order) {
+                return try search(for: offset, order)
+            }
             guard let found = try indexedBatch(holding: offset) else { throw error }
             return found
         }
@@ -161,7 +163,7 @@ extension LogSegment {
                 let slice = FileSlice(file: try file(), position: first.position, count: count)
                 throw access.miss(slice, of: path(.log))
             }
-            guard error.isDamage else { throw error }
+            guard error.isDamage || error.isUnreadable else { throw error }
             // The damage may start in the batch before the one at which it shows.
             if let previous { return (previous, nil) }
             guard let last else { throw error }

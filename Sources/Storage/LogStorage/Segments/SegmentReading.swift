@@ -52,10 +52,20 @@ extension LogSegment {
         while limit - position >= RecordBatchHeader.logOverhead {
             if position + RecordBatchHeader.byteCount > bufferStart + filled {
                 let count = min(wanted, limit - position)
-                // The rebased part is within the buffer.
-                let read = try unsafe file.read(
-                    at: position, into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<count]),
-                    access)
+                let read: Int?
+                do throws(FileError) {
+                    // The rebased part is within the buffer.
+                    read = try unsafe file.read(
+                        at: position,
+                        into: UnsafeMutableRawBufferPointer(rebasing: buffer[..<count]), access)
+                } catch {
+                    // The bad block may lie behind the header.
+                    guard error.isUnreadable, count > RecordBatchHeader.byteCount else {
+                        throw error
+                    }
+                    wanted = RecordBatchHeader.byteCount
+                    continue
+                }
                 guard let read else { throw notCached(file, position) }
                 filled = read
                 bufferStart = position

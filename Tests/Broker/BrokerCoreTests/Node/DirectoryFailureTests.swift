@@ -334,7 +334,8 @@ import Testing
         let client = node.connect()
         let lost = partitions(on: "/b", of: node)[0]
         node.fileSystem.fail(
-            .init(operation: "read", suffix: ".log", prefix: "/b/words", isPermanent: true))
+            .init(
+                operation: "read", suffix: ".log", prefix: "/b/words", code: 19, isPermanent: true))
         let request = ListOffsetsRequest(
             replicaID: -1,
             topics: [

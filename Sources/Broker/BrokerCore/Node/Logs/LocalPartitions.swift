@@ -123,6 +123,10 @@ final class LocalPartitions {
         case .discarded(let plan): removals.finishDiscard(plan)
         case .failed(.open(let plan), .corrupt(let reason)) where startup.hasOtherCopy(plan):
             startup.replace(plan, because: reason)
+        case .failed(.open(let plan), .io(let error)) where error.isUnreadable:
+            if let failure = startup.handleBadBlock(error, in: plan) {
+                failures.takeOffline(plan.directory, reason: failure.description)
+            }
         case .failed(let step, let error):
             failures.takeOffline(step.directory, reason: "\(step.directory)/\(step.name): \(error)")
             if case .create(let plan) = step { reconciler.retry(plan) }

@@ -29,6 +29,7 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     /// seconds and is not rewritten if unchanged. The other checkpoints always are, so that an idle
     /// node still detects a disk failure.
     private var highWatermarks: [String: [(TopicPartition, Offset)]] = [:]
+    private var withheldLogs: [TopicPartition: PlannedOpen] = [:]
 
     init(
         _ directories: LogDirectories, metadata: LogDirectories?, fileSystem: any FileSystem,
@@ -70,6 +71,12 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
             directories.releaseLocks()
             metadata?.releaseLocks()
         }
+    }
+
+    /// The `WithheldLogs`. The checkpoints keep their entries.
+    var withheld: [TopicPartition: PlannedOpen] { lock.locked { withheldLogs } }
+    func setWithheld(_ plan: PlannedOpen?, for name: TopicPartition) {
+        lock.locked { withheldLogs[name] = plan }
     }
 
     // MARK: DirectoryAccess
@@ -144,6 +151,9 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
         for cell in cells(in: directory) {
             let recorded = cell.locked { offset(kind, of: $0, in: directory) }
             if let recorded { entries.append((cell.topicPartition, recorded)) }
+        }
+        for (name, plan) in withheld where plan.directory == directory {
+            entries.append((name, plan.load.offset(kind)))
         }
         let file = OffsetCheckpoint(kind, in: directory, fileSystem: fileSystem)
         if kind == .highWatermark,

@@ -33,6 +33,10 @@ final class PartitionReconciler {
         self.tieredTopics = tieredTopics
     }
 
+    private var withheld: WithheldLogs {
+        WithheldLogs(context: context, damage: logs.table.damage, removals: removals)
+    }
+
     // MARK: Startup
 
     /// Returns why this node must not open its logs, if at all.
@@ -48,6 +52,7 @@ final class PartitionReconciler {
 
     /// Removes the replicas that have left this node while their logs were being opened.
     func removeUnassigned() {
+        withheld.removeUnassigned(in: metadata)
         for cell in logs.table.cells
         where !metadata.isAssignedHere(cell.topicID, cell.topicPartition.partition) {
             removeReplica(cell)
@@ -134,7 +139,8 @@ final class PartitionReconciler {
     /// - Parameter isNew: whether the partition was just assigned to this node, so that it has no
     ///   log on disk yet.
     private func update(_ partition: Int32, of topic: TopicImage, isNew: Bool) {
-        guard logs.stage == .open, let image = topic[partition] else { return }
+        guard logs.stage == .open, let image = topic[partition], !withheld.holds(image, of: topic)
+        else { return }
         guard image.hasReplica(on: context.nodeID) else {
             return removeReplica(partition, of: topic)
         }
@@ -229,6 +235,7 @@ final class PartitionReconciler {
         let (cells, wakes) = logs.table.remove(topic)
         context.wake(wakes)
         for cell in cells { discard(cell) }
+        withheld.remove(topic)
         // The offsets of a topic that a snapshot merely lacks are left to expire, unless they would
         // apply to a new topic with the same name.
         if removals.wasDeleted(topic.id) || metadata.image.topics[topic.name] != nil {

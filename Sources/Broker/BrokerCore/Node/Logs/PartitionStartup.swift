@@ -19,6 +19,7 @@ final class PartitionStartup {
     private var intact: Set<ReplicaKey> = []
     /// The logs that an unfinished copy has replaced.
     private var replaced: Set<TopicPartition> = []
+    private var badBlocks = BadBlockRate()
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, logs: LocalLogs,
@@ -104,6 +105,20 @@ final class PartitionStartup {
         removals.setAsideStray(
             plan.load, in: plan.directory,
             "is damaged, and is copied again from its leader: \(reason)")
+    }
+
+    /// Replaces or withholds a log that cannot be opened because of a bad block. Returns the error
+    /// with which its directory must fail instead, if there are too many.
+    func handleBadBlock(_ error: FileError, in plan: PlannedOpen) -> FileError? {
+        let now = context.clock().monotonicMs
+        if let failure = badBlocks.record(error, in: plan.directory, now: now) { return failure }
+        if hasOtherCopy(plan) {
+            replace(plan, because: error.description)
+        } else {
+            WithheldLogs(context: context, damage: logs.table.damage, removals: removals)
+                .withhold(plan, because: error)
+        }
+        return nil
     }
 
     /// Removes a log that lacks its topic's ID. That ID may be damaged, so no election may rely on

@@ -31,6 +31,8 @@ struct SegmentFiles: Sendable {
             if fingerprinting { try files.scanBatches() }
             return .success(files)
         } catch {
+            // The next check of the replica reports the finding.
+            _ = cell.locked { $0.log.suspect(unreadable: error) }
             return .failure(StoreError(.localFile, error.description))
         }
     }

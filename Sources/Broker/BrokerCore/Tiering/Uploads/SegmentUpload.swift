@@ -148,7 +148,7 @@ final class SegmentUpload {
             check.advanced()
         } then: { [self] (result: Result<SegmentCheck, StoreError>) in
             guard isWanted, isCurrent(files) else { return then(.outdated) }
-            if case .failure(let error) = result, error.kind == .corrupt {
+            if case .failure(let error) = result, [.corrupt, .localFile].contains(error.kind) {
                 let (context, base) = (services.context, local.offsets.lowerBound)
                 context.effects.outcome.wakes += cell.locked {
                     let reason = "\($0.log.directory): the segment at offset \(base) is unreadable"
