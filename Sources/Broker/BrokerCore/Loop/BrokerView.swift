@@ -58,6 +58,8 @@ public final class BrokerView: Sendable {
     let tieringMetrics: TieringMetrics?
     /// The replicas whose `ResumeMarker` needs work on the tiering thread.
     let resuming: [TopicPartition: PartitionCell]
+    /// The replicas whose partitions are being reassigned without a new replica.
+    let reducing: [TopicPartition: PartitionCell]
     /// The position of `image` that tiered storage compares with the remote store.
     let history: HistoryPosition
     /// The cluster metadata and settings used by group coordinators.
@@ -86,6 +88,7 @@ public final class BrokerView: Sendable {
         audit: (@Sendable (AuditEvent) -> Void)? = nil,
         coordinators: CoordinatorCells = CoordinatorCells(),
         shares: ShareRegistry? = nil, resuming: [TopicPartition: PartitionCell] = [:],
+        reducing: [TopicPartition: PartitionCell] = [:],
         tieringMetrics: TieringMetrics? = nil, history: HistoryPosition = HistoryPosition(),
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
@@ -118,6 +121,7 @@ public final class BrokerView: Sendable {
         self.coordinators = coordinators
         self.shares = shares
         self.resuming = resuming
+        self.reducing = reducing
         self.tieringMetrics = tieringMetrics
         self.history = history
         (self.links, self.linkBoard) = (links, linkBoard)

@@ -17,12 +17,14 @@ final class ReplicaRepairs {
     private var ready: [RepairJob] = []
     private var running = 0
     private var badBlocks = BadBlockRate()
+    private let reductions = ReductionChecks()
 
     /// Handles a new view, which may have a damaged replica or a new role for one.
     func viewChanged(on loop: BrokerLoop) {
         guard loop.index == Self.ticket.loop else { return }
         for partition in jobs.keys.sorted() { update(partition, on: loop) }
         startQueued(on: loop)
+        reductions.viewChanged(on: loop)
     }
 
     /// Starts the repairs of the replicas that were reported.

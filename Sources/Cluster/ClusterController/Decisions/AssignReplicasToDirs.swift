@@ -4,7 +4,8 @@ import KafkaWire
 extension Controller {
     /// Handles AssignReplicasToDirs, in which a broker reports the log directory of each replica
     /// (KIP-858). A replica in an offline directory leaves the ISR. The id of a
-    /// `WithdrawalReason` requests a withdrawal.
+    /// `WithdrawalReason` requests a withdrawal, and `verifiedMarker` completes the reassignments
+    /// that wait for these replicas.
     ///
     /// Errors: UNSUPPORTED_VERSION or STALE_BROKER_EPOCH for the request; per partition
     /// UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS.
@@ -39,7 +40,7 @@ extension Controller {
                     do throws(DecisionFailure) {
                         let records = try assign(
                             topic.topicID, index, to: directory.id, of: broker, failed, rules,
-                            isHealthy)
+                            isVerified: request.isVerified, isHealthy)
                         for case let record? in records {
                             decision.records.append(.partitionChangeRecord(record))
                         }
@@ -58,13 +59,15 @@ extension Controller {
     private func assign(
         _ topicID: KafkaUUID, _ index: Int32, to directory: KafkaUUID,
         of broker: BrokerRegistration, _ failed: [KafkaUUID], _ rules: ElectionRules,
-        _ isHealthy: HealthCheck
+        isVerified: Bool, _ isHealthy: HealthCheck
     ) throws(DecisionFailure) -> [PartitionChangeRecord?] {
         guard let topic = image.topics[topicID] else { throw .init(.unknownTopicID) }
         guard let partition = topic[index] else { throw .init(.unknownTopicOrPartition) }
         guard partition.hasReplica(on: broker.id) else {
             throw .init(.notLeaderOrFollower)
         }
+        // A late report must not return a replica that has withdrawn since.
+        if isVerified, image.verifier(of: partition) != broker.id { return [] }
         if let reason = WithdrawalReason(directoryID: directory) {
             return [try withdraw(broker.id, from: partition, of: topic, reason, rules, isHealthy)]
         }
@@ -72,6 +75,7 @@ extension Controller {
             var change = rules.changes(in: topic)(partition)
             sometimes(.replicaDirectoryTold)
             change.election = .online
+            change.isVerified = isVerified
             change.directories[broker.id] = directory
             if let old = partition.directory(of: broker.id), !DirectoryID.isReserved(old),
                 !broker.isOnline(old), !failed.contains(old)

@@ -69,6 +69,11 @@ struct ElectionRules {
             && brokers[broker]?.features[SupportedFeatures.logReports] != nil
     }
 
+    /// See `BrokersImage.verifier(among:_:)`.
+    func verifier(among remaining: [Int32]) -> Int32? {
+        brokers.verifier(among: remaining, options.version)
+    }
+
     /// Returns the directory to record for a new replica on `broker`.
     func defaultDirectory(of broker: Int32) -> KafkaUUID {
         brokers[broker]?.defaultDirectory ?? DirectoryID.unassigned

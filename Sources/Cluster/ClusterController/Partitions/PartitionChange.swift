@@ -40,6 +40,8 @@ struct PartitionChange {
     /// A replica that restarts empty because its directory was lost. It is not elected as the last
     /// known leader while another replica may have the records.
     var emptyReplica: Int32?
+    /// Whether a replica that the reassignment keeps has just been found intact.
+    var isVerified = false
     /// Directories that differ from the recorded ones, by broker.
     var directories: [Int32: KafkaUUID] = [:]
     private var elr: [Int32]
@@ -110,13 +112,15 @@ struct PartitionChange {
 
     /// Completes a reassignment once every new replica is in sync. One that reduces the replication
     /// factor waits until all remaining replicas are in sync, so that the ISR does not end up
-    /// smaller than before.
+    /// smaller than before. A new replica has checked every batch that it copied; without one, a
+    /// remaining replica must be verified, or the last intact copy might be removed.
     private mutating func completeReassignment() {
         guard !adding.isEmpty || !removing.isEmpty else { return }
         let target = replicas.filter { !removing.contains($0) }
         let newISR = isr.filter { !removing.contains($0) }
         guard !target.isEmpty, !newISR.isEmpty, adding.allSatisfy(newISR.contains) else { return }
         if adding.count < removing.count, !target.allSatisfy(newISR.contains) { return }
+        if adding.isEmpty, !isVerified, rules.verifier(among: target) != nil { return }
         sometimes(.reassignmentCompleted)
         isr = newISR
         replicas = target

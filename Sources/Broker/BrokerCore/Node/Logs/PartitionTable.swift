@@ -20,6 +20,8 @@ final class PartitionTable {
     let tieringMetrics: TieringMetrics?
     /// The replicas whose `ResumeMarker` needs work on the tiering thread.
     private(set) var resuming: [TopicPartition: PartitionCell] = [:]
+    /// The replicas whose partitions are being reassigned without a new replica.
+    private(set) var reducing: [TopicPartition: PartitionCell] = [:]
     private var failedDirectories: Set<String> = []
     private let nodeID: Int32
     private let durability: Durability
@@ -89,6 +91,10 @@ final class PartitionTable {
         if marker != nil || !resuming.isEmpty {
             resuming[cell.topicPartition] = marker == nil || marker == .empty ? nil : cell
         }
+        if image.isReassigning || !reducing.isEmpty {
+            let isReducing = image.isReassigning && image.addingReplicas.isEmpty
+            reducing[cell.topicPartition] = isReducing ? cell : nil
+        }
         if leader.rawValue == nodeID {
             fetchers.lead(cell, hasFollowers: image.replicas.count > 1)
         } else {
@@ -142,6 +148,7 @@ final class PartitionTable {
     private func retire(_ cell: PartitionCell) -> [WaitTicket] {
         fetchers.unfollow(ReplicaKey(cell))
         resuming[cell.topicPartition] = nil
+        reducing[cell.topicPartition] = nil
         environment.withdrawals.remove(ReplicaKey(cell))
         return cell.locked { $0.becomeFollower(of: .none, epoch: .none) }
     }

@@ -128,6 +128,7 @@ final class CommittedMetadata {
         let stores = context.environment.stores
         var names = [SupportedFeatures.shareExtensions, SupportedFeatures.longPolls]
         names.append(SupportedFeatures.logReports)
+        names.append(SupportedFeatures.verifiedReductions)
         if context.options.durability == .flushed { names.append(SupportedFeatures.flushed) }
         if stores.own != nil {
             names += [SupportedFeatures.tieredStorage, SupportedFeatures.recoveryPoints]

@@ -109,6 +109,7 @@ final class ViewBuilder {
             expiryClock: expiryClock, scrub: scrub, clientQuotas: clientQuotas,
             authorizer: currentAuthorizer(), audit: environment.audit,
             coordinators: coordinators.cells, shares: shares, resuming: table.resuming,
+            reducing: table.reducing,
             tieringMetrics: table.tieringMetrics,
             history: history, topicChanges: coordinators.topicChanges,
             metadataCache: MetadataCache(lock: environment.makeLock()),
