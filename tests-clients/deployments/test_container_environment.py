@@ -26,10 +26,14 @@ def start(tmp_path):
         assert node.poll() is None, output.read_text()
         return output
 
+    def stop():
+        for node in nodes:
+            node.kill()
+            node.wait()
+
+    run.stop = stop
     yield run
-    for node in nodes:
-        node.kill()
-        node.wait()
+    stop()
 
 
 @pytest.fixture
@@ -70,6 +74,27 @@ def test_entry_point_applies_the_variables(start, entry_point, tmp_path, prefix)
     configs = broker_configs(port, "7")
     assert (configs["authorizer.class.name"], configs["log.retention.hours"]) == (AUTHORIZER, "-1")
     assert "cluster.id=bWFydGxldC1jbHVzdGVyMQ" in (tmp_path / "data/meta.properties").read_text()
+
+
+def test_entry_point_does_not_format_the_mount_point_of_a_missing_volume(start, entry_point, tmp_path):
+    second = tmp_path / "second"
+
+    def run(*directories):
+        """Restarts the node, and returns its output."""
+        start.stop()
+        return start(entry_point, node_variables("KAFKA_", free_port(), tmp_path) | {
+            "CLUSTER_ID": "bWFydGxldC1jbHVzdGVyMQ", "KAFKA_LOG_DIRS": ",".join(map(str, directories))}).read_text()
+
+    run(tmp_path / "data")
+    run(tmp_path / "data", second)
+    assert (second / "meta.properties").exists()
+    second.rename(tmp_path / "unmounted")
+    second.mkdir()
+    assert f"create the empty file {second}/martlet.replaced" in run(tmp_path / "data", second)
+    assert not list(second.iterdir())
+    (second / "martlet.replaced").touch()
+    assert "is offline" not in run(tmp_path / "data", second)
+    assert (second / "meta.properties").exists()
 
 
 def test_bitnami_users_can_authenticate(start, entry_point, tmp_path):
