@@ -99,7 +99,7 @@ extension PartitionLog {
         do throws(FileError) {
             return try segments[index].batch(holding: offset, order(ofSegment: index))
         } catch {
-            guard error.isDamage else { throw error }
+            guard error.isDamage || error.isUnreadable else { throw error }
             let found = try segments[index].firstDamage(order(ofSegment: index))
             let end = found.header.baseOffset
             guard end == offset || end < offset && damage.mayTruncateFurther else { throw error }

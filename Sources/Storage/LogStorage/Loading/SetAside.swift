@@ -61,7 +61,8 @@ struct SetAsideFiles {
         try sync()
     }
 
-    /// Copies and syncs a part of a segment, under the name of its `.log` file.
+    /// Copies and syncs a part of a segment, under the name of its `.log` file. Bad blocks become
+    /// zeros.
     mutating func copy(
         _ part: FileSlice, ofSegment base: Offset, behind end: Offset
     ) throws(FileError) {
@@ -71,7 +72,7 @@ struct SetAsideFiles {
         let copy = try fileSystem.open("\(target)/\(name.text)", .create)
         for copied in stride(from: 0, to: part.count, by: Self.chunkBytes) {
             let count = min(Self.chunkBytes, part.count - copied)
-            let bytes = try part.file.readBytes(at: part.position + copied, count: count)
+            let bytes = try part.file.readZeroingBadBlocks(at: part.position + copied, count: count)
             // Bytes have no padding; the array outlives the call.
             try unsafe copy.write(bytes.span.bytes, at: copied)
         }

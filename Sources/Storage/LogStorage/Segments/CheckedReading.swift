@@ -179,13 +179,17 @@ extension LogSegment {
     func firstDamage(_ order: BatchOrder) throws(FileError) -> Found {
         var order = order
         var last: Found?
-        let end = try walk(from: 0, to: firstShift(order)?.position ?? size) { header, position in
-            guard order.accept(header) else { return false }
-            last = Found(header: header, position: position)
-            return true
+        do throws(FileError) {
+            try walk(from: 0, to: firstShift(order)?.position ?? size) { header, position in
+                guard order.accept(header) else { return false }
+                last = Found(header: header, position: position)
+                return true
+            }
+        } catch {
+            guard error.isUnreadable else { throw error }
         }
         if let last, try !hasValidCRC(BatchExtent(last.header, at: last.position)) { return last }
-        return Found(header: RecordBatchHeader(baseOffset: order.next), position: end)
+        return Found(header: RecordBatchHeader(baseOffset: order.next), position: last?.end ?? 0)
     }
 
     private func hasValidCRC(_ batch: BatchExtent) throws(FileError) -> Bool {
@@ -194,7 +198,12 @@ extension LogSegment {
             return false
         }
         var bytes = [UInt8](repeating: 0, count: batch.end - batch.position)
-        return try read(at: batch.position, into: &bytes) == bytes.count && Self.isBatch(bytes)
+        do throws(FileError) {
+            return try read(at: batch.position, into: &bytes) == bytes.count && Self.isBatch(bytes)
+        } catch {
+            guard error.isUnreadable else { throw error }
+            return false
+        }
     }
 
     /// Returns whether `bytes` start with a whole batch whose CRC is correct.
