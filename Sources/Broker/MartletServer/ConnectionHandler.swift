@@ -276,6 +276,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
             guard try slice.append(to: &joined) else { return abortConnection() }
         } catch {
             loop.log.connectionError(id, "cannot read the records for a response: \(error.reason)")
+            loop.sendFailed(slice)
             return close()
         }
         sendJoinedIfFull(context)
@@ -311,7 +312,7 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         }
         responseBytes += count
         reportMemory()
-        enqueue(.byteBuffer(out), context) { [self] in
+        enqueue(.byteBuffer(out), context) { [self] _ in
             responseBytes -= count
             reportMemory()
         }
@@ -333,8 +334,11 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
             fileHandle: handle, readerIndex: slice.position + sent,
             endIndex: slice.position + slice.count)
         slices.began(slice)
-        enqueue(.fileRegion(region), context) { [self] in
+        enqueue(.fileRegion(region), context) { [self] error in
             slices.ended()
+            if let code = (error as? IOError)?.errnoCode, FileError.badBlockCodes.contains(code) {
+                loop.sendFailed(slice)
+            }
             // The descriptor belongs to the segment: NIO must not close it.
             do {
                 _ = try handle.takeDescriptorOwnership()
@@ -344,15 +348,16 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         }
     }
 
-    /// - Parameter ended: called once the data has been sent or the connection has closed.
+    /// - Parameter ended: called once the data has been sent, or with the error that has closed
+    ///   the connection.
     private func enqueue(
-        _ data: IOData, _ context: ChannelHandlerContext, ended: @escaping () -> Void
+        _ data: IOData, _ context: ChannelHandlerContext, ended: @escaping ((any Error)?) -> Void
     ) {
         queued += 1
         let sent = context.eventLoop.makePromise(of: Void.self)
-        sent.futureResult.assumeIsolated().whenComplete { [self] _ in
+        sent.futureResult.assumeIsolated().whenComplete { [self] result in
             queued -= 1
-            ended()
+            if case .failure(let error) = result { ended(error) } else { ended(nil) }
         }
         context.write(wrapOutboundOut(data), promise: sent)
     }

@@ -238,6 +238,9 @@ final class LoopShell: @unchecked Sendable {
 
     var isMemoryShort: Bool { node.memory.isShort }
 
+    /// See `BrokerLoop.sendFailed`.
+    func sendFailed(_ slice: FileSlice) { submit { core, _ in core.sendFailed(slice) } }
+
     /// Reports the bytes that a connection currently holds to the memory budget.
     func holds(_ connection: ConnectionID, _ bytes: Int, receiving frame: MemoryBudget.Frame? = nil)
     {

@@ -224,9 +224,12 @@ struct MoveStep {
         case .failed(.copy(.io(let error))), .failed(.copy(.failed(let error))):
             targetFailed(error, &outcome)
         case .failed(.original(.io(let error))), .failed(.original(.failed(let error))):
-            outcome.failures.append((move.source, error))
-            // A repair waits for the end of the move.
-            if error.isUnreadable { cancel("\(error)", &outcome) }
+            guard let wakes = view.reportBadBlock(error) else {
+                outcome.failures.append((move.source, error))
+                break
+            }
+            outcome.wakes += wakes
+            cancel("\(error)", &outcome)
         case .failed(.original(let error)):
             outcome.wakes += view.damage?.readFailed(error, in: move.cell.topicPartition) ?? []
             cancel("\(error)", &outcome)

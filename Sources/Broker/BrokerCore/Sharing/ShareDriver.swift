@@ -64,7 +64,10 @@ struct ShareDriver {
         case .setTimer(let delayMs):
             loop.after(delayMs, now: now) { _, now in run(now) { $0.timerFired(now: now) } }
         case .reportReadFailure(let error, let directory):
-            if case .io(let cause) = error { loop.emit(.directoryFailed(path: directory, cause)) }
+            if case .io(let cause) = error {
+                let repair = loop.view.reportBadBlock(cause)
+                loop.emit(repair.map { .wake($0) } ?? .directoryFailed(path: directory, cause))
+            }
             let wakes = loop.view.damage?.readFailed(error, in: cell.partition.topicPartition)
             loop.emit(.wake(wakes ?? []))
         case .reportDeadLetterFailure(let reason):

@@ -149,6 +149,7 @@ public final class CleanerWork {
         do throws(FileError) {
             return try body()
         } catch {
+            if error.isUnreadable { throw .corrupt(path: error.path, reason: error.description) }
             // A missing file is not a disk failure: retention has removed the segment, or the
             // partition's directory is gone.
             throw error.isNotFound ? .superseded : .io(error)

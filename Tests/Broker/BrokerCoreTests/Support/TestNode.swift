@@ -350,7 +350,7 @@ final class TestNode {
     private func apply(_ outcome: NodeMaintenance.Outcome) {
         wake(outcome.wakes)
         for (directory, error) in outcome.failures {
-            controller.fail(directory: directory, error: error)
+            controller.fail(directory: directory, reason: error.description)
         }
         for cell in outcome.flushes { sync(cell) }
         for cell in outcome.moved { controller.replicaMoved(cell) }
@@ -427,7 +427,7 @@ final class TestNode {
             let (result, effects) = job.run()
             wake(effects.wakes)
             for (directory, error) in effects.failures {
-                controller.fail(directory: directory, error: error)
+                controller.fail(directory: directory, reason: error.description)
             }
             carryOut(controller.takeEffects())
             loop.completed(job.ticket, with: result, now: clock.now)

@@ -29,21 +29,6 @@ final class NodeFailures {
             && logs.table.cells(in: directory).allSatisfy { $0.locked { $0.log.failure == nil } }
     }
 
-    /// Starts a repair if `error` is a bad block in a segment of a usable log. Returns whether it
-    /// is.
-    func reportBadBlock(_ error: FileError) -> Bool {
-        guard error.isUnreadable, let folder = error.path.split(separator: "/").dropLast().last,
-            let name = PartitionDirectoryName(parsing: String(folder)), name.role == .current,
-            let id = logs.table.idsByName[name.topicPartition.topic],
-            let cell = logs.table.topics[id]?[name.topicPartition.partition],
-            let reason = cell.locked({
-                $0.log.failure == nil ? $0.log.suspect(unreadable: error) : nil
-            })
-        else { return false }
-        context.wake(logs.table.damage.readFailed(.corrupt(reason), in: cell.topicPartition))
-        return true
-    }
-
     /// Takes a log directory and its replicas offline. The node fails if it was the metadata log's
     /// directory or the last log directory.
     func takeOffline(_ directory: String, reason: String) {
