@@ -35,6 +35,8 @@ public final class PartitionLog {
     public private(set) var isRetired = false
     /// The data that recovery set aside when the log was opened.
     public let setAside: SetAside?
+    /// Whether the directory had set-aside data before the log was opened.
+    package internal(set) var hadSetAside = false
     /// Describes the wrong checkpoints and manifests that were ignored when the log was opened.
     package let ignoredFiles: [String]
     /// Distinguishes this log's flushes from those of another log of the same partition.

@@ -55,7 +55,7 @@ public struct NodeMetrics: Sendable {
             + partitionFamilies(rows) + topicFamilies(rows) + directoryFamilies() + stallFamilies()
             + cleanerFamilies() + authenticationFamilies() + sharePartitionFamilies()
             + controllerFamilies() + quorumFamilies() + groupFamilies() + shareCoordinatorFamilies()
-            + tieringFamilies() + spaceFamilies() + linkFamilies()
+            + tieringFamilies() + spaceFamilies() + retainedFamilies() + linkFamilies()
     }
 
     /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses

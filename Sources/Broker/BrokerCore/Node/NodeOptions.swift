@@ -116,6 +116,7 @@ public struct NodeEnvironment: Sendable {
     package var stores = RemoteStores()
     /// The reasons to withdraw replicas, and the running syncs.
     let withdrawals: Withdrawals
+    let retainedFiles: RetainedFiles
 
     public init(
         fileSystem: any FileSystem, makeLock: @escaping @Sendable () -> any PartitionLock,
@@ -125,6 +126,7 @@ public struct NodeEnvironment: Sendable {
         self.makeLock = makeLock
         self.report = report
         withdrawals = Withdrawals(makeLock: makeLock)
+        retainedFiles = RetainedFiles(lock: makeLock())
         self.logLevels = logLevels ?? LogLevels(lock: makeLock())
     }
 }

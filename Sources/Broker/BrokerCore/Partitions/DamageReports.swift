@@ -9,6 +9,7 @@ import LogStorage
 /// Any thread may use it, also while it holds a partition's lock.
 final class DamageReports: @unchecked Sendable {
     // Sendable: the variables are accessed only with `lock` held.
+    let retained: RetainedFiles
     private let lock: any PartitionLock
     private let report: @Sendable (NodeEvent) -> Void
     private var counts = (damage: 0, records: 0, bytes: 0, repaired: 0, fetched: 0, lost: 0)
@@ -21,10 +22,12 @@ final class DamageReports: @unchecked Sendable {
     init(_ environment: NodeEnvironment) {
         lock = environment.makeLock()
         report = environment.report
+        retained = environment.retainedFiles
     }
 
     /// Reports the findings from opening a log. The first view that has it starts the repairs.
     func opened(_ log: PartitionLog) {
+        if log.hadSetAside || log.setAside != nil { retained.track(log.directory) }
         if let found = log.setAside {
             lock.locked { counts.bytes += found.bytes }
             report(NodeEvent(found))
@@ -113,6 +116,7 @@ final class DamageReports: @unchecked Sendable {
             counts.bytes += kept?.bytes ?? 0
             reported.remove(repair.reason)
         }
+        if let kept { retained.track(kept.log) }
         let events: [RepairEvent] =
             lost.map { .lossAccepted(repair.partition, offsets: $0, kept: kept?.directory) }
             + [.repaired(repair.partition, segment: repair.segment, fetchedBytes: fetchedBytes)]
@@ -129,6 +133,7 @@ final class DamageReports: @unchecked Sendable {
             counts.records += Int(records.offsets.upperBound - records.offsets.lowerBound)
             counts.bytes += records.files.bytes
         }
+        retained.track(records.files.log)
         report(
             .replication(
                 .recordsSetAside(

@@ -148,6 +148,7 @@ public final class DiskSpace: @unchecked Sendable {
     ///
     /// - Returns: whether the set of full directories has changed since the last call.
     func check(now: ClockReading, _ environment: NodeEnvironment) -> Bool {
+        environment.retainedFiles.measure(now: now.monotonicMs, environment)
         measure()
         let (states, before) = lock.locked {
             for index in directories.indices { directories[index].resumeIfFreed() }

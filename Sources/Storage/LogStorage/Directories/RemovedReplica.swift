@@ -5,7 +5,29 @@ import KafkaWire
 /// Its `set-aside-*` subdirectories may hold the only copy of records, so they outlive the replica
 /// unless its topic is deleted.
 package enum RemovedReplica {
-    private static let setAsidePrefix = "set-aside-"
+    /// The start of the name of a set-aside directory.
+    static let setAsidePrefix = "set-aside-"
+
+    /// Returns the size of a `-stray` directory, or of the set-aside directories in another one.
+    package static func retainedBytes(
+        in path: String, _ fileSystem: any FileSystem
+    ) throws(FileError) -> Int {
+        let isStray = path.hasSuffix(PartitionDirectoryName.Role.stray.rawValue)
+        return try size(of: path, prefix: isStray ? "" : setAsidePrefix, fileSystem)
+    }
+
+    /// Returns the size of a file, or of those entries of a directory that start with `prefix`.
+    private static func size(
+        of path: String, prefix: String, _ fileSystem: any FileSystem
+    ) throws(FileError) -> Int {
+        guard let status = try fileSystem.status(path) else { return 0 }
+        guard status.isDirectory else { return status.size }
+        var bytes = 0
+        for name in try fileSystem.list(path) where name.hasPrefix(prefix) {
+            bytes += try size(of: "\(path)/\(name)", prefix: "", fileSystem)
+        }
+        return bytes
+    }
 
     /// Deletes a directory. A `-delete` directory with set-aside records is instead reduced to
     /// those and its topic ID, and renamed to `-stray`. An interrupted call can be repeated.

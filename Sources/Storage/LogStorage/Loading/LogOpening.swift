@@ -81,6 +81,7 @@ extension PartitionLog {
                 log.suspect(at: base, reason: reason, rewrites: true)
             }
             for error in loaded.unreadable { log.suspect(unreadable: error) }
+            log.hadSetAside = names.contains { $0.hasPrefix(RemovedReplica.setAsidePrefix) }
             log.damage.restore(from: names, in: directory)
             return log
         } catch {

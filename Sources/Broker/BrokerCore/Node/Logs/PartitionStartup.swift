@@ -38,6 +38,8 @@ final class PartitionStartup {
         defer { plans = [] }
         var opens: [PlannedOpen] = []
         reportMissingReplicas()
+        logs.table.damage.retained.track(
+            "\(context.options.metadataDirectory)/\(LogDirectoryScan.metadataTopic)-0")
         for plan in plans {
             for path in plan.stray { removals.recordStray(path) }
             for path in plan.deleted { removals.scheduleDeletion(of: path, isDirectory: true) }
@@ -165,8 +167,7 @@ final class PartitionStartup {
             let partition = topic[name.partition],
             partition.hasReplica(on: context.nodeID)
         else {
-            let reason = "does not belong to any topic in this cluster"
-            removals.removeUnserved(load, in: directory, reason)
+            removals.removeUnserved(load, in: directory, removals.explainUnassigned(load))
             return nil
         }
         return PlannedOpen(

@@ -122,6 +122,23 @@ final class ReplicaRemovals {
             .discard(planDiscard(nil, of: name, in: directory, .topicDeleted, delayMs: delay)))
     }
 
+    /// Returns why a log that was found at startup is not assigned to this node.
+    func explainUnassigned(_ load: LogDirectoryPlan.Load) -> String {
+        let name = load.name.topicPartition
+        guard let topic = metadata.image.topics[name.topic] else {
+            return "does not belong to any topic in this cluster"
+        }
+        if let id = topicID(in: load.path), id != topic.id {
+            return "belongs to an earlier topic with the same name"
+        }
+        guard let partition = topic[name.partition] else {
+            return "is of a partition that its topic does not have"
+        }
+        let brokers = partition.replicas.map(String.init).joined(separator: ", ")
+        return "was reassigned to brokers \(brokers) while this broker was down. It is kept in "
+            + "case they lack records, so delete it once they are in sync"
+    }
+
     private func planDiscard(
         _ cell: PartitionCell?, of name: TopicPartition, in directory: String,
         _ cause: RemovalCause, delayMs: Int64
@@ -140,6 +157,7 @@ final class ReplicaRemovals {
             let path = "\(plan.directory)/\(plan.name)"
             let reason = "is not assigned to this node, but may have records that no replica has"
             context.report(.recovery(.logSetAside(path: path, reason: reason, name: plan.target)))
+            logs.table.damage.retained.track(plan.target)
         } else {
             scheduleDeletion(of: plan.target, afterMs: plan.delayMs, isDirectory: true)
         }
@@ -175,8 +193,9 @@ final class ReplicaRemovals {
         }
     }
 
-    /// Records a `-stray` directory, so that it is deleted with its topic.
+    /// Records a `-stray` directory, so that it is measured, and deleted with its topic.
     func recordStray(_ path: String) {
+        logs.table.damage.retained.track(path)
         if let id = topicID(in: path) { strays[id, default: []].append(path) }
     }
 
