@@ -124,7 +124,9 @@ struct SegmentLoader {
             try recovery.run(from: first)
             (segments, snapshots, epochs) = (recovery.segments, recovery.snapshots, recovery.epochs)
             (producers, aside, unreadable) = (recovery.producers, recovery.aside, recovery.skipped)
-            for segment in segments.dropFirst(first).dropLast() { unsynced.add(segment) }
+            for segment in segments.dropFirst(first).dropLast() where !recovery.isSkipped(segment) {
+                unsynced.add(segment)
+            }
             unsynced.namesChanged()
             end = try segments.last?.nextOffset()
         }

@@ -71,6 +71,11 @@ struct SegmentRecovery {
         epochs = found.epochs
     }
 
+    /// Returns whether a segment has a bad block. It is durable, and a flush could not read it.
+    func isSkipped(_ segment: LogSegment) -> Bool {
+        skipped.contains { SegmentFileName(path: $0.path)?.baseOffset == segment.baseOffset }
+    }
+
     /// Continues after a segment with a bad block, if the manifest proves it closed and synced.
     /// Its indexes, the epochs and the snapshot at its end were synced with it.
     ///
