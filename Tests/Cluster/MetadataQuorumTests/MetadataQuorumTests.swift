@@ -340,7 +340,7 @@ import Testing
         }
         // The first read is for the headers and the second for the data to send.
         for reads in 0..<2 {
-            disk.fail(.init(after: reads, operation: "read", suffix: ".log"))
+            disk.fail(.init(after: reads, operation: "read", suffix: ".log", code: 12))
             #expect(throws: QuorumError.self) { try quorum.log.read(from: .zero, maxBytes: 1000) }
         }
         #expect(try !quorum.log.read(from: .zero, maxBytes: 1000).isEmpty)

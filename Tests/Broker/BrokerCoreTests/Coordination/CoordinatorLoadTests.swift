@@ -43,7 +43,7 @@ import Testing
         let node = try GroupNodeTests.node()
         try node.connect().commit(3, group: "g-1")
         let cell = try #require(node.view.groupShard(of: "g-1"))
-        node.fileSystem.fail(.init(operation: "read", suffix: ".log", isPermanent: true))
+        node.fileSystem.fail(.init(operation: "read", suffix: ".log", code: 12, isPermanent: true))
         let reported = load(cell)
         #expect(reported.reports.first?.contains("cannot load coordinator state") == true)
         _ = cell.deactivate()
