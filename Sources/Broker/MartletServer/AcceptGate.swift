@@ -126,10 +126,7 @@ final class AcceptGate: ChannelDuplexHandler {
         connections.announce()
         let isProtected = connections.isProtected(listener)
         guard connections.hasDescriptor(for: channel, isProtected: isProtected) else {
-            log.reject(
-                channel,
-                "the process is running out of file descriptors; raise the limit (LimitNOFILE=, "
-                    + "ulimit -Hn)")
+            log.reject(channel, nil)
             // Pause accepting until the rejected connection's event loop has closed it, because
             // only then is its file descriptor free again.
             maxHandovers = 1
@@ -166,8 +163,8 @@ final class AcceptGate: ChannelDuplexHandler {
 }
 
 extension EventLog {
-    /// Logs and closes a rejected connection.
-    fileprivate func reject(_ channel: any Channel, _ limit: String) {
+    /// Logs and closes a connection that exceeds the config `limit`, or else the file descriptors.
+    fileprivate func reject(_ channel: any Channel, _ limit: String?) {
         let address = channel.remoteAddress?.ipAddress ?? "unknown"
         report(.connection(.refused(address: address, limit: limit)))
         channel.close(promise: nil)

@@ -5,7 +5,7 @@ public enum ConnectionEvent: Sendable {
     case failed(UInt64, reason: String)
     /// The client reset the connection, as when its process ends.
     case reset(address: String)
-    case refused(address: String, limit: String)
+    case refused(address: String, limit: String?)
     /// TLS with a client has failed.
     case tlsFailed(address: String, listener: String, reason: String)
     case certificateRenewed(listener: String)
@@ -37,7 +37,14 @@ public enum ConnectionEvent: Sendable {
             Self.message(
                 "connection-reset", "Connection from \(address) was reset", [("address", address)],
                 level: .debug)
-        case .refused(let address, let key):
+        case .refused(let address, nil):
+            Self.message(
+                "connection-refused",
+                "rejected a connection from \(address): the process is running out of file "
+                    + "descriptors; find the client that holds many connections, or raise the "
+                    + "limit (LimitNOFILE=, ulimit -Hn)",
+                [("address", address), ("limit", "file descriptors")])
+        case .refused(let address, let key?):
             Self.message(
                 "connection-refused",
                 "rejected a connection from \(address): the limit \(key) was reached",
