@@ -13,7 +13,7 @@ public final class LoopMeter {
     /// timestamped.
     private var handled = 0
     private var arrival: Int64 = 0
-    private var now: Int64 = 0
+    package private(set) var now: Int64 = 0
     private var minuteStart: Int64?
     private static let minute: Int64 = 60_000_000_000
     /// The maximum number of responses whose latency awaits the end of a socket write. At this

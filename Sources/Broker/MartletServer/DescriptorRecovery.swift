@@ -27,6 +27,7 @@ final class DescriptorRecovery: FileSystem {
 
     private struct State {
         var closeIdleFiles: (@Sendable () -> Void)?
+        var stillFailing: (@Sendable () -> Void)?
         var isRunning = false
     }
 
@@ -47,9 +48,15 @@ final class DescriptorRecovery: FileSystem {
     /// Marks the node as running. From then on, threads other than event loops wait for a free file
     /// descriptor without a time limit.
     ///
-    /// - Parameter closeIdleFiles: must not block on a partition's lock.
-    func nodeStarted(closeIdleFiles: @escaping @Sendable () -> Void) {
-        state.withLockedValue { $0 = State(closeIdleFiles: closeIdleFiles, isRunning: true) }
+    /// - Parameters:
+    ///   - closeIdleFiles: must not block on a partition's lock.
+    ///   - stillFailing: called for each failure that closing them has not prevented.
+    func nodeStarted(
+        closeIdleFiles: @escaping @Sendable () -> Void, stillFailing: (@Sendable () -> Void)? = nil
+    ) {
+        state.withLockedValue {
+            $0 = State(closeIdleFiles: closeIdleFiles, stillFailing: stillFailing, isRunning: true)
+        }
     }
 
     /// Limits the time that threads wait for a free file descriptor again, so that they can end
@@ -81,6 +88,7 @@ final class DescriptorRecovery: FileSystem {
     /// wait. Throws `error` if the attempts are exhausted.
     private func prepareRetry(after attempts: Int, _ error: FileError) throws(FileError) {
         let state = state.withLockedValue { $0 }
+        if attempts > 1, state.isRunning { state.stillFailing?() }
         if MultiThreadedEventLoopGroup.currentEventLoop != nil {
             guard attempts < Self.maxAttemptsOnEventLoop else { throw error }
         } else if attempts > 1 {

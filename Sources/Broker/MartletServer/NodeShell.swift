@@ -136,7 +136,13 @@ final class NodeShell: @unchecked Sendable {
     ) {
         // Capture the log directories weakly to avoid a reference cycle: they own the logs, which
         // own the file system that stores this closure.
-        files.nodeStarted { [weak logs = controller.directories] in logs?.closeIdleFiles() }
+        files.nodeStarted { [weak logs = controller.directories] in
+            logs?.closeIdleFiles()
+        } stillFailing: { [weak self] in
+            guard let self else { return }
+            let wakes = environment.recordDescriptorFailure(now: Clock().now)
+            whileLoopsRun { wake(wakes, except: nil) }
+        }
         for directory in directories {
             flushers[directory] = FlushThread(
                 directory: directory, durability: view.settings.durability, pace: limits.flushPace,

@@ -100,7 +100,7 @@ enum ControllerWork: Sendable {
     /// A request for the active controller. It is rejected if this node is not the active
     /// controller.
     case decide(any ControllerRequest, DecisionContext, isForwarded: Bool)
-    /// Withdraws replicas of this broker, if this node is the active controller.
+    /// Withdraws replicas of this broker, on whichever node is the active controller.
     case withdraw(
         AssignReplicasToDirsRequest, @Sendable (AssignReplicasToDirsResponse) -> WaitResult)
     /// Allocates an unused producer id from this broker's block.
@@ -112,6 +112,7 @@ enum ControllerWork: Sendable {
     /// Sends the steps of a link to the active controller. The response is `nil` if it is unknown.
     case linkSteps(
         IncrementalAlterConfigsRequest, @Sendable (IncrementalAlterConfigsResponse?) -> WaitResult)
-    /// A request from another node to this member of the metadata quorum.
-    case quorum(QuorumMessage, version: Int16)
+    /// A request from another node to this member of the metadata quorum, and when it arrived
+    /// (monotonic ms).
+    case quorum(QuorumMessage, version: Int16, receivedMs: Int64)
 }

@@ -88,6 +88,9 @@ extension FetchHandler {
         do {
             switch state.reader {
             case .consumer(let readCommitted, let mayReadFollower):
+                if mustReturnToLeader(from: state.request.rackID, replica) {
+                    return .failed(.notLeaderOrFollower)
+                }
                 var fetch = try replica.fetch(
                     interest, readCommitted: readCommitted, mayReadFollower: mayReadFollower,
                     bounds)

@@ -7,6 +7,20 @@ import LogStorage
 
 /// Fetch handling for followers, and for consumers that may be redirected to a follower.
 extension FetchHandler {
+    /// Records the arrival of an authorized follower's request.
+    func recordContact(_ request: FetchRequest, of broker: BrokerID, now: ClockReading) {
+        let (view, contacts) = (loop.view, loop.view.withdrawals.contacts)
+        view.expiryClock?.observe(request, of: broker, now: now)
+        contacts.record(broker, in: view, now: now.monotonicMs)
+        // A request that opens no session may be only a sign of life.
+        guard request.sessionEpoch != -1 || !request.topics.isEmpty,
+            contacts.recordConfirmation(by: broker, now: now.monotonicMs) ?? 0 > 0,
+            view.settings.durability != .flushed
+        else { return }
+        // No sync of the leader starts the check.
+        loop.emit(.wake(view.syncs.requestCheck()))
+    }
+
     /// Reports a follower's position to the leader replica. The caller holds the cell's lock.
     func report(_ fetch: FollowerFetch, to replica: PartitionReplica, now: ClockReading) {
         let (log, broker) = (replica.log, fetch.broker)
@@ -80,6 +94,13 @@ extension FetchHandler {
     }
 
     // MARK: Reading from followers (KIP-392)
+
+    /// Returns whether a consumer that chooses replicas by `rack` must return to the leader,
+    /// because this follower is outside the ISR and may receive no more records.
+    func mustReturnToLeader(from rack: String, _ replica: PartitionReplica) -> Bool {
+        guard !rack.isEmpty, case .follower = replica.role else { return false }
+        return !replica.isInSync(loop.view.settings.nodeID)
+    }
 
     /// Returns the preferred read replica in the consumer's rack, if this broker is the leader and
     /// is not in that rack (KIP-392). Among several followers, picks the one with the highest log

@@ -35,9 +35,10 @@ struct FetchHandler {
             reader.isReplica
             && loop.allows(.clusterAction, .cluster, ACLResource.clusterName, context)
         if isFollower, case .replica(let broker, _) = reader {
-            loop.view.expiryClock?.observe(request, of: broker, now: context.now)
-            loop.view.withdrawals.contacts.record(
-                broker, in: loop.view, now: context.now.monotonicMs)
+            recordContact(request, of: broker, now: context.now)
+            if request.sessionEpoch == -1, request.rackID == DelayReport.marker {
+                return exchangeDelays(request, with: broker, context)
+            }
         }
         let opened = loop.fetchSessions.open(
             request, naming: named, isFollower: isFollower, context, using: &loop.random,
@@ -176,7 +177,11 @@ struct FetchHandler {
     func sendResponse(
         _ state: PendingFetch, _ results: FetchResults, _ context: RequestContext
     ) {
-        if state.reader.isReplica { countThrottled(results, now: context.now) }
+        if case .replica(let broker, _) = state.reader, results.bytes > 0 {
+            countThrottled(results, now: context.now)
+            loop.view.withdrawals.contacts.recordSent(
+                bytes: results.bytes, to: broker, now: loop.meter.now / 1_000_000)
+        }
         loop.traffic.countSent(results, toFollower: state.reader.isReplica)
         if let limit = state.limit {
             limit.bucket.use(results.bytes, rate: limit.rate, now: context.now)

@@ -10,6 +10,7 @@ extension NodeMetrics {
         for path in paths { directories.add([(label("logDirectory", "logdirectory"), path)]) }
         for reason in WithdrawalReason.allCases { reasons.add([("reason", reason.name)]) }
         let stalled = view.stalledDirectories(now: now.monotonicNs)
+        let slow = view.syncs.persistentlySlow
         let withdrawn = view.replicas(with: view.withdrawals.reasons).filter {
             view.isWithdrawn($0.0)
         }
@@ -22,6 +23,10 @@ extension NodeMetrics {
                 MetricName("martlet_log_sync_age_seconds"), .gauge,
                 "Age of the log directory's oldest running sync; 0 if there is none.", directories,
                 paths.map { Double(view.syncs.ageMs(in: $0, now: now.monotonicNs)) / 1000 }),
+            MetricFamily(
+                MetricName("martlet_log_directory_slow"), .gauge,
+                "1 while most syncs have taken at least martlet.replica.slow.ms for 5 seconds.",
+                directories, paths.map { slow.contains($0) ? 1 : 0 }),
             MetricFamily(
                 MetricName("martlet_log_directory_stalled"), .gauge,
                 "1 from a sync that exceeds martlet.disk.stall.ms until syncs are fast again.",

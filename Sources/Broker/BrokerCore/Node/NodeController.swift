@@ -60,9 +60,11 @@ public final class NodeController {
         peers = NodePeers(context)
         driver = QuorumDriver(context, quorum: quorum, peers: peers)
         snapshots = MetadataSnapshots(context, metadata: metadata, quorum: quorum)
-        diskProbe = MetadataDiskProbe(context, quorum: quorum)
         role = ControllerRole(
             context, metadata: metadata, quorum: quorum, peers: peers, bootstrap: bootstrap)
+        let slowness = SlowController(
+            context, metadata: metadata, quorum: quorum, driver: driver, role: role)
+        diskProbe = MetadataDiskProbe(context, quorum: quorum, slowness: slowness)
         history = HistoryTracker(context, metadata: metadata, quorum: quorum, role: role)
         channel = ControllerChannel(
             context, metadata: metadata, quorum: quorum, role: role, peers: peers)
@@ -98,7 +100,7 @@ public final class NodeController {
             context, metadata: metadata, quorum: quorum, channel: channel, directoryReports: reports
         )
         isolation = BrokerIsolation(
-            context, metadata: metadata, peers: peers, heartbeats: heartbeats)
+            context, metadata: metadata, peers: peers, heartbeats: heartbeats, table: logs.table)
         lifecycle = BrokerLifecycle(
             context, metadata: metadata, quorum: quorum, channel: channel, heartbeats: heartbeats,
             partitions: partitions, failures: failures)
@@ -249,8 +251,8 @@ public final class NodeController {
             channel.send(request) { [unowned self] in
                 context.complete(ticket, with: convert(try? $0.get()))
             }
-        case .quorum(let message, let version):
-            driver.receive(message, version: version, for: ticket)
+        case .quorum(let message, let version, let receivedMs):
+            driver.receive(message, version: version, for: ticket, receivedMs: receivedMs)
         }
     }
 
@@ -418,7 +420,9 @@ public final class NodeController {
             if followQuorum() || role.deliverCommittedResponse() { continue }
             if role.runLocalResponse() || active?.growInternalTopics() == true { continue }
             if snapshots.repairIfDue() { continue }
-            do { try diskProbe.step() } catch { failures.metadataFailed("\(error)") }
+            do { if try diskProbe.step() { continue } } catch {
+                failures.metadataFailed("\(error)")
+            }
             guard context.failure == nil, sendDueRequest() else { break }
         }
         active?.inbox.setLease(until: quorum.leadershipLeaseEnd)

@@ -25,7 +25,8 @@ extension BrokerLoop {
     /// quorum. Other quorum requests, such as Vote, are handled by this node's own Raft replica.
     func toQuorum(_ message: QuorumMessage, _ context: RequestContext) {
         let here = { (context: RequestContext) in
-            ControllerWork.quorum(message, version: context.apiVersion)
+            ControllerWork.quorum(
+                message, version: context.apiVersion, receivedMs: context.now.monotonicMs)
         }
         switch message {
         case .describeQuorum(let request):

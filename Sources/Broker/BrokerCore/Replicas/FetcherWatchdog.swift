@@ -5,24 +5,28 @@ import KafkaWire
 final class FetcherWatchdog {
     private static let intervalMs: Int64 = 1000
 
-    private var slowDirectories: Set<String> = []
+    private var directories: (slow: Set<String>, lagging: Set<String>) = ([], [])
     private var isArmed = false
     private var hasResponse = false
 
     /// Records a response from the leader.
     func responded(on loop: BrokerLoop) {
-        (hasResponse, slowDirectories) = (true, loop.view.syncs.slowDirectories)
+        (hasResponse, directories) = (true, loop.view.syncs.delaying)
     }
 
     /// Returns whether the fetcher should continue without waiting for the replica's sync.
     func isSlow(_ cell: PartitionCell?) -> Bool {
-        !slowDirectories.isEmpty && cell.map { slowDirectories.contains($0.logDirectory) } != false
+        Self.contains(directories.slow, cell) || Self.contains(directories.lagging, cell)
+    }
+
+    private static func contains(_ directories: Set<String>, _ cell: PartitionCell?) -> Bool {
+        !directories.isEmpty && cell.map { directories.contains($0.logDirectory) } != false
     }
 
     /// Returns how long a replica must not be fetched, or `nil` if it may be. An append or a
     /// truncation on a hung disk would block a thread that other partitions need.
     func pauseMs(_ cell: PartitionCell, on loop: BrokerLoop) -> Int64? {
-        isSlow(cell) && loop.view.isWithdrawn(cell) ? Self.intervalMs : nil
+        Self.contains(directories.slow, cell) && loop.view.isWithdrawn(cell) ? Self.intervalMs : nil
     }
 
     /// Resumes a fetcher that cannot send a request after one interval.
@@ -33,7 +37,7 @@ final class FetcherWatchdog {
         let ticket = loop.delayed.whenWoken { [self] loop, now in
             loop.delayed.after(Self.intervalMs, now: now) { [self] loop, now in
                 guard loop.fetchers.isCurrent(fetcher) else { return }
-                (isArmed, slowDirectories) = (false, loop.view.syncs.slowDirectories)
+                (isArmed, directories) = (false, loop.view.syncs.delaying)
                 if !hasResponse {
                     loop.fetchers.contacts.send(to: fetcher.id.leader, on: loop, now: now)
                 }

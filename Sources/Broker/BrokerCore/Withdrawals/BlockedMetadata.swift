@@ -2,11 +2,14 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 
-/// Detects that the controller thread is blocked on a stalled disk: the controller has committed a
-/// withdrawal, but the view does not advance. It then still names this broker as the leader.
+/// Detects that the controller thread is blocked on a stalled or slow disk: the controller has
+/// committed a withdrawal, but the view does not advance. It then still names this broker as the
+/// leader.
 struct BlockedMetadata {
     /// How long a committed withdrawal may take to reach the view, in ms.
     private static let limitMs: Int64 = 1000
+    /// The same if the disk is only slow.
+    private static let slowLimitMs: Int64 = 2000
 
     /// The offset of a view that lacks a committed withdrawal, and since when (monotonic ms).
     private var outdated: (offset: Offset, sinceMs: Int64)?
@@ -16,11 +19,13 @@ struct BlockedMetadata {
         if outdated?.offset != offset { outdated = (offset, now) }
     }
 
-    /// Returns whether the thread is blocked. If so, all loops close their client connections.
+    /// Makes all loops close their client connections if the thread is blocked. Returns whether it
+    /// is blocked on a stalled disk.
     func check(on loop: BrokerLoop, now: ClockReading) -> Bool {
-        guard let outdated, outdated.offset == loop.view.imageOffset,
-            now.monotonicMs - outdated.sinceMs >= Self.limitMs,
-            !loop.view.stalledDirectories(now: now.monotonicNs).isEmpty
+        guard let outdated, outdated.offset == loop.view.imageOffset else { return false }
+        let isStalled = !loop.view.stalledDirectories(now: now.monotonicNs).isEmpty
+        guard isStalled || !loop.view.syncs.laggingDirectories.isEmpty,
+            now.monotonicMs - outdated.sinceMs >= (isStalled ? Self.limitMs : Self.slowLimitMs)
         else { return false }
         if exchange(&loop.view.withdrawals.outdatedOffset, with: outdated.offset) != outdated.offset
         {
@@ -28,7 +33,7 @@ struct BlockedMetadata {
             loop.emit(
                 .wake((0..<loop.limits.loopCount).map { WaitTicket(loop: $0, request: number) }))
         }
-        return true
+        return isStalled
     }
 }
 

@@ -3,13 +3,19 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 
-/// When this broker last received a Fetch request from each other broker, in monotonic ms. Any
-/// thread may use it.
+/// When this broker last received a Fetch request from each other broker, and how long each takes
+/// to confirm records. Any thread may use it. All times are monotonic ms.
 final class FollowerContacts: @unchecked Sendable {
     // Sendable: the variables are accessed only with `lock` held.
     private let lock: any PartitionLock
     private var times: [Int32: Int64] = [:]
     private var silence: Int64?
+    /// By follower, since when its next fetch has been due after a response with records.
+    private var due: [Int32: Int64] = [:]
+    private var confirmations: [Int32: DelayTotals] = [:]
+
+    /// The least rate at which a healthy follower receives and stores records.
+    private static let bytesPerMs = 10_000
 
     init(lock: any PartitionLock) { self.lock = lock }
 
@@ -23,6 +29,29 @@ final class FollowerContacts: @unchecked Sendable {
                 times[broker.rawValue] = nil
             }
         }
+    }
+
+    /// Records a response with `bytes` of records, which the follower's next fetch confirms.
+    func recordSent(bytes: Int, to broker: BrokerID, now: Int64) {
+        let start = now + Int64(bytes / Self.bytesPerMs)
+        lock.locked {
+            let id = broker.rawValue
+            if times[id] != nil, due[id] == nil { due[id] = start }
+        }
+    }
+
+    /// Records a follower's fetch. Returns the delay of the confirmation, if it is one.
+    func recordConfirmation(by broker: BrokerID, now: Int64) -> Int64? {
+        lock.locked {
+            guard let start = due.removeValue(forKey: broker.rawValue) else { return nil }
+            confirmations[broker.rawValue, default: DelayTotals()].add(max(0, now - start))
+            return max(0, now - start)
+        }
+    }
+
+    /// Returns the confirmations since the last call, and the ages of the missing ones.
+    func takeConfirmations(now: Int64) -> (ended: [Int32: DelayTotals], agesMs: [Int32: Int64]) {
+        lock.locked { (exchange(&confirmations, with: [:]), due.mapValues { max(0, now - $0) }) }
     }
 
     /// When a waiting leader last found all brokers silent; `nil` if a request has arrived since.

@@ -22,12 +22,14 @@ package final class SyncMonitor: @unchecked Sendable {
 
     private let lock: any PartitionLock
     private var running: [Token] = []
-    /// By directory, the longest slow sync that has ended since `takeDurations`, in ms.
-    private var endedSlowly: [String: Int64] = [:]
+    /// By directory, the syncs that have ended since `takeDurations`.
+    private var ended: [String: DelayTotals] = [:]
     /// Whether `WithdrawalDriver` will call `takeDurations` without being woken.
     private var isWatched = false
     private var countAtLastCheck = 0
     private var slow: Set<String> = []
+    private var persistent: Set<String> = []
+    private var lagging: Set<String> = []
     private var recentMs: [Double] = []
     private var total = (count: 0, ms: 0.0)
 
@@ -42,6 +44,11 @@ package final class SyncMonitor: @unchecked Sendable {
         }
     }
 
+    /// Returns the tickets to wake so that `WithdrawalDriver` runs a check.
+    func requestCheck() -> [WaitTicket] {
+        lock.locked { exchange(&isWatched, with: true) ? [] : [WithdrawalDriver.ticket] }
+    }
+
     /// Records the end of a sync, whether or not it has succeeded.
     package func end(_ token: Token, now: Int64) {
         let ms = Double(now - token.began) / 1e6
@@ -50,8 +57,7 @@ package final class SyncMonitor: @unchecked Sendable {
             if recentMs.count < Self.sampleCount { recentMs.append(ms) }
             recentMs[total.count % Self.sampleCount] = ms
             total = (total.count + 1, total.ms + ms)
-            guard Int64(ms) >= Self.slowMs else { return }
-            endedSlowly[token.directory] = max(endedSlowly[token.directory] ?? 0, Int64(ms))
+            ended[token.directory, default: DelayTotals()].add(Int64(ms))
         }
     }
 
@@ -73,13 +79,13 @@ package final class SyncMonitor: @unchecked Sendable {
         return Dictionary(ages, uniquingKeysWith: max)
     }
 
-    /// Returns the durations in ms of the slow syncs that have ended since the last call. Returns
-    /// `nil` if no sync has run at all; the next one then wakes the driver.
-    func takeDurations() -> [String: Int64]? {
+    /// Returns the syncs that have ended since the last call, by directory. Returns `nil` if no
+    /// sync has run at all; the next one then wakes the driver.
+    func takeDurations() -> [String: DelayTotals]? {
         lock.locked {
             isWatched = !running.isEmpty || total.count != countAtLastCheck
             countAtLastCheck = total.count
-            return isWatched ? exchange(&endedSlowly, with: [:]) : nil
+            return isWatched ? exchange(&ended, with: [:]) : nil
         }
     }
 
@@ -88,6 +94,21 @@ package final class SyncMonitor: @unchecked Sendable {
         get { lock.locked { slow } }
         set { lock.locked { slow = newValue } }
     }
+
+    /// The directories whose syncs stay above `martlet.replica.slow.ms`.
+    var persistentlySlow: Set<String> {
+        get { lock.locked { persistent } }
+        set { lock.locked { persistent = newValue } }
+    }
+
+    /// The directories with replicas that withdraw because their peers' disks are far faster.
+    var laggingDirectories: Set<String> {
+        get { lock.locked { lagging } }
+        set { lock.locked { lagging = newValue } }
+    }
+
+    /// `slowDirectories` and `laggingDirectories`, for which replica fetchers do not wait.
+    var delaying: (slow: Set<String>, lagging: Set<String>) { lock.locked { (slow, lagging) } }
 
     /// The durations of the syncs that have ended, in ms.
     var summary: MetricFamily.Summary {

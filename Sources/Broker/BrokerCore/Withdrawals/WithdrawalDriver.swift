@@ -2,7 +2,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 
-/// Checks the node's syncs and requests its withdrawals (ADR 58). It has a timer only while syncs
+/// Checks the node's syncs and requests its withdrawals (ADR 58, 72). It has a timer only while syncs
 /// are running or a fault lasts.
 ///
 /// It runs on the first event loop, because the controller thread and the maintenance thread may be
@@ -16,6 +16,7 @@ final class WithdrawalDriver: Resumable {
     static let unreachableHoldMs: Int64 = 15_000
 
     private let requests = WithdrawalRequests()
+    private let slowReplicas = SlowReplicas()
     private var detectors: [String: StallDetector] = [:]
     /// When the next check is due (monotonic ms); `nil` if none is scheduled.
     private var dueMs: Int64?
@@ -37,14 +38,30 @@ final class WithdrawalDriver: Resumable {
         guard !hasSkippedCheck else { return start(on: loop, now: now) }
         let isBusy = checkSyncs(on: loop, now: now)
         checkUnreachable(on: loop, now: now.monotonicMs)
+        let shortageMs = checkDescriptors(on: loop, now: now.monotonicMs)
         let reasons = loop.view.withdrawals.reasons
         var impaired = Set(detectors.filter { $0.value.isImpaired(now: now.monotonicMs) }.keys)
         impaired.formUnion(reasons.directories.keys)
-        if isCutOff(loop.view, now: now.monotonicMs) {
+        if isCutOff(loop.view, now: now.monotonicMs)
+            || shortageMs ?? 0 >= DescriptorShortage.limitMs / 2
+        {
             impaired.formUnion(loop.view.directoryIDs.keys)
         }
         requests.send(reasons, impaired: impaired, on: loop, now: now)
-        if isBusy || !reasons.isEmpty || !impaired.isEmpty { start(on: loop, now: now) }
+        if isBusy || shortageMs != nil || !reasons.isEmpty || !impaired.isEmpty {
+            start(on: loop, now: now)
+        }
+    }
+
+    /// Returns for how long the process has lacked file descriptors, if it does.
+    private func checkDescriptors(on loop: BrokerLoop, now: Int64) -> Int64? {
+        let withdrawals = loop.view.withdrawals
+        let shortageMs = withdrawals.descriptors.durationMs(now: now)
+        let isOn = shortageMs ?? 0 >= DescriptorShortage.limitMs
+        for path in loop.view.directoryIDs.keys.sorted() {
+            loop.emit(.wake(withdrawals.set(.noDescriptors, isOn: isOn, in: path)))
+        }
+        return shortageMs
     }
 
     /// Returns whether no broker reaches this one. It must then replace no other leader, whose
@@ -61,11 +78,14 @@ final class WithdrawalDriver: Resumable {
         for path in Set(detectors.keys).union(ages.keys).union((ended ?? [:]).keys).sorted() {
             let detector = detectors[path] ?? StallDetector(path, stallMs: loop.view.stallMs)
             detectors[path] = detector
-            detector.observe(ageMs: ages[path] ?? 0, endedMs: ended?[path] ?? 0, on: loop, now: now)
+            detector.observe(
+                ageMs: ages[path] ?? 0, endedMs: ended?[path]?.longestMs ?? 0, on: loop, now: now)
         }
         let slow = Set(detectors.filter { $0.value.isSlow(now: now.monotonicMs) }.keys)
         syncs.slowDirectories = slow
-        return ended != nil || !slow.isEmpty
+        let isComparing = slowReplicas.check(
+            ended: ended ?? [:], agesMs: ages, on: loop, now: now.monotonicMs)
+        return ended != nil || !slow.isEmpty || isComparing
     }
 
     /// Ends the reason of each unreachable replica that another replica has reached since.

@@ -8,7 +8,8 @@ import KafkaWire
 /// loop. The requests are idempotent, and are repeated until the metadata shows their result.
 ///
 /// While the controller thread is blocked, the view may name a former controller. So a request that
-/// follows an unsuccessful one goes to all voters.
+/// follows an unsuccessful one goes to all voters. If the loop cannot connect, as without file
+/// descriptors, the controller thread sends the request on the connection of its heartbeats.
 final class WithdrawalRequests {
     private static let timeoutMs: Int64 = 4000
     /// The longest pause before rejected withdrawals are requested again, in ms.
@@ -17,6 +18,8 @@ final class WithdrawalRequests {
     private var inFlight: Set<BrokerID> = []
     /// Whether no controller has accepted the last request.
     private var isUnanswered = false
+    /// Whether a connection to the active controller has failed since the last request.
+    private var cannotConnect = false
     /// When a request may next list replicas (monotonic ms).
     private var nextListing = Int64.min
     private var blocked = BlockedMetadata()
@@ -44,7 +47,9 @@ final class WithdrawalRequests {
         }
         guard !request.directories.isEmpty else { return }
         let isForAll = exchange(&isUnanswered, with: true)
-        if view.activeController == .here, inFlight.insert(node).inserted {
+        if view.activeController == .here || exchange(&cannotConnect, with: false),
+            inFlight.insert(node).inserted
+        {
             sendLocally(request, on: loop, now: now)
         }
         var voters = isForAll ? view.otherVoters : []
@@ -60,6 +65,11 @@ final class WithdrawalRequests {
             ) {
                 [self, unowned loop, offset = loop.view.imageOffset] outcome, now in
                 inFlight.remove(voter)
+                if case .failed(.unreachable) = outcome,
+                    voter.rawValue == loop.view.activeControllerID
+                {
+                    cannotConnect = true
+                }
                 // Heartbeats report an unreachable controller, and the next check retries.
                 guard
                     case .success(let response) = outcome.decoded(AssignReplicasToDirsResponse.self)

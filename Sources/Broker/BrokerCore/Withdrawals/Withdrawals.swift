@@ -27,6 +27,8 @@ final class Withdrawals: @unchecked Sendable {
 
     let syncs: SyncMonitor
     let contacts: FollowerContacts
+    let delays: DelayInbox
+    let descriptors: DescriptorShortage
     private let lock: any PartitionLock
     private var current = Reasons()
     private var outdated: Offset?
@@ -34,6 +36,8 @@ final class Withdrawals: @unchecked Sendable {
     init(makeLock: () -> any PartitionLock) {
         syncs = SyncMonitor(lock: makeLock())
         contacts = FollowerContacts(lock: makeLock())
+        delays = DelayInbox(lock: makeLock())
+        descriptors = DescriptorShortage(lock: makeLock())
         lock = makeLock()
     }
 

@@ -5,6 +5,8 @@ public enum NetworkEvent: Sendable {
     /// This broker has learned from `witness` that it is fenced and its metadata is outdated.
     case isolated(witness: Int32, offset: Int64, witnessOffset: Int64)
     case isolationEnded
+    /// This leader reaches no other node, and rejects clients for `ms`.
+    case cutOff(ms: Int64)
     /// The address of `node` led to another node or cluster.
     case misrouted(node: Int32, address: String)
     /// Connections wait for memory behind a slow one.
@@ -26,6 +28,12 @@ public enum NetworkEvent: Sendable {
                     + "offset \(offset) while broker \(witness) is at \(witnessOffset). Check the "
                     + "network between this node and the active controller",
                 [("offset", "\(offset)"), ("broker", "\(witness)")])
+        case .cutOff(let ms):
+            return EventMessage(
+                "broker-cut-off", .controller, .warn,
+                "closing client connections for \(ms) ms, so that clients look for new leaders: "
+                    + "this broker reaches no other node, and writes wait for its followers. "
+                    + "Check its network", [("ms", "\(ms)")])
         case .isolationEnded:
             return EventMessage(
                 "broker-isolation-ended", .controller, .info,

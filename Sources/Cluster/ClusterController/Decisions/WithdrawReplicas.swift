@@ -10,13 +10,23 @@ public enum WithdrawalReason: UInt64, CaseIterable, Sendable {
     case diskFull = 92
     /// The log has damaged records below its end.
     case damaged = 93
+    /// The process cannot open files.
+    case noDescriptors
+    /// The replica is far slower than its peers (ADR 72), because of its disk or for another cause.
+    case diskSlow, networkSlow
 
     /// The reserved id that requests the withdrawal in AssignReplicasToDirs. It is never stored.
-    public var directoryID: KafkaUUID { KafkaUUID(high: 0, low: rawValue) }
+    ///
+    /// Controllers of version 0.2.0 know only the ids up to 93. The later reasons have the same
+    /// rules as `diskStalled`, and use its id.
+    public var directoryID: KafkaUUID {
+        KafkaUUID(
+            high: 0, low: rawValue <= Self.damaged.rawValue ? rawValue : Self.diskStalled.rawValue)
+    }
 
     init?(directoryID id: KafkaUUID) {
-        guard id.high == 0 else { return nil }
-        self.init(rawValue: id.low)
+        guard let reason = Self(rawValue: id.low), reason.directoryID == id else { return nil }
+        self = reason
     }
 
     /// The name in metrics and events.
@@ -26,6 +36,9 @@ public enum WithdrawalReason: UInt64, CaseIterable, Sendable {
         case .unreachable: "unreachable"
         case .diskStalled: "disk-stalled"
         case .diskFull: "disk-full"
+        case .noDescriptors: "no-descriptors"
+        case .diskSlow: "disk-slow"
+        case .networkSlow: "network-slow"
         }
     }
 }

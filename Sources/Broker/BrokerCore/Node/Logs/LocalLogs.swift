@@ -63,7 +63,9 @@ final class LocalLogs {
     /// Whether no operation is queued or in progress.
     var isIdle: Bool { operations.isEmpty }
     /// Whether the queued operations may run on the controller thread.
-    var mayRunInline: Bool { stage == .open && operations.isSmall }
+    var mayRunInline: Bool {
+        stage == .open && operations.isSmall && context.environment.syncs.persistentlySlow.isEmpty
+    }
 
     /// Returns whether the creation of a replica's log is queued or in progress.
     func isCreating(_ key: ReplicaKey) -> Bool { operations.isCreating(key) }

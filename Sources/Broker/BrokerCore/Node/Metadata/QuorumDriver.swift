@@ -29,6 +29,7 @@ final class QuorumDriver {
     /// Requests from other nodes that are waiting for the quorum's response.
     private var tickets: [QuorumTicket: WaitTicket] = [:]
     private var lastTicket: UInt64 = 0
+    private(set) var voterDelays = VoterDelays()
 
     init(_ context: NodeContext, quorum: QuorumReplica, peers: NodePeers) {
         self.context = context
@@ -37,10 +38,17 @@ final class QuorumDriver {
     }
 
     /// Hands a request of another node to this member of the quorum.
-    func receive(_ message: QuorumMessage, version: Int16, for ticket: WaitTicket) {
+    ///
+    /// - Parameter receivedMs: when an event loop received it, in monotonic ms.
+    func receive(
+        _ message: QuorumMessage, version: Int16, for ticket: WaitTicket, receivedMs: Int64
+    ) {
         lastTicket += 1
         let number = QuorumTicket(lastTicket)
         tickets[number] = ticket
+        if case .fetch(let request) = message {
+            voterDelays.fetched(request, number, among: quorum.voters, receivedMs: receivedMs)
+        }
         quorum.receive(message, version: version, ticket: number, now: context.clock())
     }
 
@@ -56,6 +64,7 @@ final class QuorumDriver {
             return quorum.hasHistoryConflict ? .historyConflict(reason) : .logFailed(reason)
         case .send(let request): send(request.message, of: request)
         case .answer(let ticket, let message):
+            voterDelays.responded(to: ticket) { context.clock().monotonicMs }
             if let waiting = tickets.removeValue(forKey: ticket) {
                 context.complete(waiting, message)
             }

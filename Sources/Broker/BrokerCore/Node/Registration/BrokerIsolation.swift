@@ -2,6 +2,7 @@ import BrokerMetrics
 import ClusterController
 import KafkaConnection
 import KafkaProtocol
+import KafkaReplication
 import KafkaWire
 
 /// Detects that this broker has been fenced although its own metadata does not show it. Its clients
@@ -9,9 +10,19 @@ import KafkaWire
 ///
 /// A broker whose session has lapsed queries the other brokers in turn. It is isolated if one has
 /// later metadata that omits it. So the loss of all controllers isolates no broker.
+///
+/// A leader that reaches no node at all cannot tell whether it has been replaced. If writes wait
+/// for its followers, it rejects clients for short periods. Those that reach another broker move
+/// there, and the others continue afterwards.
 final class BrokerIsolation {
     /// The interval between queries, and their timeout.
     private static let queryMs: Int64 = 1000
+    /// The unanswered queries after which a broker is cut off.
+    private static let cutOffQueries = 2
+    /// How long a broker that is cut off rejects clients, and the longest pause before it does so
+    /// again.
+    private static let redirectMs: Int64 = 5000
+    private static let maxRedirectPauseMs: Int64 = 60_000
 
     private let context: NodeContext
     private let metadata: CommittedMetadata
@@ -22,11 +33,19 @@ final class BrokerIsolation {
     private var lastWitness: Int32
     /// The metadata offset at which the isolation ends; `nil` unless the broker is isolated.
     private var awaitedOffset: Int64?
+    private let table: PartitionTable
+    /// The consecutive queries that have met neither a response nor a closed port.
+    private var silentQueries = 0
+    /// Until when clients are rejected because the broker is cut off, in monotonic ms.
+    private var redirectEnd: Int64?
+    private var nextRedirect = Int64.min
+    private var redirectPauseMs = redirectMs
 
     init(
         _ context: NodeContext, metadata: CommittedMetadata, peers: NodePeers,
-        heartbeats: BrokerHeartbeats
+        heartbeats: BrokerHeartbeats, table: PartitionTable
     ) {
+        self.table = table
         self.context = context
         self.metadata = metadata
         self.peers = peers
@@ -35,13 +54,24 @@ final class BrokerIsolation {
     }
 
     /// Whether the broker must send its clients to other brokers.
-    var isIsolated: Bool { awaitedOffset != nil }
+    var isIsolated: Bool { awaitedOffset != nil || redirectEnd != nil }
 
     /// When the next query is due, in monotonic ms.
-    var nextAction: Int64 { isIsolated ? .max : max(nextQuery, heartbeats.sessionEndMs) }
+    var nextAction: Int64 {
+        redirectEnd ?? (isIsolated ? .max : max(nextQuery, heartbeats.sessionEndMs))
+    }
 
     /// Ends the isolation, or sends a query. Returns `false` if neither is due.
     func step(now: Int64) -> Bool {
+        if now < heartbeats.sessionEndMs {
+            (silentQueries, nextRedirect, redirectPauseMs) = (0, .min, Self.redirectMs)
+        }
+        if let end = redirectEnd {
+            guard now >= end || now < heartbeats.sessionEndMs else { return false }
+            (redirectEnd, silentQueries) = (nil, 0)
+            context.invalidateView()
+            return true
+        }
         if let offset = awaitedOffset {
             guard metadata.lastOffset.rawValue >= offset || now < heartbeats.sessionEndMs else {
                 return false
@@ -50,6 +80,7 @@ final class BrokerIsolation {
             return true
         }
         guard now >= nextAction, mayBeFencedUnknowingly else { return false }
+        if redirectIfCutOff(now: now) { return true }
         nextQuery = now + Self.queryMs
         let others = metadata.image.brokers.values.filter { $0.id != context.nodeID }
         guard let witness = others.first(where: { $0.id > lastWitness }) ?? others.first else {
@@ -60,6 +91,22 @@ final class BrokerIsolation {
         query(witness, ApiVersionsRequest.ofMartlet) { [unowned self] in
             confirmFencing(with: witness, at: $0.finalizedFeaturesEpoch)
         }
+        return true
+    }
+
+    /// Starts rejecting clients if the broker is cut off and that is due. Returns whether it did.
+    private func redirectIfCutOff(now: Int64) -> Bool {
+        guard silentQueries >= Self.cutOffQueries, now >= nextRedirect else { return false }
+        let lastFetch = context.environment.withdrawals.contacts.latest(
+            of: Array(metadata.image.brokers.keys))
+        guard lastFetch < now - Self.redirectMs,
+            table.cells.contains(where: { $0.locked(\.awaitsFollowers) })
+        else { return false }
+        redirectPauseMs = min(2 * redirectPauseMs, Self.maxRedirectPauseMs)
+        redirectEnd = now + Self.redirectMs
+        nextRedirect = now + Self.redirectMs + redirectPauseMs
+        context.report(.network(.cutOff(ms: Self.redirectMs)))
+        context.invalidateView()
         return true
     }
 
@@ -95,6 +142,11 @@ final class BrokerIsolation {
             lane: .probe, request, timeoutMs: Self.queryMs
         ) { [unowned self] outcome in
             nextQuery = next
+            switch outcome {
+            // A closed port shows that the witness is down, and the network is not (ADR 11).
+            case .answered, .failed(.refused): silentQueries = 0
+            case .failed: silentQueries += 1
+            }
             if case .success(let response) = outcome.decoded(Request.Response.self) {
                 then(response)
             }

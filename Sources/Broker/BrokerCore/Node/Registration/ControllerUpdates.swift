@@ -75,15 +75,22 @@ final class ControllerUpdates {
         assignments.append((topic.id, partition, DirectoryID.lost))
     }
 
-    /// Passes an event loop's withdrawals to the controller in this process. Another controller
-    /// might not support them.
+    /// Passes an event loop's withdrawals to the active controller, if that supports them. The
+    /// connection of the heartbeats is the only one that is certain to be open.
     func withdraw(
         _ request: AssignReplicasToDirsRequest,
         then: @escaping (AssignReplicasToDirsResponse) -> Void
     ) {
-        guard channel.location == .here else { return then(request.errorResponse(.notController)) }
-        channel.send(request, checking: \.errorCode) {
-            then($0 ?? request.errorResponse(.unknownServerError))
+        if case .at(let id, _) = channel.location,
+            !metadata.image.supportsWithdrawals(controller: id.rawValue)
+        {
+            return then(request.errorResponse(.notController))
+        }
+        channel.send(request, lane: .heartbeat) {
+            switch $0 {
+            case .success(let response): then(response)
+            case .failure(let error): then(request.errorResponse(error))
+            }
         }
     }
 
