@@ -125,6 +125,11 @@ import Testing
             $0.brokers[0].reachesController = true
             $0.brokers[2].reachability = .connectionFailed("refused")
         },
+        Plant("broker-unresponsive") {
+            $0.brokers[0].reachesController = true
+            $0.brokers[2].reachability = .connectionFailed("the request timed out")
+            $0.brokers[2].isUnresponsive = true
+        },
         Plant("certificate") { $0.brokers[2].reachability = .tlsFailed("not trusted") },
         Plant("broker-away") { $0.brokers[2].reachability = .isOffline },
         Plant("advertised-address") { $0.brokers[2].reachability = .unknownHost },

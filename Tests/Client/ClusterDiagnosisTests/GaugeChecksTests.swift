@@ -7,8 +7,7 @@ import Testing
 @Suite struct GaugeChecksTests {
     static let plants = GaugeCheck.all.map { check in
         DoctorChecksTests.Plant(check.name) {
-            let labels = check.quantile.map { "{quantile=\"\($0)\"}" } ?? ""
-            $0.brokers[0].metrics = NodeMetrics("\(check.metric)\(labels) 2000\n", queried: 0...0)
+            $0.brokers[0].metrics = NodeMetrics("\(check.metric) 2000\n", queried: 0...0)
         }
     }
 

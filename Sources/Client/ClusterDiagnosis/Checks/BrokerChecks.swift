@@ -17,9 +17,26 @@ extension ClusterSnapshot {
         }
     }
 
+    func unresponsiveBrokers() -> [Finding] {
+        guard !isQuorumLost else { return [] }
+        return brokers.compactMap { broker in
+            guard broker.isUnresponsive, case .connectionFailed(let reason) = broker.reachability
+            else { return nil }
+            return Finding(
+                subject: "broker \(broker.id)",
+                cause: "\(broker.address) accepts connections, but does not serve them (\(reason))",
+                effect: "new clients cannot reach the partitions that it leads",
+                remedy: "search the broker's log for 'file descriptors' and 'rejected a "
+                    + "connection', then stop the client that leaks connections or raise the "
+                    + "named limit; if it logs neither, check whether another program or a proxy "
+                    + "has that address",
+                command: nil)
+        }
+    }
+
     func wrongAddresses() -> [Finding] {
         let isQuorumLost = isQuorumLost
-        return brokers.compactMap { broker in
+        return brokers.filter { !$0.isUnresponsive }.compactMap { broker in
             let cause: String
             switch broker.reachability {
             case .reachable, .isOffline, .tlsFailed: return nil

@@ -17,6 +17,10 @@ extension Check {
             "an advertised address that does not resolve, refuses connections or belongs to "
                 + "another node"
         ) { $0.wrongAddresses() },
+        Check(
+            "broker-unresponsive",
+            "a broker that accepts connections but does not serve them, as without file descriptors"
+        ) { $0.unresponsiveBrokers() },
         Check("no-leader", "a partition without a leader") { $0.leaderlessPartitions() },
         Check(
             "out-of-sync",

@@ -149,6 +149,8 @@ extension ClusterSnapshot {
         /// The advertised `host:port`.
         var address: String
         var reachability = Reachability.reachable
+        /// Whether its address accepts TCP connections although they then fail.
+        var isUnresponsive = false
         /// The broker's configs, by key.
         var settings: [String: String] = [:]
         /// Whether the active controller responds to a request that this broker forwards; `nil` if

@@ -7,8 +7,6 @@ struct GaugeCheck: Sendable {
     let metric: String
     /// The largest healthy value.
     var threshold = 0.0
-    /// The quantile to use, if the metric is a summary.
-    var quantile: String?
     /// The label whose value `cause` receives.
     var label = ""
     /// Whether the gauge describes the cluster instead of the node that reports it.
@@ -23,9 +21,7 @@ struct GaugeCheck: Sendable {
     var check: Check {
         Check(name, summary, needs: .metrics) { snapshot in
             snapshot.reachableBrokers.flatMap { broker in
-                let samples = (broker.metrics?.conditions ?? []).filter {
-                    $0.labels["quantile"] == quantile
-                }
+                let samples = broker.metrics?.conditions ?? []
                 return samples.filter { $0.name == metric && $0.value > threshold }.map { sample in
                     Finding(
                         subject: isClusterWide ? "cluster" : "broker \(broker.id)",
@@ -56,13 +52,13 @@ extension GaugeCheck {
                 + "not remove segment files; writes then resume without a restart",
             command: "martlet log-dirs --describe"),
         GaugeCheck(
-            name: "disk-slow", summary: "a broker whose syncs are slow",
-            metric: "kafka_log_logflushstats_logflushrateandtimems", threshold: 1500,
-            quantile: "0.75",
-            cause: { ms, _ in "a quarter of its recent syncs took at least \(ms) ms" },
-            effect: "writes to all partitions with a replica on that disk wait for it",
-            remedy: "check the health and load of the disk that the broker's log names, or lower "
-                + "martlet.disk.stall.ms so that its replicas withdraw"),
+            name: "disk-slow", summary: "a log directory whose syncs stay slow",
+            metric: "martlet_log_directory_slow", label: "logDirectory",
+            cause: { "most syncs in \($1) take longer than martlet.replica.slow.ms" },
+            effect: "its replicas withdraw if their peers are far faster; writes to the others "
+                + "wait for it",
+            remedy: "check the disk's health, load and throughput limits; the replicas return "
+                + "once syncs are fast"),
         GaugeCheck(
             name: "disk-stalled", summary: "a log directory whose syncs hang",
             metric: "martlet_log_directory_stalled", label: "logDirectory",
@@ -80,8 +76,8 @@ extension GaugeCheck {
             metric: "martlet_withdrawn_replicas", label: "reason",
             cause: { "the broker has withdrawn \(Formatting.count($0, "replica")): \($1)" },
             effect: "these partitions have one in-sync replica fewer",
-            remedy: "fix the broker's disk or, if it is unreachable, the network from its "
-                + "followers; the replicas then return by themselves"),
+            remedy: "fix the broker's disk, network or limit of open files, according to the "
+                + "reason; the replicas then return by themselves"),
     ]
 
     private static let damage = [

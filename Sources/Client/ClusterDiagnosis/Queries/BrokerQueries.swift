@@ -18,7 +18,15 @@ struct BrokerQueries {
         for (broker, error) in probes {
             if let error { session.recordGap(.settings, "broker \(broker.id)", error.cause) }
         }
-        return probes.map(\.broker)
+        var brokers = probes.map(\.broker)
+        let failed = brokers.indices.filter {
+            if case .connectionFailed = brokers[$0].reachability { true } else { false }
+        }
+        let closed = ControllerQueries.unreachable(failed.map { brokers[$0].address })
+        for index in failed {
+            brokers[index].isUnresponsive = !closed.contains(brokers[index].address)
+        }
+        return brokers
     }
 
     /// Returns the broker, and the error of a query that failed although the broker is reachable.

@@ -42,7 +42,7 @@ struct ControllerQueries {
     }
 
     /// Returns the addresses that do not accept a TCP connection within 5 s.
-    private static func unreachable(_ addresses: [String]) -> [String] {
+    static func unreachable(_ addresses: [String]) -> [String] {
         let attempts = addresses.compactMap { text in
             (try? BrokerAddress.list(text).first).map { address in
                 let channel = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
