@@ -1,7 +1,9 @@
-"""Writes continue while a disk hangs or a leader is unreachable, and the broker returns by itself."""
+"""Writes continue while a broker is hung, slow or unreachable, and the broker returns by itself."""
 
 import pathlib
+import resource
 import socket
+import statistics
 import time
 import urllib.error
 import urllib.request
@@ -14,6 +16,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 import readers
 import wire
 from martlet_server import free_port, wait_for
+from planted import Doctor
 
 RING = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
 
@@ -221,3 +224,91 @@ def test_the_watchdog_of_an_idle_node_sleeps(new_cluster):
     cluster = new_cluster()
     Writer(cluster, RING)
     wait_for(is_quiet, "two periods without a check")
+
+
+def median_write(writer, seconds):
+    times, end = [], time.monotonic() + seconds
+    while time.monotonic() < end:
+        times.append(writer.write())
+        time.sleep(0.02)
+    return statistics.median(times)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("role", ["voter", "active"])
+def test_writes_are_fast_again_within_20_seconds_of_a_slow_disk(new_cluster, tmp_path, role):
+    cluster = new_cluster(gray=True)
+    writer = Writer(cluster, RING)
+    active = wait_for(cluster.controller, "a controller")
+    victim = cluster.node(active if role == "active" else active % 3 + 1)
+    before = median_write(writer, 2)
+    victim.faults.slow_disk(1.5, "/data")
+    median_write(writer, 17)
+    after = median_write(writer, 3)
+    print(f"the median write took {before:.3f} s before, and {after:.3f} s after")
+    # The allowance is for other load on the machine.
+    assert after < 2 * before + 0.05, cluster.tails()
+    assert scrape(victim)['martlet_withdrawn_replicas{reason="disk-slow"}'] == 3
+    assert "far slower than its peers" in victim.output.read_text()
+    wait_for(lambda: cluster.controller() not in (None, victim.number), "another controller")
+    findings = Doctor(tmp_path, cluster.bootstrap).look()["findings"]
+    assert [one["subject"] for one in findings if one["check"] == "disk-slow"] == [f"broker {victim.number}"]
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_nothing_withdraws_if_all_disks_are_slow(new_cluster):
+    cluster = new_cluster(gray=True)
+    writer = Writer(cluster, RING)
+    for node in cluster.nodes:
+        node.faults.slow_disk(1.5, "/data")
+    median_write(writer, 25)
+    for node in cluster.nodes:
+        assert "keep taking" in node.output.read_text()
+        assert "far slower" not in node.output.read_text()
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_producers_leave_a_leader_that_is_cut_off(new_cluster):
+    cluster = new_cluster(gray=True, proxied=True)
+    writer = Writer(cluster, RING)
+    victim = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
+    # This producer knows the other brokers, but has no connection to them.
+    producer = Producer({"bootstrap.servers": f"127.0.0.1:{victim.advertised}", "enable.idempotence": True, "log_level": 0})
+    for value in [b"before", b"after"]:
+        writer.written.append(value)
+        producer.produce("t", value, partition=victim.number - 1)
+        assert producer.flush(20) == 0, cluster.tails()
+        for node in set(cluster.nodes) - {victim}:
+            node.faults.drop(*victim.proxies)
+            victim.faults.drop(*node.proxies)
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_a_broker_without_descriptors_hands_over(new_cluster, tmp_path):
+    cluster = new_cluster(gray=True)
+    writer = Writer(cluster, RING)
+    victim = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
+    limits = resource.prlimit(victim.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(victim.process.pid, resource.RLIMIT_NOFILE, (10, limits[1]))
+    wait_for(lambda: writer.write() and "(no-descriptors)" in victim.output.read_text(), "the withdrawal", 20, 0.1)
+    writer.write()
+    other = cluster.node(victim.number % 3 + 1)
+    checks = {one["check"] for one in Doctor(tmp_path, f"127.0.0.1:{other.port}").look()["findings"]}
+    assert "broker-unresponsive" in checks and "advertised-address" not in checks
+    resource.prlimit(victim.process.pid, resource.RLIMIT_NOFILE, limits)
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_the_last_broker_keeps_its_clients(new_cluster):
+    cluster = new_cluster()
+    writer = Writer(cluster, RING)
+    for node in cluster.nodes[1:]:
+        node.kill()
+    writer.producer.produce("t", b"unreplicated", partition=0)
+    with socket.create_connection(("127.0.0.1", cluster.node(1).port), timeout=16) as client:
+        with pytest.raises(TimeoutError):
+            client.recv(1)
