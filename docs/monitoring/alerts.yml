@@ -247,11 +247,11 @@ groups:
           summary: "{{ $labels.logDirectory }} of {{ $labels.instance }} rejects produce requests"
           description: "Lower the retention, delete records or enlarge the disk. Do not remove segment files."
       - alert: KafkaDiskSlow
-        expr: martlet_log_sync_age_seconds >= 2
+        expr: martlet_log_directory_slow > 0 or martlet_log_sync_age_seconds >= 2
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Syncs in {{ $labels.logDirectory }} of {{ $labels.instance }} take seconds"
+          summary: "Syncs in {{ $labels.logDirectory }} of {{ $labels.instance }} are slow"
           description: "Writes with acks=all wait for them. Check the disk and its load."
       - alert: KafkaDiskStalled
         expr: martlet_log_directory_stalled > 0
