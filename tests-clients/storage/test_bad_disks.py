@@ -1,4 +1,4 @@
-"""A bad block does not stop a node."""
+"""A bad block does not stop a node, and `doctor` shows the files that it keeps."""
 
 import contextlib
 import pathlib
@@ -10,7 +10,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 import gray_faults
 import wire
-from martlet_server import wait_for
+from martlet_server import BINARY, free_port, wait_for
 
 CORRUPT_MESSAGE = 2
 
@@ -51,3 +51,15 @@ def test_a_fetch_reports_a_bad_block_as_damage(new_server, tmp_path, cached):
     wait_for(lambda: fetch_error(server, 1) == CORRUPT_MESSAGE, "an error for the second batch", interval=0.05)
     assert "a block is unreadable" in server.output.read_text()
     wait_for(lambda: fetch_error(server, 0) == fetch_error(server, 2) == 0, "the other batches")
+
+
+def test_doctor_shows_a_stray(new_server):
+    server = new_server(martlet_admin_listener=f"127.0.0.1:{free_port()}")
+    server.start()
+    fill(server)
+    server.stop()
+    (server.folder / "data/t-0").rename(server.folder / "data/other-0")
+    server.start()
+    command = [BINARY, "doctor", "--bootstrap-server", server.bootstrap, "--seconds", "1"]
+    wait_for(lambda: "[stray-replicas]" in subprocess.run(command, capture_output=True, text=True, check=False).stdout,
+             "the finding")

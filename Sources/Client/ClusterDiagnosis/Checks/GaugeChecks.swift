@@ -97,6 +97,21 @@ extension GaugeCheck {
                 + "the files from a backup or accept the loss",
             command: "martlet scrub status"),
         GaugeCheck(
+            name: "stray-replicas", summary: "replicas that a broker keeps, but no longer serves",
+            metric: "martlet_log_directory_stray_bytes", label: "logDirectory",
+            cause: { "the *-stray directories in \($1) hold \(Formatting.bytes($0))" },
+            effect: "no retention frees this space",
+            remedy: "the broker's log-set-aside events give the reasons; delete the directories "
+                + "once their partitions are in sync on other brokers"),
+        GaugeCheck(
+            name: "set-aside", summary: "records that were set aside, and take disk space",
+            metric: "martlet_log_directory_set_aside_bytes", label: "logDirectory",
+            cause: { "the set-aside directories in \($1) hold \(Formatting.bytes($0))" },
+            effect: "consumers do not see these records, and no retention frees their space",
+            remedy:
+                "inspect and remove them with martlet set-aside on the broker's machine; delete "
+                + "those in __cluster_metadata-0 once the quorum is healthy"),
+        GaugeCheck(
             name: "scrub-overdue", summary: "a scrub that takes longer than its interval",
             metric: "martlet_scrub_overdue",
             cause: { _, _ in "the running scrub has exceeded martlet.scrub.interval.ms" },
