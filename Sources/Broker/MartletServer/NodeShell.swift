@@ -140,8 +140,7 @@ final class NodeShell: @unchecked Sendable {
             logs?.closeIdleFiles()
         } stillFailing: { [weak self] in
             guard let self else { return }
-            let wakes = environment.recordDescriptorFailure(now: Clock().now)
-            whileLoopsRun { wake(wakes, except: nil) }
+            wake(environment.recordDescriptorFailure(now: Clock().now), except: nil)
         }
         for directory in directories {
             flushers[directory] = FlushThread(
