@@ -7,9 +7,12 @@ extension PartitionReplica {
     /// The position from which a follower fetches.
     public struct FetchPosition: Equatable, Sendable {
         public var offset: Offset
-        /// The epoch of the last record, which the leader uses to detect divergence.
+        /// The epoch of the last record, which the leader uses to detect divergence; `.none` after
+        /// `disputesDivergence`.
         public var lastEpoch: LeaderEpoch
         public var logStartOffset: Offset
+        /// The log start offset to report. The leader treats it as durable.
+        package var storedStartOffset = Offset.zero
     }
 
     /// Returns whether this replica follows `leader` in `epoch`.
@@ -33,8 +36,9 @@ extension PartitionReplica {
     /// The position at the log end, whether or not it is on disk.
     public var position: FetchPosition {
         FetchPosition(
-            offset: log.logEndOffset, lastEpoch: log.latestEpoch,
-            logStartOffset: log.logStartOffset)
+            offset: log.logEndOffset,
+            lastEpoch: log.latestEpoch == lastTruncation?.disputedEpoch ? .none : log.latestEpoch,
+            logStartOffset: log.logStartOffset, storedStartOffset: log.storedStartOffset)
     }
 
     /// Returns whether the whole log is durable under `durability`.
@@ -71,6 +75,7 @@ extension PartitionReplica {
     ) throws(LogError) -> Wakes {
         isCoveredByIsr = true
         let reached = min(leaders, log.logEndOffset)
+        leadersHighWatermark = reached
         var hasMoved = false
         if reached > highWatermark {
             highWatermark = reached
@@ -105,6 +110,25 @@ extension PartitionReplica {
             return min(ownEnd, endOffset, end)
         }
         return min(ownEnd, end)
+    }
+
+    /// The last truncation of a follower in its current leader epoch.
+    struct LastTruncation {
+        /// The log end offset after it. The current leader has sent all later records.
+        let end: Offset
+        /// The epoch about which the leader has reported a false divergence since.
+        var disputedEpoch: LeaderEpoch?
+    }
+
+    /// Returns whether a reported divergence would only remove records that this leader has sent
+    /// since the last truncation. A leader's log only grows within an epoch, unless a link copies
+    /// it, so the leader's epoch history is wrong. Fetches then omit the log's last epoch.
+    package func disputesDivergence(epoch: LeaderEpoch, endOffset: Offset) -> Bool {
+        guard let last = lastTruncation, !log.config.access.isLinked else { return false }
+        let target = truncationOffset(divergingEpoch: epoch, endOffset: endOffset)
+        guard last.end <= target, target < log.logEndOffset else { return false }
+        lastTruncation?.disputedEpoch = log.latestEpoch
+        return true
     }
 
     /// Prepares a truncation by marking the records from `offset` as not flushed. Returns whether
@@ -152,6 +176,7 @@ extension PartitionReplica {
         }
         try log.truncate(to: offset)
         truncated()
+        if !log.config.access.isLinked { lastTruncation = LastTruncation(end: log.logEndOffset) }
     }
 
     /// Deletes the whole log and restarts it at `offset`, the leader's log start offset.
@@ -168,6 +193,7 @@ extension PartitionReplica {
     }
 
     private func truncated() {
+        lastTruncation = nil
         highWatermark = min(max(highWatermark, log.localStartOffset), log.logEndOffset)
     }
 }

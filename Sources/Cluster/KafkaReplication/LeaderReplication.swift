@@ -83,10 +83,12 @@ extension PartitionReplica {
     }
 
     /// Proposes adding a follower to the ISR once it has reached both the high watermark and the
-    /// start of this leader's epoch. Below that start, it could lack committed records.
+    /// start of this leader's epoch. Below that start, it could lack committed records. It must
+    /// also have stored the confirmed deletions, which its election would otherwise undo.
     private func expansion(by follower: FollowerState) -> IsrProposal? {
         let hasAll =
             follower.logEndOffset >= highWatermark && follower.logEndOffset >= epochStartOffset
+            && max(follower.logStartOffset, .zero) >= confirmedStartOffset
         guard inSync.pending == nil, hasAll || PlantedBug.earlyJoiner.isPlanted else { return nil }
         sometimes(.isrExpanded)
         return propose(inSync.committed + [follower.broker])
@@ -173,7 +175,17 @@ extension PartitionReplica {
         }.map { ($0.broker, $0.logEndOffset) }
     }
 
-    /// Returns the lowest log start offset among the live replicas, which DeleteRecords waits for.
+    /// Returns whether the ISR and the other `awaited` followers have stored a log start offset of
+    /// at least `offset`. If so, no follower joins the ISR without it.
+    package func confirmDeletion(below offset: Offset, awaited: (BrokerID) -> Bool) -> Bool {
+        guard leaderEpoch != nil,
+            lowWatermark(isAlive: { inSync.contains($0) || awaited($0) }) >= offset
+        else { return false }
+        confirmedStartOffset = max(confirmedStartOffset, offset)
+        return true
+    }
+
+    /// Returns the lowest log start offset among the live replicas.
     public func lowWatermark(isAlive: (BrokerID) -> Bool) -> Offset {
         followers.filter { isAlive($0.broker) }.reduce(log.logStartOffset) {
             min($0, $1.logStartOffset)

@@ -49,6 +49,11 @@ public final class PartitionReplica {
     /// Whether the ISR is known to have every committed record of this log: the replica is in it,
     /// or has fetched from the leader without a divergence.
     var isCoveredByIsr = false
+    var lastTruncation: LastTruncation?
+    /// The last high watermark that a leader, which may be this replica, had since the log opened.
+    var leadersHighWatermark = Offset.zero
+    /// On a leader, the offset below which a client may have been told that records are deleted.
+    var confirmedStartOffset = Offset.zero
     /// The leader epoch of the last assignment.
     private var assignedEpoch = LeaderEpoch.none
     var waiters = Waiters()
@@ -153,6 +158,7 @@ public final class PartitionReplica {
     private func lead(in epoch: LeaderEpoch) -> Wakes {
         role = .leader(epoch)
         epochStartOffset = log.logEndOffset
+        confirmedStartOffset = log.logStartOffset
         log.forgetRestoredSequences(leadingIn: epoch)
         followers = []
         quietSessions = []
@@ -184,7 +190,9 @@ public final class PartitionReplica {
     /// the new role.
     public func becomeFollower(of leader: BrokerID, epoch: LeaderEpoch) -> Wakes {
         sometimes(.leaderStepsDown, when: leaderEpoch != nil)
+        if leaderEpoch != nil { leadersHighWatermark = highWatermark }
         role = .follower(of: leader, epoch)
+        lastTruncation = nil
         stepDown()
         followers = []
         // Discard the state of requested and running syncs, because a follower may truncate the log
@@ -264,6 +272,12 @@ public final class PartitionReplica {
     /// the records that its leader has deleted, whatever its own clock shows.
     package var retentionEnd: Offset {
         leaderEpoch != nil || PlantedBug.trustedClock.isPlanted ? highWatermark : log.logStartOffset
+    }
+
+    /// The offset below which the cleaner may treat records as committed. A follower's high
+    /// watermark may come from its checkpoint, which has no checksum.
+    package var confirmedHighWatermark: Offset {
+        leaderEpoch != nil ? highWatermark : min(highWatermark, leadersHighWatermark)
     }
 
     // MARK: Waiting

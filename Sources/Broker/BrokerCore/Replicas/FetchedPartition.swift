@@ -1,3 +1,4 @@
+import BrokerMetrics
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
@@ -44,6 +45,31 @@ struct FetchedPartition {
         case rebuilding
         /// The partition is backing off after an error, until the given time (monotonic ns).
         case backingOff(until: Int64)
+    }
+
+    /// Whether the log has stored a later start offset than the one that is being fetched with.
+    var hasUnreportedStart: Bool {
+        guard case .ready(let position) = phase else { return false }
+        return position.storedStartOffset < cell.position.storedStartOffset
+    }
+
+    /// Returns whether a truncation would only repeat the last one, and reports that.
+    func disputes(_ target: FollowerTruncation.Target, from leader: BrokerID, on loop: BrokerLoop)
+        -> Bool
+    {
+        guard case .epoch(let shared) = target.kind else { return false }
+        let isDisputed = cell.locked {
+            $0.follows(leader, in: epoch)
+                && $0.disputesDivergence(epoch: shared, endOffset: target.offset)
+        }
+        guard isDisputed else { return false }
+        let reason =
+            "its leader epochs contradict the records that it has just sent, which this replica "
+            + "keeps; run martlet scrub start to correct them"
+        let event = ReplicationEvent.cannotFollow(
+            cell.topicPartition, leader: leader.rawValue, reason: reason)
+        loop.emit(.report(.replication(event)))
+        return true
     }
 
     /// Appends the records and applies the leader's high watermark. Returns the new position.

@@ -66,7 +66,7 @@ struct FetcherSession {
                 partition: item.key.partition, currentLeaderEpoch: item.epoch.rawValue,
                 fetchOffset: item.position.offset.rawValue,
                 lastFetchedEpoch: item.position.lastEpoch.rawValue,
-                logStartOffset: item.position.logStartOffset.rawValue,
+                logStartOffset: item.position.storedStartOffset.rawValue,
                 partitionMaxBytes: item.isProbe ? 1 : settings.fetchMaxBytes)
             if request.topics.last?.topicID == item.key.topicID {
                 request.topics[request.topics.count - 1].partitions.append(partition)

@@ -42,6 +42,7 @@ final class ReplicaFetcher: Resumable {
     private var nextBackoffEnd = Int64.max
     private var backoff = FetcherBackoff()
     private let watchdog = FetcherWatchdog()
+    private let logStarts = LogStartWrites()
     private var clockReports = ClockReports()
     private var connectionReports = FailureThrottle()
     private var partitionReports = FailureThrottle()
@@ -155,6 +156,12 @@ final class ReplicaFetcher: Resumable {
         partition.cell.leave()
         partitions[key] = partition
         changed.append(key)
+        guard let position, position.storedStartOffset < position.logStartOffset else { return }
+        logStarts.store(partition.cell, on: loop) { [weak self, unowned loop] in
+            guard let self, self.partitions[key]?.hasUnreportedStart == true else { return }
+            self.locate(key, on: loop)
+            self.step(on: loop)
+        }
     }
 
     // MARK: Resumption
@@ -374,7 +381,10 @@ final class ReplicaFetcher: Resumable {
         case let error: return pause(key, because: error.name, now: now, on: loop)
         }
         if let target = FollowerTruncation.Target.divergence(data, body, from: position) {
-            return truncate(key, target, on: loop)
+            guard partition.disputes(target, from: id.leader, on: loop) else {
+                return truncate(key, target, on: loop)
+            }
+            return locate(key, on: loop)
         }
         // The high watermark never passes a replica that is in sync.
         if data.highWatermark > position.offset.rawValue, partition.maySkip(now: now, on: loop) {

@@ -118,8 +118,18 @@ final class Maintenance: Sendable {
                 guard mover.hasWork(shell.view) else { return .done }
                 return .blocking { [self] in advanceMoves() }
             },
-            every(.retention, intervals.retention) { $0.applyRetention(now: Clock().now) },
+            retentionJob(period: intervals.retention),
         ]
+    }
+
+    private func retentionJob(period: TimeAmount) -> Job {
+        Job(task: .retention, delay: min(period, .seconds(1)), period: period) { [self] in
+            .blocking { [self] in
+                let outcome = current.applyRetention(now: clock.now)
+                shell.carryOut(outcome)
+                return outcome.isRetentionUnfinished
+            }
+        }
     }
 
     /// Returns whether a high watermark may still advance without another append.

@@ -5,6 +5,19 @@ extension PartitionLog {
     /// Whether the next flush writes the manifest.
     package var needsFlushForManifest: Bool { manifest.isUnsynced }
 
+    /// A lower bound of the log start offset after a crash: the one in the stored manifest.
+    package var storedStartOffset: Offset {
+        min(logStartOffset, manifest.stored?.logStartOffset ?? .zero)
+    }
+
+    /// Returns a function that reports whether the disk may lack the space for the files of a
+    /// flush. It blocks, and needs no lock.
+    package var spaceCheck: @Sendable () -> Bool {
+        let (fileSystem, path) = (fileSystem, SmallFile.parent(of: directory))
+        return { fileSystem.space(of: path)?.usable ?? .max < Self.minFlushBytes }
+    }
+    private static let minFlushBytes: Int64 = 1 << 20
+
     /// Whether replicated batches have gaps that recovery would treat as damage until the next
     /// flush has recorded them.
     package var hasUnrecordedGaps: Bool { manifest.gaps.denseFrom > flushedOffset }

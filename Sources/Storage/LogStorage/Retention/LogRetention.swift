@@ -16,12 +16,21 @@ extension PartitionLog {
     /// the log start offset. Also closes the files that readers opened in closed segments.
     /// A tiered log applies local retention instead, and keeps its log start offset.
     ///
-    /// This may write the manifest. An owner whose flushes run concurrently calls `expire`, flushes
-    /// the log and calls `deleteExpired` instead.
+    /// This may read segments and write the manifest. An owner with a lock runs the timestamp
+    /// checks, calls `expire`, flushes the log and calls `deleteExpired` instead.
     /// - Parameter now: milliseconds since the epoch.
     public func applyRetention(now: Int64, highWatermark: Offset) throws(LogError)
         -> RetentionResult
     {
+        while true {
+            let checks = try timestampChecksAwaitedByRetention(
+                now: now, highWatermark: highWatermark, expiringUpTo: highWatermark)
+            if checks.isEmpty { break }
+            for var check in checks {
+                check.run()
+                try complete(check)
+            }
+        }
         let reasons = try expire(now: now, upTo: highWatermark)
         if !reasons.isEmpty { try storeStart() }
         return try deleteExpired(because: reasons, now: now, highWatermark: highWatermark)
@@ -32,16 +41,20 @@ extension PartitionLog {
         try failingLog { () throws(FileError) in try storeManifest() }
     }
 
+    /// Whether `expire` applies. The uploader expires the records of a tiered log, unless
+    /// `remote.log.copy.disable` is set.
+    var expiresOwnRecords: Bool {
+        guard let tiering = config.tiering, tiering.mode != .backup else { return true }
+        return tiering.mode == .tiered && tiering.isCopyDisabled
+    }
+
     /// Advances the log start offset past the segments below `end` that are past retention, and
-    /// returns the reason for each. Reads each segment's largest timestamp from its indexes.
-    ///
-    /// The uploader expires the records of a tiered log, unless `remote.log.copy.disable` is set.
+    /// returns the reason for each. A segment expires by age only once its timestamp is verified
+    /// (`timestampChecksAwaitedByRetention`).
     package func expire(now: Int64, upTo end: Offset) throws(LogError) -> [RetentionPlan.Reason] {
         advanceTime(to: now)
-        if let tiering = config.tiering, tiering.mode != .backup {
-            guard tiering.mode == .tiered, tiering.isCopyDisabled else { return [] }
-        }
-        let plan = try plan(config, now: now, upTo: end)
+        guard expiresOwnRecords else { return [] }
+        let plan = try verifiedPart(of: self.plan(config, now: now, upTo: end))
         guard plan.count > 0 else { return [] }
         if plan.rollsActiveSegment {
             sometimes(.retentionRollsSegment)
@@ -99,7 +112,7 @@ extension PartitionLog {
         }
     }
 
-    /// Returns the segments that `applyRetention` would delete now.
+    /// Returns the segments that `applyRetention` would delete now if their indexes are right.
     public func retentionPlan(
         now: Int64, highWatermark: Offset
     ) throws(LogError) -> RetentionPlan {
@@ -127,7 +140,7 @@ extension PartitionLog {
                 // later ones.
                 let isAged = isExpired && index >= first
                 var largest = isAged ? try retentionTimestamp(ofSegment: index) : .max
-                if isLocal, isAged, largest > now, try !lacksRecords(afterSegment: index) {
+                if isLocal, isAged, largest > now, try !hasUnknownTimestamps(segment: index) {
                     largest = try fileSystem.status(segment.path(.log))?.modified ?? largest
                 }
                 if isAged, let limit { isExpired = now &- largest > limit || largest < 0 }
@@ -144,13 +157,24 @@ extension PartitionLog {
     }
 
     /// Returns the timestamp from which a segment's age counts. Its deletion also passes any
-    /// missing records that follow it, which other replicas may have, so they expire with the next
+    /// damaged or missing records, which other replicas may have, so they expire with the next
     /// segment that has records.
     func retentionTimestamp(ofSegment index: Int) throws(FileError) -> Int64 {
         let own = try segments[index].largestTimestamp()
-        guard try lacksRecords(afterSegment: index) else { return own }
-        let next = try segments[(index + 1)...].first { $0.size > 0 }?.largestTimestamp()
-        return max(segments[index].size > 0 ? own : 0, next ?? .max)
+        guard try hasUnknownTimestamps(segment: index) else { return own }
+        guard let next = segmentWithRecords(after: index) else { return .max }
+        return max(segments[index].size > 0 ? own : 0, try segments[next].largestTimestamp())
+    }
+
+    /// Returns whether records of a segment, or those after it, are known to be damaged or missing.
+    func hasUnknownTimestamps(segment index: Int) throws(FileError) -> Bool {
+        if segments[index].timestampEvidence == .incomplete { return true }
+        return try lacksRecords(afterSegment: index)
+    }
+
+    /// Returns the index of the next segment that is not empty.
+    func segmentWithRecords(after index: Int) -> Int? {
+        (index + 1..<segments.count).first { segments[$0].size > 0 }
     }
 
     /// Renames the files of an obsolete segment to `.deleted`. Returns their new paths.

@@ -43,6 +43,8 @@ final class LogSegment {
     /// Whether reads may block on the disk. Shared with the log once the segment belongs to one.
     var access = ReadAccess() { didSet { forEachIndexFile { $0.access = access } } }
     private var maxTimestampSoFar: TimestampEntry?
+    /// Whether a deletion may rest on `maxTimestamp`.
+    private(set) var timestampEvidence: TimestampEvidence
     private var rollingTimestamp: Int64?
     /// The log's `cleaningCount` when the cleaner wrote this segment.
     var revision = 0
@@ -72,6 +74,7 @@ final class LogSegment {
         self.baseOffset = baseOffset
         self.state = state
         (self.size, storedBytes) = (size, size)
+        timestampEvidence = TimestampEvidence(storedBytes: size)
         self.modified = modified
         self.indexIntervalBytes = indexIntervalBytes
         self.fileSystem = fileSystem
@@ -289,7 +292,7 @@ final class LogSegment {
         indexes = emptyIndexes()
         indexer = OffsetIndexer()
         bytesSinceIndexEntry = 0
-        maxTimestampSoFar = TimestampEntry(timestamp: -1, offset: baseOffset)
+        adopt(TimestampEntry(timestamp: -1, offset: baseOffset), .init(storedBytes: size))
         rollingTimestamp = nil
     }
 
@@ -349,6 +352,11 @@ final class LogSegment {
     func maxTimestamp() throws(FileError) -> TimestampEntry {
         if let maxTimestampSoFar { return maxTimestampSoFar }
         return try survey(at: max(0, size - 1)) { () throws(FileError) in try findMaxTimestamp() }
+    }
+
+    /// Replaces the largest timestamp in memory.
+    func adopt(_ largest: TimestampEntry, _ evidence: TimestampEvidence) {
+        (maxTimestampSoFar, timestampEvidence) = (largest, evidence)
     }
 
     private func findMaxTimestamp() throws(FileError) -> TimestampEntry {
@@ -464,8 +472,9 @@ final class LogSegment {
         }
         let last = try indexes.time.last()
         let index = try indexes.offset.entry(atOrBelow: last.offset)
-        maxTimestampSoFar = try largestTimestamp(
+        let largest = try largestTimestamp(
             after: last, from: index < 0 ? 0 : try indexes.offset.position(index))
+        adopt(largest, .init(storedBytes: size))
         try prepareForAppends()
     }
 

@@ -29,7 +29,8 @@ extension PartitionLog {
         return missing.map(snapshotSource)
     }
 
-    /// Returns the segments that local retention can delete now. They exclude the active one.
+    /// Returns the segments that local retention can delete now if their indexes are right. They
+    /// exclude the active one.
     func localRetentionPlan(now: Int64, highWatermark: Offset) throws(LogError) -> RetentionPlan {
         var plan = try localPlan(now: now, upTo: min(highWatermark, deletableEnd))
         let next = segments.dropFirst().prefix(plan.count)
@@ -40,7 +41,7 @@ extension PartitionLog {
 
     func applyLocalRetention(now: Int64, highWatermark: Offset) throws(LogError) -> RetentionResult
     {
-        let plan = try localRetentionPlan(now: now, highWatermark: highWatermark)
+        let plan = try verifiedPart(of: localRetentionPlan(now: now, highWatermark: highWatermark))
         for segment in segments.dropLast() { segment.closeFiles() }
         try updateRemoteHeadMarker(deleting: plan.count)
         let result = try deleteSegments(because: plan.reasons)

@@ -55,7 +55,8 @@ extension PartitionLog {
     }
 
     /// Returns the largest record timestamp of the segment that contains `offset`, or the file's
-    /// modification time if no record has one. The first call for a segment reads its indexes.
+    /// modification time if no record has one. The first call for a segment reads its indexes, so
+    /// a deletion also needs `timestampChecks(ofSegmentAt:)`.
     package func largestTimestamp(ofSegmentAt offset: Offset) throws(LogError) -> Int64 {
         try reading { () throws(FileError) in
             try retentionTimestamp(ofSegment: segmentIndex(of: offset))

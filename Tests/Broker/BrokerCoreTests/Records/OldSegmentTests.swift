@@ -67,7 +67,8 @@ import Testing
     @Test func retentionReadsSegmentTimestamps() throws {
         node.maintain { $0.applyRetention(now: VirtualClock.startMs + 3_600_000 + 199_500) }
         #expect(try cell().locked { $0.log.logStartOffset } == Offset(200))
-        #expect(waits == 0)
+        // A `TimestampCheck`, which has no lock, reads each expired segment.
+        #expect(waits <= 50)
     }
 
     @Test func releasesLockAfterEachSegment() throws {

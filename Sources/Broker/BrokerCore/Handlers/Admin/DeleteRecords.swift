@@ -14,9 +14,8 @@ extension API {
 /// DeleteRecords (key 21): advances a partition's log start offset, at most to its high watermark
 /// (KIP-107).
 ///
-/// The response is sent after the new offset is on disk (in manifest and checkpoint), so that
-/// a deleted record never reappears, and after all live followers have adopted it or the request
-/// has timed out.
+/// The request succeeds once the new offset is on disk on the leader, on all live followers and on
+/// the eligible leader replicas, so that no clean election brings a deleted record back.
 private struct DeleteRecordsHandler {
     unowned let loop: any RequestServices
 
@@ -76,8 +75,8 @@ private struct DeleteRecordsHandler {
     }
 }
 
-/// A response that waits for followers to adopt the new log start offsets, which they do when they
-/// fetch.
+/// A response that waits for followers to store the new log start offsets, which they report when
+/// they fetch.
 private final class DeletedRecords {
     private var response: DeleteRecordsResponse
     private let ticket: WaitTicket
@@ -114,15 +113,16 @@ private final class DeletedRecords {
         guard result.errorCode == KafkaError.none.rawValue,
             let cell = cells?[result.partitionIndex]
         else { return true }
-        let (low, leads) = cell.locked { replica in
-            (
-                replica.lowWatermark {
-                    view.image.brokers[$0.rawValue]?.isFenced == false
-                }, replica.leaderEpoch != nil
-            )
+        let start = Offset(result.lowWatermark)
+        let eligible = view.partition(ReplicaKey(cell))?.eligibleLeaderReplicas ?? []
+        let (isConfirmed, leads) = cell.locked { replica in
+            let isConfirmed = replica.confirmDeletion(below: start) {
+                view.image.brokers[$0.rawValue]?.isFenced == false || eligible.contains($0.rawValue)
+            }
+            return (isConfirmed, replica.leaderEpoch != nil)
         }
+        if isConfirmed { return true }
         // A former leader no longer knows its followers.
-        if leads, low.rawValue >= result.lowWatermark { return true }
         guard isLate || !leads else { return false }
         let error: KafkaError = leads ? .requestTimedOut : .notLeaderOrFollower
         result.errorCode = error.rawValue

@@ -204,6 +204,9 @@ public final class NodeCleaner: @unchecked Sendable {
         round.count += 1
         do {
             let (input, delay) = try cell.prepareCleaning(range)
+            // A finding supersedes the work.
+            try cell.verifyCompactionLag(of: range)
+            outcome.wakes += cell.locked { round.view.damage?.reportFindings(of: $0.log) } ?? []
             let awaitsReplica = cell.locked { $0.awaitsReplica }
             let graceMs = awaitsReplica ? round.view.settings.replication.tombstoneGraceMs : 0
             let work = CleanerWork(
@@ -340,7 +343,7 @@ public final class NodeCleaner: @unchecked Sendable {
                     let range = try replica.log.cleanableRange(
                         checkpoint: view.directories.cleanedOffset(
                             of: cell.topicPartition, in: cell.logDirectory),
-                        highWatermark: min(replica.highWatermark, limit), now: now)
+                        highWatermark: min(replica.confirmedHighWatermark, limit), now: now)
                     return .init(
                         topicPartition: cell.topicPartition, range: range,
                         minCleanableDirtyRatio: replica.log.config.minCleanableDirtyRatio)

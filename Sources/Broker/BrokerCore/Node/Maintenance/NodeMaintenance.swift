@@ -34,6 +34,8 @@ public struct NodeMaintenance: Sendable {
         public var moved: [PartitionCell] = []
         /// Whether the caller must call `NodeController.spaceChecked`, after `removeLater`.
         public var affectsSpace = false
+        /// The size of the segments that retention has read to verify their timestamps.
+        var verifiedBytes = 0
 
         public init() {}
     }
@@ -124,14 +126,24 @@ public struct NodeMaintenance: Sendable {
     private func deleteSegments(
         of cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
     ) throws(LogError) -> Bool {
-        // Compute the retention plan and discard it. This loads the segments' timestamps into their
-        // caches without holding the partition's lock during disk reads.
-        _ = try cell.lookUp { replica throws(LogError) -> RetentionPlan? in
-            guard replica.currentEpoch != nil else { return nil }
-            return try replica.log.retentionPlan(now: now, highWatermark: replica.highWatermark)
+        // Each lookup also loads the timestamps that the plans below need into their caches,
+        // without holding the partition's lock during disk reads.
+        func awaitedChecks() throws(LogError) -> [TimestampCheck] {
+            try cell.lookUp { replica throws(LogError) -> [TimestampCheck] in
+                guard replica.currentEpoch != nil else { return [] }
+                return try replica.log.timestampChecksAwaitedByRetention(
+                    now: now, highWatermark: replica.highWatermark,
+                    expiringUpTo: replica.retentionEnd)
+            }
+        }
+        let checks = try awaitedChecks()
+        if !checks.isEmpty {
+            try outcome.verify(checks, of: cell)
+            // A damaged segment expires with the next one, which may be unverified.
+            try outcome.verify(awaitedChecks(), of: cell)
         }
         let reasons = try expire(cell, now, &outcome)
-        if !reasons.isEmpty { outcome.wakes += try storeStart(of: cell) }
+        if !reasons.isEmpty { outcome.wakes += try cell.storeStart(view.settings.durability) }
         let replica = cell.enter()
         defer { cell.leave() }
         guard replica.currentEpoch != nil else { return false }
@@ -141,24 +153,6 @@ public struct NodeMaintenance: Sendable {
         outcome.deletions += result.files.map { ($0, log.config.fileDeleteDelayMs) }
         report(result, of: log)
         return log.needsFlushForTiering
-    }
-
-    /// Makes the log start offset durable. A flush creates files, so on a full disk only the
-    /// manifest is written, under the partition's lock.
-    private func storeStart(of cell: PartitionCell) throws(LogError) -> [WaitTicket] {
-        guard environment.fileSystem.space(of: cell.logDirectory)?.usable ?? .max < 1 << 20 else {
-            do throws(FileError) {
-                return try cell.flushManifest(view.settings.durability)
-            } catch {
-                throw .io(error)
-            }
-        }
-        try cell.betweenFlushes { () throws(LogError) in
-            let replica = cell.enter()
-            defer { cell.leave() }
-            if replica.currentEpoch != nil { try replica.log.storeStart() }
-        }
-        return []
     }
 
     /// Advances the log start offset past expired segments, and returns the reason for each.

@@ -104,7 +104,7 @@ struct ReplicaSurvey: Sendable {
         }
         if let tiering, !tiering.isCopyDisabled { try roll(tiering, epoch) }
         if expires, tiering?.mode == .tiered,
-            let end = try expiredEnd(nowMs: expiryMs)
+            let end = try expiredEnd(&outcome)
         {
             let (start, config) = cell.locked { ($0.log.logStartOffset, $0.log.config) }
             outcome.wakes += cell.raiseLogStart(to: end, inEpoch: epoch)
@@ -114,6 +114,8 @@ struct ReplicaSurvey: Sendable {
                     retentionBytes: config.retentionBytes)
             }
         }
+        // The timestamp checks of retention and of uploads only record their findings.
+        outcome.wakes += cell.locked { maintenance.view.damage?.reportFindings(of: $0.log) } ?? []
         let durableStart = cell.locked { $0.log.logStartOffset }
         do throws(FileError) {
             outcome.wakes += try cell.flush(durability) {
@@ -139,7 +141,7 @@ struct ReplicaSurvey: Sendable {
     }
 
     /// Returns the end of the segments that are past total retention.
-    private func expiredEnd(nowMs: Int64) throws(LogError) -> Offset? {
+    private func expiredEnd(_ outcome: inout NodeMaintenance.Outcome) throws(LogError) -> Offset? {
         let (config, lineage, highWatermark) = cell.locked {
             ($0.log.config, $0.log.lineage, $0.highWatermark)
         }
@@ -162,13 +164,27 @@ struct ReplicaSurvey: Sendable {
         }
         let retention = TotalRetention(
             lineage, remote: catalog?.segments ?? [], closed: closed, localBytes: bytes)
-        return try retention.expiredEnd(config, highWatermark: highWatermark, nowMs: nowMs) {
+        return try retention.expiredEnd(config, highWatermark: highWatermark, nowMs: expiryMs) {
             offset throws(LogError) -> Int64 in
-            try cell.lookUp { replica throws(LogError) -> Int64 in
-                // Local retention may have deleted the segment meanwhile.
-                guard replica.log.localStartOffset == localStart else { return .max }
-                return try replica.log.largestTimestamp(ofSegmentAt: offset)
+            var found = try timestamp(ofSegmentAt: offset, localStart: localStart)
+            if !found.checks.isEmpty, expiryMs.saturatingDifference(found.ms) > config.retentionMs {
+                try outcome.verify(found.checks, of: cell)
+                found = try timestamp(ofSegmentAt: offset, localStart: localStart)
             }
+            return found.checks.isEmpty ? found.ms : .max
+        }
+    }
+
+    /// Returns the largest timestamp of a local segment, and the checks that must confirm it.
+    private func timestamp(ofSegmentAt offset: Offset, localStart: Offset) throws(LogError)
+        -> (ms: Int64, checks: [TimestampCheck])
+    {
+        try cell.lookUp { replica throws(LogError) -> (ms: Int64, checks: [TimestampCheck]) in
+            let log = replica.log
+            // Local retention may have deleted the segment meanwhile.
+            guard log.localStartOffset == localStart else { return (.max, []) }
+            let largest = try log.largestTimestamp(ofSegmentAt: offset)
+            return (largest, try log.timestampChecks(ofSegmentAt: offset))
         }
     }
 

@@ -101,11 +101,31 @@ final class UploadPlanner {
             uploads[segment.offsets.lowerBound] = upload
             let existing = plan.draft.segment(holding: segment.offsets.upperBound - 1)
             services.uploads.run { [self] release in
-                upload.run(unlessIdenticalTo: existing) { [self] outcome in
+                run(upload, unlessIdenticalTo: existing) { [self] outcome in
                     complete(upload, outcome)
                     release()
                 }
             }
+        }
+    }
+
+    /// Runs an upload once its segment's timestamp is verified, because the copy expires by it.
+    private func run(
+        _ upload: SegmentUpload, unlessIdenticalTo existing: RemoteSegment?,
+        then done: @escaping SegmentUpload.Done
+    ) {
+        let (cell, base) = (cell, upload.local.offsets.lowerBound)
+        guard uploads[base] === upload else { return done(.cancelled) }
+        services.context.scheduler.inBackground { () -> StoreError? in
+            do throws(LogError) {
+                try cell.verifyTimestamp(ofSegmentAt: base)
+                return nil
+            } catch {
+                return StoreError(.localFile, "\(error)")
+            }
+        } then: { [self] error in
+            guard let error else { return upload.run(unlessIdenticalTo: existing, then: done) }
+            done(uploads[base] === upload ? .failed(error) : .cancelled)
         }
     }
 
