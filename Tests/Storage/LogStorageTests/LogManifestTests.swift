@@ -113,6 +113,7 @@ import Testing
         try LogManifest.remove(in: TestLog.directory, closed.files)
         try closed.remove(0)
         try TestLog.write(.logStartOffset, Offset(5), closed.files)
+        try closed.writeEpochs(["1 5"])
         let log = try closed.open()
         #expect(log.logStartOffset == Offset(5) && log.knownDamage == [])
         try log.close()
@@ -163,6 +164,22 @@ import Testing
         let closed = try ClosedLog()
         try LogManifest.remove(in: TestLog.directory, closed.files)
         try TestLog.write(.logStartOffset, Offset(1000), closed.files)
-        #expect(try closed.open().setAside?.bytes == 24 * ClosedLog.batchBytes)
+        #expect(try closed.open(clean: false).setAside?.bytes == 24 * ClosedLog.batchBytes)
+    }
+
+    @Test(arguments: [9, 1000] as [Int64], [false, true])
+    func startThatTheEpochsContradictDeletesNothing(start: Int64, isTiered: Bool) throws {
+        var closed = try ClosedLog()
+        try LogManifest.remove(in: TestLog.directory, closed.files)
+        if isTiered {
+            closed.config.tiering = TieringConfig()
+            try RemoteStartFile.Change(directory: TestLog.directory, start: Offset(start))
+                .apply(closed.files)
+        } else {
+            try TestLog.write(.logStartOffset, Offset(start), closed.files)
+        }
+        let log = try closed.open()
+        _ = try log.applyRetention(now: 0, highWatermark: log.logEndOffset)
+        #expect(try log.texts() == closed.records && log.ignoredFiles.count == 1)
     }
 }

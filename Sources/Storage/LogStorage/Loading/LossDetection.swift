@@ -6,6 +6,7 @@ extension SegmentLoader {
     /// If both copies are corrupt, the log opens like one that has none.
     mutating func readManifest(among names: [String]) throws(LogError) {
         let copies = [LogManifest.name.text, LogManifest.copyName.text]
+        defer { if self.manifest == nil { limitCheckpointedStart(among: names) } }
         guard copies.contains(where: names.contains) else { return }
         do throws(FileError) {
             let found = try LogManifest.read(in: directory, fileSystem)
@@ -23,6 +24,22 @@ extension SegmentLoader {
                     + "only below offset \(manifest.logStartOffset)")
         }
         logStartOffset = manifest.logStartOffset
+    }
+
+    /// Lowers a log start offset that only a checkpoint gives, if the leader epochs contradict it.
+    /// After a clean shutdown, also of Apache Kafka, the first epoch starts at that offset.
+    private mutating func limitCheckpointedStart(among names: [String]) {
+        guard cleanShutdown, var start = epochs.entries.first?.startOffset else { return }
+        if !mayHaveRemoteHead {
+            let logs = names.compactMap { SegmentFileName($0) }
+                .filter { $0.kind == .log && $0.state == .live }
+            start = max(start, logs.map(\.baseOffset).min() ?? logStartOffset)
+        }
+        guard start < logStartOffset else { return }
+        ignoredFiles.append(
+            "the checkpointed log start offset is \(logStartOffset), but the leader epochs and the "
+                + "segments start at offset \(start)")
+        logStartOffset = start
     }
 
     /// Whether the records below the first segment may be in the remote store.

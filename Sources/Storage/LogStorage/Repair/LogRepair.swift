@@ -134,7 +134,10 @@ extension PartitionLog {
                 ![.none, $0.epoch].contains(epoch(of: $0.startOffset))
             })
         {
+            let hasEmptyEpoch = epochHistory.last?.startOffset == logEndOffset
             epochs.correct(repair.offsets, to: output.epochs)
+            // A wrong last epoch would otherwise remain, without records.
+            if !hasEmptyEpoch { epochs.truncate(fromEnd: logEndOffset) }
             epochs.truncate(fromStart: logStartOffset)
         }
         damage.countRepair()

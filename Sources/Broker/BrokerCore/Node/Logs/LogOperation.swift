@@ -182,6 +182,7 @@ public struct DiskJob: Sendable {
             topicID: plan.topic.id, config: plan.config, fileSystem: fileSystem,
             recoveryPoint: load.recoveryPoint, logStartOffset: load.logStartOffset,
             cleanedOffset: load.cleanedOffset, cleanShutdown: load.cleanShutdown, now: now)
+        try log.verifyEpochs()
         // Data that recovery read from the page cache may not be on disk yet, and must be before it
         // is served.
         if log.flushedOffset < log.logEndOffset || log.needsFlushForTiering { try log.flush() }
