@@ -68,7 +68,7 @@ struct GapReview: Sendable {
 }
 
 extension FetchedPartition {
-    /// Returns whether fetched records have a gap that needs a `GapReview` before they are appended.
+    /// Returns whether fetched records have a gap that needs a `GapReview` before their append.
     ///
     /// An empty log accepts all gaps of one leader, for as long as that keeps its tombstones and
     /// markers for a replica outside the ISR. An in-sync replica meets gaps above the high

@@ -88,7 +88,7 @@ public enum ReplicationEvent: Sendable {
         _ partition: TopicPartition, _ leader: Int32, _ kept: String?
     ) -> EventMessage {
         let oldLog = kept.map {
-            ". The old log is in \($0): remove it with martlet set-aside once the replica is in sync"
+            ". The old log is in \($0): remove it with martlet set-aside once this one is in sync"
         }
         return EventMessage(
             "replica-outdated", .replication, .warn,

@@ -26,7 +26,7 @@ struct MixedPlan: Sendable {
     let tombstoneMs: Int64
     /// `martlet.tombstone.grace.ms`: shorter or longer than an absence.
     let graceMs: Int64
-    /// `martlet.scrub.interval.ms`. With the longer one, the cleaner and retention meet damage first.
+    /// `martlet.scrub.interval.ms`. If it is long, the cleaner and retention meet damage first.
     let scrubMs: Int64
 
     /// Derives a random plan from the seed.

@@ -206,7 +206,11 @@ public struct SimulationOptions: Sendable {
         if let mixed { addMixedWorkloads(mixed) }
         if shape == .backups { addBackupWorkloads() }
         if shape == .links { addLinkWorkloads() }
-        guard damage == nil, [.any, .alone, .short].contains(shape) else { return }
+        if damage == nil, [.any, .alone, .short].contains(shape) { addGeneralPlans() }
+    }
+
+    /// Adds compaction and, if they are requested, the production client and the operators.
+    private mutating func addGeneralPlans() {
         if hasSwiftClients { addSwiftClientWorkloads() }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         guard hasOperators else { return }
