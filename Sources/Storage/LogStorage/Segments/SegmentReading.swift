@@ -126,14 +126,8 @@ extension LogSegment {
     ) throws(FileError) -> Int64 {
         guard header.hasInvalidMaxTimestamp else { return header.maxTimestamp }
         let bytes = try bytes(of: Found(header: header, position: position))
-        do throws(BatchError) {
-            // Bytes have no padding.
-            let records = try unsafe BatchReader.records(
-                bytes.span.bytes, limit: LogConfig().maxDecompressedBatchBytes)
-            return records.reduce(RecordBatchHeader.noTimestamp) { max($0, $1.timestamp) }
-        } catch {
-            return header.latestKnownTimestamp
-        }
+        // Bytes have no padding.
+        return unsafe Self.largestRecordTimestamp(in: bytes.span.bytes, header)
     }
 
     /// Returns the offset after the last batch.
