@@ -67,7 +67,7 @@ CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore Clu
     HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
     Layering LogStorage MetadataQuorum MySQLOffsets MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire \
     RESTCore Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \
-    protocolgen
+    RecordDigests ReplicaComparison protocolgen
 CPU_BOUND_TESTS := ^($(subst $() ,|,$(CPU_BOUND)))Tests[.]
 # Tests of tools block their threads, so the number that run at once is limited.
 FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8

@@ -12,6 +12,7 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
     core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
+    core("Wire/RecordDigests", ["KafkaRecords", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
     core("Wire/TableStatus", ["KafkaConfig", "KafkaText"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
@@ -53,7 +54,9 @@ let swiftTargets: [Target] = [
     shell(
         "Network/MartletHTTPClient",
         ["KafkaTLS", "KafkaText", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL"]),
-    core("Storage/LogStorage", ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire"]),
+    core(
+        "Storage/LogStorage",
+        ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "RecordDigests"]),
     shell("Storage/PosixFiles", ["CFileCalls", "LogStorage"]),
     core(
         "Storage/RemoteLog",
@@ -101,6 +104,12 @@ let swiftTargets: [Target] = [
         "Cluster/KafkaReplication",
         ["KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage"]),
     core(
+        "Cluster/ReplicaComparison",
+        [
+            "DequeModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RecordDigests",
+            "TierStatus",
+        ]),
+    core(
         "Cluster/SharePartitions",
         ["KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "ShareStatus"]),
     core(
@@ -110,8 +119,8 @@ let swiftTargets: [Target] = [
             "KafkaConfig",
             "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
             "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus",
-            "LogStorage",
-            "MetadataQuorum", "RemoteLog", "SharePartitions", "ShareStatus", "TierStatus",
+            "LogStorage", "MetadataQuorum", "RemoteLog", "ReplicaComparison", "SharePartitions",
+            "ShareStatus", "TierStatus",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     shell(
@@ -329,8 +338,8 @@ let swiftTargets: [Target] = [
             "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus", "LogStorage", "MQTTWire",
             "MartletParquet",
             "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
-            "RESTCore", "RemoteLog", "SchemaLanguages", "StompWire", "StreamsCore", "TablePointers",
-            "TableRows",
+            "RESTCore", "RemoteLog", "ReplicaComparison", "SchemaLanguages", "StompWire",
+            "StreamsCore", "TablePointers", "TableRows",
             "TableStatus", "TableWriter", "TierStatus",
         ]),
     core("Simulation/HistoryChecker", []),
@@ -340,7 +349,7 @@ let swiftTargets: [Target] = [
             "BlockingAdmin", "ClusterController", "KafkaConfig", "KafkaCoordinators",
             "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
             "MartletClient", "MetadataQuorum", "PosixFiles", "Rebalancing", "RemoteLog",
-            "ShareStatus", "TierQueries", "ToolSupport",
+            "ShareStatus", "TierQueries", "TierStatus", "ToolSupport",
         ]),
     shell(
         "Tools/ApplyTool",
@@ -461,6 +470,7 @@ let testTargets: [Target] = [
     tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText", "TestSupport"]),
     tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
     tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
+    tests("Wire/RecordDigests", ["KafkaRecords", "KafkaWire", "RecordDigests"]),
     tests(
         "Formats/Iceberg", ["AvroFiles", "Iceberg", "KafkaRecords", "KafkaText"], data: ["Golden"]),
     tests("Formats/MartletParquet", ["KafkaText", "MartletParquet"]),
@@ -532,6 +542,10 @@ let testTargets: [Target] = [
         "Cluster/KafkaReplication",
         ["KafkaProtocol", "KafkaRecords", "KafkaReplication", "KafkaWire", "LogStorage"]),
     tests(
+        "Cluster/ReplicaComparison",
+        ["KafkaWire", "LogStorage", "RecordDigests", "ReplicaComparison", "TierStatus"],
+        data: ["Golden"]),
+    tests(
         "Cluster/SharePartitions",
         ["KafkaProtocol", "KafkaRecords", "KafkaWire", "SharePartitions", "ShareStatus"]),
     tests(
@@ -540,7 +554,8 @@ let testTargets: [Target] = [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "KafkaConfig",
             "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
             "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus",
-            "LogStorage", "MetadataQuorum", "RemoteLog", "ShareStatus", "TierStatus",
+            "LogStorage", "MetadataQuorum", "RemoteLog", "ReplicaComparison", "ShareStatus",
+            "TierStatus",
         ], data: ["Cluster/Golden"]),
     tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
     tests(

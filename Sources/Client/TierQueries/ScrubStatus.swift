@@ -1,8 +1,9 @@
 import KafkaText
 import KafkaWire
 import MartletClient
+import TierStatus
 
-/// The state of one broker's scrubber, and the damaged segments that the broker knows.
+/// The state of one broker's scrubber, and the damage and differences that the broker knows.
 package struct ScrubStatus: Equatable, Sendable {
     /// The configuration key with which DescribeConfigs requests the status.
     package static let configKey = "martlet.scrub.status"
@@ -69,6 +70,10 @@ package struct ScrubStatus: Equatable, Sendable {
     /// Whether the running pass has taken longer than `martlet.scrub.interval.ms`.
     package let isOverdue: Bool
     package let damage: [Damage]
+    /// Whether replicas are being compared; `nil` if the broker's release cannot compare them.
+    package let isComparing: Bool?
+    /// The comparisons that have found a difference or skipped a replica.
+    package let verdicts: [ComparisonVerdict]
 
     /// Parses the values of a DescribeConfigs response, ignoring unknown members. Returns `nil`
     /// unless the first one describes a scrubber.
@@ -84,6 +89,8 @@ package struct ScrubStatus: Equatable, Sendable {
         verifiedMs = own.count("verifiedMs").flatMap { $0 > 0 ? $0 : nil }
         isOverdue = own["isOverdue"]?.boolean ?? false
         damage = values.dropFirst().compactMap(Damage.init)
+        isComparing = own["isComparing"]?.boolean
+        verdicts = values.dropFirst().compactMap { ComparisonVerdict($0) }
     }
 }
 

@@ -1,9 +1,30 @@
 import KafkaWire
 import RemoteLog
+import ReplicaComparison
 import TierStatus
 
-/// Fuzz targets for the status of a tiered partition and for `martlet.remote.source.topic`.
-let tierTextTargets = [FuzzTarget("tier-text", fuzzTierText)]
+/// Fuzz targets for the status of a tiered partition and for `martlet.remote.source.topic`, and
+/// for the messages and the findings of replica comparisons.
+let tierTextTargets = [
+    FuzzTarget("tier-text", fuzzTierText), FuzzTarget("comparison-text", fuzzComparisonText),
+]
+
+/// Checks that each value survives a round trip.
+private func fuzzComparisonText(_ input: RawSpan) {
+    let text = String(decoding: input.toArray(), as: UTF8.self)
+    // Escapes and omitted members can make the text of a value longer than its input.
+    if text.utf8.count < ComparisonRequest.maxBytes / 8 {
+        if let request = ComparisonRequest(text) {
+            require(ComparisonRequest(request.text) == request, "a request changed in a round trip")
+        }
+        if let reply = ComparisonReply(text) {
+            require(ComparisonReply(reply.text) == reply, "a reply changed in a round trip")
+        }
+    }
+    guard let findings = ComparisonFindings(parsing: input.toArray()) else { return }
+    require(
+        ComparisonFindings(parsing: findings.bytes) == findings, "findings changed in a round trip")
+}
 
 /// Checks that both values survive a round trip.
 private func fuzzTierText(_ input: RawSpan) {

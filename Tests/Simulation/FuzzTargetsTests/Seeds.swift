@@ -39,7 +39,7 @@ enum Seeds {
         }
         for name in [
             "cluster-backup", "remote-catalog", "tier-text", "link-text", "java-serialization",
-            "table-status",
+            "table-status", "comparison-text",
         ] {
             all[name] = try Corpus.inputs(of: name)
         }

@@ -43,6 +43,7 @@ public final class BrokerLoop {
     let fetchers = ReplicaFetchers()
     private let withdrawalDriver = WithdrawalDriver()
     private let repairs = ReplicaRepairs()
+    private lazy var comparisons = view.scrub?.comparisons.map { LoopComparisonHost(self, $0) }
     private var links: LoopLinks?
     let meter = LoopMeter()
     var traffic = TrafficCounter()
@@ -364,6 +365,7 @@ public final class BrokerLoop {
         }
         guard let request = delayed[ticket] else {
             if ticket == ReplicaRepairs.ticket { repairs.startQueued(on: self) }
+            if ticket.request == ComparisonBoard.ticket.request { comparisons?.wake(now: now) }
             return
         }
         switch request.kind {

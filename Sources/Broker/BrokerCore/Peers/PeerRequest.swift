@@ -39,6 +39,8 @@ public enum PeerLane: Hashable, Sendable {
     case probe
     /// Fetches of the records that a damaged replica lacks.
     case repair
+    /// The steps of a comparison of replicas, which wait for digests.
+    case comparison
     /// The steps of a recovery point, one of which waits for transaction markers.
     case recoveryPoint
     /// Fetches of the replica fetcher with this number.

@@ -38,6 +38,13 @@ struct FollowedPartition: Sendable {
 struct FetcherPlan: Sendable {
     fileprivate(set) var version: UInt64 = 0
     fileprivate(set) var partitions: [ReplicaKey: FollowedPartition] = [:]
+
+    /// Returns the plan without some partitions.
+    func omitting(_ keys: Set<ReplicaKey>) -> FetcherPlan {
+        var plan = self
+        for key in keys { plan.partitions[key] = nil }
+        return plan
+    }
 }
 
 /// The assignment of followed partitions to fetchers, and of led partitions to groups of lag
@@ -58,6 +65,9 @@ struct FetcherPlans: Sendable {
     init(fetchersPerLeader: Int32 = 1) {
         self.fetchersPerLeader = max(1, fetchersPerLeader)
     }
+
+    /// Returns the fetcher or the group of lag checks that has a partition.
+    func fetcher(of key: ReplicaKey) -> FetcherID? { places[key] }
 
     /// Assigns the partition to one of the fetchers for `leader`, chosen by topic id and partition
     /// number.

@@ -12,6 +12,8 @@ final class ReplicaFetchers {
     private var version: UInt64 = 0
     /// The fetchers that wait for a view with their leader's address.
     private var withoutAddress: Set<FetcherID> = []
+    /// The partitions that `truncate` has taken from their fetchers.
+    private var truncating: Set<ReplicaKey> = []
 
     /// The lag, in records, of the replica that is furthest behind its leader.
     var maxLag: Int64 { fetchers.values.map(\.lag).max() ?? 0 }
@@ -48,6 +50,26 @@ final class ReplicaFetchers {
         for id in waiting { fetchers[id]?.viewChanged(on: loop) }
     }
 
+    /// Sets aside a follower's records from `offset`, although its leader has reported no
+    /// divergence. Does nothing unless the fetcher has the partition.
+    func truncate(_ key: ReplicaKey, of id: FetcherID, to offset: Offset, on loop: BrokerLoop) {
+        guard let plan = loop.view.fetchers.plans[id], let followed = plan.partitions[key],
+            truncating.insert(key).inserted
+        else { return }
+        adopt(plan, as: id, on: loop)
+        let truncation = FollowerTruncation(
+            cell: followed.cell, leader: id.leader, epoch: followed.epoch,
+            target: .init(kind: .end, offset: offset), view: loop.view)
+        loop.inBackground({ $0 = truncation.run() }) { [self, unowned loop] _, _ in
+            truncating.remove(key)
+            guard let id = loop.view.fetchers.fetcher(of: key),
+                let plan = loop.view.fetchers.plans[id],
+                owner(of: id, among: loop.limits.loopCount) == loop.index
+            else { return }
+            adopt(plan, as: id, on: loop)
+        }
+    }
+
     private func adopt(_ plan: FetcherPlan, as id: FetcherID, on loop: BrokerLoop) {
         if id.isLed {
             lagChecks.adopt(plan, as: id, on: loop)
@@ -56,12 +78,12 @@ final class ReplicaFetchers {
         } else {
             let fetcher = fetchers[id] ?? ReplicaFetcher(id)
             fetchers[id] = fetcher
-            fetcher.adopt(plan, on: loop)
+            fetcher.adopt(plan.omitting(truncating), on: loop)
         }
     }
 
     /// Returns the index of the loop that runs a fetcher.
-    private func owner(of id: FetcherID, among loopCount: Int32) -> Int32 {
+    func owner(of id: FetcherID, among loopCount: Int32) -> Int32 {
         let sum = UInt32(bitPattern: id.leader.rawValue) &+ UInt32(bitPattern: id.number)
         return Int32(sum % UInt32(max(1, loopCount)))
     }

@@ -1,3 +1,5 @@
+public import KafkaWire
+
 /// Events about the background verification of a node's logs. A `topic` of `nil` means all logs.
 public enum ScrubEvent: Sendable {
     case started(topic: String?, bytes: Int)
@@ -6,6 +8,9 @@ public enum ScrubEvent: Sendable {
     case found(path: String, reason: String)
     /// A file could not be verified, or the position could not be read or stored.
     case failed(reason: String)
+    case differing(TopicPartition, differences: String)
+    case equalAgain(TopicPartition)
+    case notCompared(TopicPartition, broker: BrokerID, reason: String)
 
     var message: EventMessage {
         switch self {
@@ -37,6 +42,24 @@ public enum ScrubEvent: Sendable {
                 "the scrubber skipped a file: \(reason). Remove the cause, then run martlet scrub "
                     + "start",
                 [("reason", reason)])
+        case .differing(let partition, let differences):
+            EventMessage(
+                "replicas-differ", .storage, .error,
+                "the replicas of \(partition) have different records: \(differences). Consumers "
+                    + "get either version; run martlet scrub status for the remedy",
+                [("partition", "\(partition)"), ("differences", differences)]
+            ).unlimited
+        case .equalAgain(let partition):
+            EventMessage(
+                "replicas-equal", .storage, .info,
+                "the replicas of \(partition) no longer differ", [("partition", "\(partition)")]
+            ).unlimited
+        case .notCompared(let partition, let broker, let reason):
+            EventMessage(
+                "replica-not-compared", .storage, .warn,
+                "the replica of \(partition) on broker \(broker) was not compared, because "
+                    + "\(reason); it is compared once it is available",
+                [("partition", "\(partition)"), ("broker", "\(broker)"), ("reason", reason)])
         }
     }
 }

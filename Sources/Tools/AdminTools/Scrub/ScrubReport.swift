@@ -10,6 +10,7 @@ struct ScrubReport {
 
     let statuses: [BrokerID: ScrubStatus]
     private let brokers: [BrokerID]
+    private let comparisons: ComparisonReport
     /// Why a broker could not be queried.
     private var errors: [BrokerID: String]
 
@@ -29,6 +30,8 @@ struct ScrubReport {
         (statuses, brokers) = (found.statuses, nodes.map(\.id).sorted())
         errors = found.errors.mapValues(\.cause)
         for node in nodes where node.isFenced { errors[node.id] = "It is offline." }
+        let responding = online.filter { found.errors[$0] == nil }
+        comparisons = ComparisonReport(found.statuses, peers: nodes.count > 1 ? responding : [])
     }
 
     /// The damaged segments, in order of broker.
@@ -36,9 +39,10 @@ struct ScrubReport {
         brokers.flatMap { broker in statuses[broker]?.damage.map { (broker, $0) } ?? [] }
     }
 
-    /// Whether every broker responded, knows no damage, and skipped no file of the latest request.
+    /// Whether every broker responded, knows no damage, and skipped no file of the latest request,
+    /// and no comparison has found a difference or skipped a replica.
     var isHealthy: Bool {
-        errors.isEmpty
+        errors.isEmpty && comparisons.isClean
             && statuses.values.allSatisfy { $0.damage.isEmpty && $0.requestFailures == 0 }
     }
 
@@ -58,7 +62,8 @@ struct ScrubReport {
         guard let status = statuses[broker] else {
             return errors[broker] == nil ? "unsupported" : "unknown"
         }
-        return status.isOverdue ? "overdue" : status.remainingBytes == nil ? "idle" : "scrubbing"
+        if status.isOverdue { return "overdue" }
+        return status.remainingBytes == nil && status.isComparing != true ? "idle" : "scrubbing"
     }
 
     /// The document that `--json` prints.
@@ -75,7 +80,10 @@ struct ScrubReport {
                 "error": errors[broker].map(JSONValue.string),
             ])
         }
-        return ["brokers": .array(rows), "damage": .array(damage.map { $1.json(on: $0) })]
+        return [
+            "brokers": .array(rows), "damage": .array(damage.map { $1.json(on: $0) }),
+            "differences": comparisons.differencesJSON, "notCompared": comparisons.skippedJSON,
+        ]
     }
 
     /// Returns the report for a terminal. Suggested commands connect as `options` do.
@@ -97,8 +105,12 @@ struct ScrubReport {
             let files = Formatting.count(count, "file")
             lines.append("Broker \(broker) could not check \(files); see scrub-failed in its log.")
         }
-        lines +=
-            damage.isEmpty ? ["No damage is known."] : damage.flatMap { describe($1, $0, options) }
+        lines += comparisons.lines + damage.flatMap { describe($1, $0, options) }
+        if damage.isEmpty, comparisons.isClean {
+            lines.append("No damage is known.")
+        } else if damage.isEmpty, !comparisons.hasDifferences {
+            lines.append("The other replicas have no known damage or differences.")
+        }
         return lines.map { $0 + "\n" }.joined()
     }
 

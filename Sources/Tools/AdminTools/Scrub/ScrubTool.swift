@@ -9,7 +9,7 @@ enum ScrubTool: Tool {
     static let options: [OptionSpec] = []
     static let verbs = [
         Verb(
-            name: "start", summary: "Verify the logs of all nodes now.",
+            name: "start", summary: "Verify the logs of all nodes now, and compare the replicas.",
             options: ClientOptions.specs + [
                 .value("--topic", label: "topic", help: "Verify only this topic."),
                 .flag("--wait", help: "Wait for the scrub and its repairs, then print the status."),
@@ -76,7 +76,8 @@ enum ScrubTool: Tool {
         request.flatMap { Int64($0.prefix { $0 != ":" }) } ?? 0
     }
 
-    /// Waits until every reachable broker has finished the request and has only blocked repairs.
+    /// Waits until every reachable broker has finished the request and its comparisons, and has
+    /// only blocked repairs.
     private static func wait(for request: String, _ cluster: AdminSession) throws -> ScrubReport {
         var deadline = Deadline(milliseconds: acceptanceMs)
         var wasPending = true
@@ -89,9 +90,13 @@ enum ScrubTool: Tool {
                     remedy: "Follow it with martlet scrub status.")
             }
             if others.isEmpty {
-                let isPending = report.statuses.values.contains(where: \.isRequestPending)
+                let isPending = report.statuses.values.contains {
+                    $0.isRequestPending || $0.isComparing == true
+                }
                 // The repair of the last finding appears a moment after the scrub has ended.
-                if !wasPending, report.damage.allSatisfy(\.damage.isBlocked) { return report }
+                if !wasPending, !isPending, report.damage.allSatisfy(\.damage.isBlocked) {
+                    return report
+                }
                 wasPending = isPending
                 deadline = Deadline(milliseconds: acceptanceMs)
             } else if deadline.hasPassed {

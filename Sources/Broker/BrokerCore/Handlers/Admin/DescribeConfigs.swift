@@ -12,6 +12,7 @@ extension API {
             (.describeConfigs, .topic), (.describeConfigs, .group), (.describeConfigs, .cluster))
     ) { loop, request, context in
         if LinkQueries(loop: loop).handle(request, context) { return }
+        if ComparisonHandler(loop: loop).handle(request, context) { return }
         DescribeConfigsHandler(loop: loop).describeConfigs(request, context)
     }
 }
@@ -73,16 +74,15 @@ private struct DescribeConfigsHandler {
         }
     }
 
-    /// Returns an entry for the scrubber, and for each repair whose topic the caller may describe.
+    /// Returns an entry for the scrubber, and for each repair and verdict whose topic the caller
+    /// may describe.
     private func scrubStatus(
         _ context: RequestContext
     ) -> [DescribeConfigsResponse.DescribeConfigsResourceResult] {
-        let repairs = (loop.view.damage?.repairs ?? []).filter {
-            loop.allows(.describe, .topic, $0.partition.topic, context, auditsDenial: false)
+        let entries = loop.view.scrub?.entries(with: loop.view.damage?.repairs ?? []) {
+            loop.allows(.describe, .topic, $0, context, auditsDenial: false)
         }
-        return (loop.view.scrub?.entries(with: repairs) ?? []).map {
-            .init(name: $0.name, value: $0.value, readOnly: true)
-        }
+        return (entries ?? []).map { .init(name: $0.name, value: $0.value, readOnly: true) }
     }
 
     /// Returns an entry for each loaded share-partition whose topic the caller may describe.

@@ -2,11 +2,13 @@ import BrokerMetrics
 import ClusterController
 import KafkaConfig
 import KafkaRecords
+import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
 
-/// Decides when a node verifies its logs, limits the rate, and stores the position (ADR 56).
+/// Decides when a node verifies its logs, limits the rate, and stores the position (ADR 56). At
+/// the end of a pass, it starts the comparison of the replicas (ADR 73).
 ///
 /// The owner calls `step` on an I/O thread whenever `waitMs` returns 0. Not thread-safe.
 package final class NodeScrubber {
@@ -46,9 +48,11 @@ package final class NodeScrubber {
 
     /// Returns the time until the next step is due under the current configs. Performs no I/O.
     package func waitMs(_ view: BrokerView, now: ClockReading) -> Int64 {
-        guard view.scrub != nil else { return .max }
+        guard let progress = view.scrub else { return .max }
         let retry = max(0, retryMs - now.monotonicMs)
-        if request(view) != status.request { return retry }
+        if request(view) != status.request || progress.comparisons?.awaitsResume == true {
+            return retry
+        }
         if topicPass != nil || pass != nil {
             return max(retry, (paidNs(view) - now.monotonicNs) / 1_000_000)
         }
@@ -71,9 +75,9 @@ package final class NodeScrubber {
             let since = max(paidNs(view), now.monotonicNs - Self.slackMs * 1_000_000)
             debt = (max(current.counts.bytes - before.bytes, Self.minStepBytes), since)
         } else {
-            plan(progress, now, onController)
+            outcome.wakes = plan(progress, now, onController)
         }
-        conclude(view, progress, now)
+        outcome.wakes += conclude(view, progress, now)
         return outcome
     }
 
@@ -106,7 +110,10 @@ package final class NodeScrubber {
     }
 
     /// Accepts a request, or starts the pass that is due, once the node's partitions are open.
-    private func plan(_ progress: ScrubProgress, _ now: ClockReading, _ access: ControllerAccess) {
+    /// Returns the tickets to wake.
+    private func plan(_ progress: ScrubProgress, _ now: ClockReading, _ access: ControllerAccess)
+        -> [WaitTicket]
+    {
         var node: (view: BrokerView, metadataBytes: Int)?
         access { controller in
             guard controller.lifecycle.isServing || !progress.isBroker else { return }
@@ -114,7 +121,8 @@ package final class NodeScrubber {
         }
         // This also lets the owner's view catch up with the controller's.
         retryMs = now.monotonicMs + (node == nil ? 500 : Self.slackMs)
-        guard let (view, metadataBytes) = node else { return }
+        guard let (view, metadataBytes) = node else { return [] }
+        let wakes = progress.comparisons?.resume(view) ?? []
         func start(_ topic: String?, from position: ScrubCheckpoint) -> ScrubPass {
             let pass = ScrubPass(
                 view, topic: topic, from: position, metadataBytes: metadataBytes,
@@ -126,10 +134,11 @@ package final class NodeScrubber {
         if request(view) != status.request, let topic = accept(request(view)) {
             topicPass = start(topic, from: ScrubCheckpoint())
         }
-        guard topicPass == nil, pass == nil, scheduleMs(view, now) <= 0 else { return }
+        guard topicPass == nil, pass == nil, scheduleMs(view, now) <= 0 else { return wakes }
         if checkpoint.partition == nil { checkpoint.startedMs = max(1, now.wallMs) }
         pass = start(nil, from: checkpoint)
         store(in: progress.directory, now)
+        return wakes
     }
 
     /// Replaces the previous request with one of the form `ID` or `ID:TOPIC`. Returns the topic, if
@@ -156,10 +165,16 @@ package final class NodeScrubber {
         return unsafe CRC32C.checksum(bytes.span.bytes)
     }
 
-    /// Ends a pass that is complete or was turned off, and publishes the status.
-    private func conclude(_ view: BrokerView, _ progress: ScrubProgress, _ now: ClockReading) {
+    /// Ends a pass that is complete or was turned off, and publishes the status. Returns the
+    /// tickets to wake.
+    private func conclude(_ view: BrokerView, _ progress: ScrubProgress, _ now: ClockReading)
+        -> [WaitTicket]
+    {
         let interval = intervalMs(view)
+        var wakes: [WaitTicket]?
         if let done = topicPass ?? pass, done.partition == nil {
+            wakes = progress.comparisons?.startPass(
+                topic: done.topic, isRequested: status.isRequestPending, view)
             if done === topicPass {
                 (topicPass, checkpoint.request) = (nil, Self.checksum(status.request ?? ""))
             } else {
@@ -187,6 +202,7 @@ package final class NodeScrubber {
         }
         status.isOverdue = isOverdue
         progress.status = status
+        return wakes ?? []
     }
 
     // MARK: The checkpoint

@@ -1,12 +1,14 @@
 import BrokerMetrics
 import KafkaText
 import KafkaWire
+import ReplicaComparison
+import TierStatus
 
 /// The state of a node's scrubber, for metrics and tools. Any thread may use it.
 ///
 /// A tool queries it with DescribeConfigs for a broker resource and the single key `configKey`. The
-/// response has one entry for the scrubber and one for each repair, with JSON values that
-/// `ScrubStatus` parses.
+/// response has one entry for the scrubber and one for each repair and each verdict of a
+/// comparison, with JSON values that `ScrubStatus` parses.
 final class ScrubProgress: @unchecked Sendable {
     // Sendable: `published` is accessed only with `lock` held.
     static let configKey = "martlet.scrub.status"
@@ -42,11 +44,14 @@ final class ScrubProgress: @unchecked Sendable {
     /// The directory of the scrubber's checkpoint.
     let directory: String
     let isBroker: Bool
+    /// `nil` unless the node is a broker.
+    let comparisons: ComparisonBoard?
     private let lock: any PartitionLock
     private var published = Status()
 
     init(_ options: NodeOptions, _ environment: NodeEnvironment) {
         (directory, isBroker) = (options.metadataDirectory, options.isBroker)
+        comparisons = isBroker ? ComparisonBoard(directory: directory, environment) : nil
         lock = environment.makeLock()
     }
 
@@ -55,9 +60,12 @@ final class ScrubProgress: @unchecked Sendable {
         set { lock.locked { published = newValue } }
     }
 
-    /// Returns the entries of a DescribeConfigs response.
-    func entries(with repairs: [RepairStatus]) -> [(name: String, value: String)] {
-        let status = status
+    /// Returns the entries of a DescribeConfigs response, for the topics that are visible.
+    func entries(with repairs: [RepairStatus], isVisible: (_ topic: String) -> Bool)
+        -> [(name: String, value: String)]
+    {
+        // In this order, a request that has ended is seen with the comparisons that it has started.
+        let (status, compared) = (status, comparisons?.status)
         let own: JSONValue = [
             "request": status.request.map(JSONValue.string) ?? .null,
             "isRequestPending": .boolean(status.isRequestPending),
@@ -66,19 +74,29 @@ final class ScrubProgress: @unchecked Sendable {
             "findings": .integer(status.totals.findings),
             "remainingBytes": status.remainingBytes.map { .integer($0) } ?? .null,
             "verifiedMs": .integer(status.verifiedMs), "isOverdue": .boolean(status.isOverdue),
+            "isComparing": .boolean(compared?.isComparing ?? false),
         ]
-        return [(Self.configKey, own.description)]
-            + repairs.map { ("\(Self.configKey).\($0.partition).\($0.segment)", Self.json($0)) }
+        var entries = [(name: Self.configKey, value: own.description)]
+        for repair in repairs where isVisible(repair.partition.topic) {
+            let name = "\(Self.configKey).\(repair.partition).\(repair.segment)"
+            entries.append((name, Self.json(repair)))
+        }
+        for verdict in compared?.findings.sorted ?? [] where isVisible(verdict.partition.name.topic)
+        {
+            let name = "\(Self.configKey).\(verdict.partition.name)"
+            entries.append((name, verdict.json.description))
+        }
+        return entries
     }
 
     private static func json(_ repair: RepairStatus) -> String {
         // Older versions of the response limit a value to 32,767 bytes.
-        let ranges = repair.ranges.prefix(100).map { "\($0.lowerBound)-\($0.upperBound - 1)" }
+        let ranges = OffsetRanges.text(repair.ranges.prefix(100))
         let value: JSONValue = [
             "topic": .string(repair.partition.topic),
             "partition": .integer(repair.partition.partition),
             "segment": .integer(repair.segment.rawValue),
-            "offsets": .string(ranges.joined(separator: ",")),
+            "offsets": .string(ranges),
             "state": .string(repair.state.rawValue), "reason": .string(repair.reason),
             "obstacle": repair.obstacle.map(JSONValue.string) ?? .null,
             "bytesDone": .integer(repair.bytesDone), "bytesTotal": .integer(repair.bytesTotal),
@@ -111,6 +129,6 @@ final class ScrubProgress: @unchecked Sendable {
                 MetricName("martlet_scrub_overdue"), .gauge,
                 "1 while a pass has taken longer than the scrub interval.", status.isOverdue ? 1 : 0
             ),
-        ]
+        ] + (comparisons?.families ?? [])
     }
 }

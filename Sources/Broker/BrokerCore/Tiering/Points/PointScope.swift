@@ -109,14 +109,19 @@ extension BrokerView {
     }
 }
 
-/// The work on a leader's log that waits while a recovery point or a backup needs it unchanged.
+/// The work on a log that waits while a recovery point, a backup or a comparison needs it
+/// unchanged.
 struct BackupHolds {
     /// On `__transaction_state`: the monotonic time in ms until which commits wait.
     var commitsUntilMs = Int64.min
     /// The cleaner must not use the records from this offset on.
     var cleanableEnd = Offset(.max)
-    /// Whether the cleaner waits, because the result of its last pass is being uploaded.
-    var pausesCleaner = false
+    /// Whether the result of the cleaner's last pass is being uploaded.
+    var isUploadingCleaned = false
+    /// Whether the log is being compared with other replicas.
+    var isCompared = false
+    /// Whether the cleaner must not start on the log.
+    var pausesCleaner: Bool { isUploadingCleaned || isCompared }
     /// Whether DeleteRecords and the pruning of share state must leave the log start offset.
     var keepsStart = false
 }

@@ -143,7 +143,7 @@ final class PartitionUploader {
         replacingSinceMs = isReplacing ? since : nil
         let isHealthy = mayWrite && retry.failures == 0 && uploads?.retry.failures == 0
         let pauses = isReplacing && isHealthy && services.nowMs - since < PointRound.maxUploadMs
-        cell.locked { _ in cell.holds.pausesCleaner = pauses }
+        cell.locked { _ in cell.holds.isUploadingCleaned = pauses }
     }
 
     // MARK: Deciding

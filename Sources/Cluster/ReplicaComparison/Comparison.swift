@@ -1,0 +1,181 @@
+import KafkaWire
+import RecordDigests
+import TierStatus
+
+/// One attempt to compare the in-sync replicas of a partition. Any of them may coordinate it.
+///
+/// Sessions are opened in order of broker id, so that one of several coordinators always proceeds.
+final class Comparison {
+    /// Sends a request to a replica, which may be the local one.
+    typealias Send = (ComparisonRequest, BrokerID, @escaping (ComparisonReply) -> Void) -> Void
+
+    /// How an attempt has ended.
+    enum Outcome {
+        /// The other replicas have received the verdict.
+        case concluded(ComparisonVerdict)
+        /// A replica is busy, or the comparison is no longer wanted.
+        case yielded
+        /// A replica is unavailable, probably for a moment.
+        case interrupted
+    }
+
+    private let partition: ComparedPartition
+    private let replicas: [ReplicaStanding]
+    private let session: UInt64
+    /// Whether to continue without the replicas that are unavailable for a moment.
+    private let isLastAttempt: Bool
+    private unowned let host: any ComparisonHost
+    private let send: Send
+    /// Returns whether to read the logs of these replicas, once their sessions are open.
+    private let isWanted: ([BrokerID]) -> Bool
+    private let then: (Outcome) -> Void
+
+    private var participants: [BrokerID] = []
+    /// The replicas that may have opened a session.
+    private var contacted: Set<BrokerID> = []
+    private var extents: [BrokerID: LogExtent] = [:]
+    private var search: DifferenceSearch?
+    private var verdict: ComparisonVerdict
+    private var isInterrupted = false
+
+    /// Sends nothing before `start`.
+    init(
+        of partition: ComparedPartition, on replicas: [ReplicaStanding], isLastAttempt: Bool,
+        host: any ComparisonHost, send: @escaping Send, isWanted: @escaping ([BrokerID]) -> Bool,
+        then: @escaping (Outcome) -> Void
+    ) {
+        (self.partition, self.replicas, self.isLastAttempt) = (partition, replicas, isLastAttempt)
+        self.host = host
+        (self.send, self.isWanted, self.then) = (send, isWanted, then)
+        (session, verdict) = (host.random(), ComparisonVerdict(partition: partition))
+    }
+
+    /// Starts the attempt, which calls `then` exactly once.
+    func start() {
+        participants = replicas.map(\.broker)
+        for replica in replicas where !replica.isOnline || !replica.isInSync {
+            skip(replica.broker, replica.isOnline ? "it is not in sync" : Self.offline)
+        }
+        // The replicas that are in sync compare their logs without this one.
+        if !participants.contains(host.nodeID) { participants = [] }
+        if mayContinue() { prepare(participants[...]) }
+    }
+
+    private static let offline = "it is offline"
+
+    private func skip(_ broker: BrokerID, _ reason: String) {
+        participants.removeAll { $0 == broker }
+        let clause = String(reason.prefix(ComparisonReply.maxReasonLength))
+        verdict.skipped.append(.init(broker: broker, reason: clause))
+        if reason == ComparisonVerdict.Skipped.unsupported { contacted.remove(broker) }
+        if ![Self.offline, ComparisonVerdict.Skipped.unsupported].contains(reason) {
+            isInterrupted = true
+        }
+    }
+
+    private func skip(_ broker: BrokerID, after reply: ComparisonReply) {
+        guard case .failed(let reason) = reply else {
+            return skip(broker, "its response is unexpected")
+        }
+        skip(broker, reason)
+    }
+
+    /// Ends the attempt unless it has work left. Returns whether it has.
+    private func mayContinue() -> Bool {
+        if isInterrupted, !isLastAttempt {
+            end(.interrupted)
+        } else if participants.count < 2 || search?.isComplete == true {
+            conclude()
+        } else {
+            return true
+        }
+        return false
+    }
+
+    private func request(_ step: ComparisonRequest.Step) -> ComparisonRequest {
+        ComparisonRequest(partition: partition, session: session, step: step)
+    }
+
+    private func prepare(_ remaining: ArraySlice<BrokerID>) {
+        guard let broker = remaining.first else { return startRound() }
+        contacted.insert(broker)
+        send(request(.prepare), broker) { [self] reply in
+            switch reply {
+            case .prepared(let extent): extents[broker] = extent
+            case .busy:
+                contacted.remove(broker)
+                return end(.yielded)
+            default: skip(broker, after: reply)
+            }
+            prepare(remaining.dropFirst())
+        }
+    }
+
+    private func startRound() {
+        guard mayContinue() else { return }
+        guard isWanted(participants) else { return end(.yielded) }
+        let current = participants.compactMap { extents[$0] }
+        if search == nil { search = DifferenceSearch(current) }
+        guard let query = search?.nextQuery(current, secret: host.random()) else {
+            return conclude()
+        }
+        collect(query, step: .digest(query), results: [:])
+    }
+
+    /// Sends `step` to the replicas that have no result yet, and renews the others' sessions.
+    private func collect(
+        _ query: DigestQuery, step: ComparisonRequest.Step, results: [BrokerID: LogDigests]
+    ) {
+        let asked = participants
+        sendToAll(asked, { results[$0] == nil ? step : .prepare }) { [self] replies in
+            var results = results
+            for (broker, reply) in replies where results[broker] == nil {
+                switch reply {
+                case .digests(let digests) where digests.ranges.count == query.ranges.count:
+                    results[broker] = digests
+                case .pending: break
+                default: skip(broker, after: reply)
+                }
+            }
+            guard mayContinue() else { return }
+            guard results.count == participants.count else {
+                guard isWanted(participants) else { return end(.yielded) }
+                return collect(query, step: .poll, results: results)
+            }
+            search?.apply(results, to: query)
+            if mayContinue() { prepare(participants[...]) }
+        }
+    }
+
+    /// Sends a request to each broker at once, and passes the replies on in the same order.
+    private func sendToAll(
+        _ brokers: [BrokerID], _ step: (BrokerID) -> ComparisonRequest.Step,
+        then: @escaping ([(BrokerID, ComparisonReply)]) -> Void
+    ) {
+        guard !brokers.isEmpty else { return then([]) }
+        var replies: [BrokerID: ComparisonReply] = [:]
+        for broker in brokers {
+            send(request(step(broker)), broker) { reply in
+                precondition(replies[broker] == nil, "a request must have exactly one reply")
+                replies[broker] = reply
+                guard replies.count == brokers.count else { return }
+                then(brokers.compactMap { broker in replies[broker].map { (broker, $0) } })
+            }
+        }
+    }
+
+    private func conclude() {
+        search?.conclude(&verdict, replicaCount: replicas.count)
+        verdict.skipped.sort { $0.broker < $1.broker }
+        end(.concluded(verdict))
+    }
+
+    private func end(_ outcome: Outcome) {
+        let result: ComparisonVerdict? = if case .concluded = outcome { verdict } else { nil }
+        let own = host.nodeID
+        // A replica that misses this request closes its session later, and compares again itself.
+        sendToAll(contacted.sorted(), { .end($0 == own ? nil : result) }) { [then] _ in
+            then(outcome)
+        }
+    }
+}
