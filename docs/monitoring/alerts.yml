@@ -286,6 +286,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot repair {{ $value }} segments"
           description: "Start the brokers with the other replicas. martlet scrub status names the records."
+      - alert: KafkaReplicasDiffer
+        expr: martlet_scrub_differing_partitions > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.instance }} have replicas with different records"
+          description: "martlet scrub status names the offsets, and the repair or the remedy."
       - alert: KafkaScrubOverdue
         expr: martlet_scrub_overdue > 0
         for: 1h

@@ -112,6 +112,13 @@ extension GaugeCheck {
                 "inspect and remove them with martlet set-aside on the broker's machine; delete "
                 + "those in __cluster_metadata-0 once the quorum is healthy"),
         GaugeCheck(
+            name: "replicas-differ", summary: "replicas that have different records",
+            metric: "martlet_scrub_differing_partitions",
+            cause: { count, _ in "the replicas of \(Formatting.count(count, "partition")) differ" },
+            effect: "the records that consumers get depend on the replica that they read",
+            remedy: "wait for the repair or, if no majority agrees, replace the wrong replica",
+            command: "martlet scrub status"),
+        GaugeCheck(
             name: "scrub-overdue", summary: "a scrub that takes longer than its interval",
             metric: "martlet_scrub_overdue",
             cause: { _, _ in "the running scrub has exceeded martlet.scrub.interval.ms" },
