@@ -47,7 +47,9 @@ final class Comparison {
         (self.partition, self.replicas, self.isLastAttempt) = (partition, replicas, isLastAttempt)
         self.host = host
         (self.send, self.isWanted, self.then) = (send, isWanted, then)
-        (session, verdict) = (host.random(), ComparisonVerdict(partition: partition))
+        verdict = ComparisonVerdict(partition: partition)
+        // Two coordinators must never share a session, even if their generators have one seed.
+        session = UInt64(UInt32(bitPattern: host.nodeID.rawValue)) << 32 | host.random() >> 32
     }
 
     /// Starts the attempt, which calls `then` exactly once.

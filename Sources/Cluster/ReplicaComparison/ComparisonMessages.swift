@@ -28,7 +28,7 @@ package struct ComparisonRequest: Equatable, Sendable {
     package static let timeoutMs = 2 * pollMs
 
     package let partition: ComparedPartition
-    /// A random id.
+    /// The coordinator's id and a random number.
     package let session: UInt64
     package let step: Step
 
