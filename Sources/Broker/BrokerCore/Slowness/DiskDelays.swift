@@ -47,8 +47,11 @@ final class DiskDelays {
 
     /// Times the write of a checkpoint if nothing else syncs the disk.
     func probeIfIdle(on loop: BrokerLoop, now: Int64) {
-        guard probeStart == nil, runningMs == 0, !trend.hasSample(within: Self.idleMs, now: now)
-        else { return }
+        // Past slowness must be disproved before it counts as persistent.
+        let idleMs = isSlow ? Self.idleMs / 4 : Self.idleMs
+        guard probeStart == nil, runningMs == 0, !trend.hasSample(within: idleMs, now: now) else {
+            return
+        }
         probeStart = now
         loop.inBackground { [directory, directories = loop.view.directories] _ -> Bool in
             guard

@@ -20,7 +20,7 @@ final class SlowReplicas {
     private static let replicasPerMs = 25
 
     private enum State {
-        case suspected(since: Int64)
+        case suspected(WithdrawalReason, since: Int64)
         case withdrawing(WithdrawalReason, lastSlower: Int64)
     }
 
@@ -138,8 +138,9 @@ final class SlowReplicas {
         on loop: BrokerLoop, now: Int64
     ) -> State? {
         switch (state, verdict) {
-        case (nil, .slower): return .suspected(since: now)
-        case (.suspected(let since)?, .slower(let reason, _, _)):
+        case (nil, .slower(let reason, _, _)): return .suspected(reason, since: now)
+        case (.suspected(let first, let since)?, .slower(let reason, _, _)):
+            guard reason == first else { return .suspected(reason, since: now) }
             guard now - since >= DelayTrend.persistenceMs else { return state }
             set(reason, true, key, on: loop)
             return .withdrawing(reason, lastSlower: now)

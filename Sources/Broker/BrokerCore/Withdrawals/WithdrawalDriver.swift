@@ -2,8 +2,8 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 
-/// Checks the node's syncs and requests its withdrawals (ADR 58, 72). It has a timer only while syncs
-/// are running or a fault lasts.
+/// Checks the node's syncs and requests its withdrawals (ADR 58, 72). It has a timer only while
+/// syncs are running or a fault lasts.
 ///
 /// It runs on the first event loop, because the controller thread and the maintenance thread may be
 /// blocked on a hung disk. If that loop is blocked too, `BlockedBroker` takes over.
