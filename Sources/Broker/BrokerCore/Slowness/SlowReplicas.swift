@@ -96,10 +96,10 @@ final class SlowReplicas {
         let hasBacklog = replicas.contains {
             !$0.image.isr.contains(node) && !$0.image.isWithdrawn(node)
         }
-        let strict = ReplicaComparison(
+        let strict = DelayComparison(
             node: node, own: own, reports: peers.reports(now: now),
             slowMs: limit.ms * (hasBacklog ? Self.backlogFactor : 1), factor: DelayTrend.factor)
-        let lenient = ReplicaComparison(
+        let lenient = DelayComparison(
             node: node, own: own, reports: strict.reports, slowMs: limit.ms / 2,
             factor: DelayTrend.factor / 2)
         var known = exchange(&states, with: [:])
@@ -112,7 +112,7 @@ final class SlowReplicas {
             for id in isr where id != node { compared.insert(id) }
             let diskMs =
                 view.settings.durability == .flushed ? disks[cell.logDirectory]?.medianMs : 0
-            var verdict = ReplicaComparison.Verdict.inconclusive
+            var verdict = DelayComparison.Verdict.inconclusive
             if limit.isEnforced, case .withdrawing? = before {
                 verdict = lenient.verdict(leader: image.leader, isr: isr, diskMs: diskMs ?? 0)
             } else if limit.isEnforced, isr.contains(node) {
@@ -134,7 +134,7 @@ final class SlowReplicas {
     }
 
     private func advance(
-        _ state: State?, _ verdict: ReplicaComparison.Verdict, of key: ReplicaKey,
+        _ state: State?, _ verdict: DelayComparison.Verdict, of key: ReplicaKey,
         on loop: BrokerLoop, now: Int64
     ) -> State? {
         switch (state, verdict) {
@@ -162,7 +162,7 @@ final class SlowReplicas {
     }
 
     private func startIncident(
-        _ verdict: ReplicaComparison.Verdict, on loop: BrokerLoop, now: Int64
+        _ verdict: DelayComparison.Verdict, on loop: BrokerLoop, now: Int64
     ) {
         let isRelapse = lastReturn.map { now - $0 < Self.relapseMs } == true
         holdMs = isRelapse ? min(2 * holdMs, Self.maxHoldMs) : Self.minHoldMs

@@ -11,9 +11,7 @@ enum TimestampEvidence {
     case incomplete
 
     /// Returns the evidence for a segment whose `size` bytes are known only from its files.
-    init(storedBytes size: Int) {
-        self = size > 0 && !PlantedBug.trustedTimeIndex.isPlanted ? .unverified : .verified
-    }
+    init(storedBytes size: Int) { self = size > 0 ? .unverified : .verified }
 }
 
 /// Reads a segment's largest timestamp from its batches, because the time index has no checksum

@@ -2,7 +2,7 @@ import ClusterController
 
 /// Compares one of this broker's replicas with the other in-sync replicas (ADR 72). A peer counts
 /// as fast only if a measurement shows it. All delays are in ms.
-struct ReplicaComparison {
+struct DelayComparison {
     /// The result of a comparison.
     enum Verdict: Equatable {
         /// The replica takes `ms`, and enough of its peers take at most `peerMs`.
