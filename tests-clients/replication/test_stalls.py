@@ -275,7 +275,8 @@ def test_producers_leave_a_leader_that_is_cut_off(new_cluster):
     writer = Writer(cluster, RING)
     victim = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
     # This producer knows the other brokers, but has no connection to them.
-    producer = Producer({"bootstrap.servers": f"127.0.0.1:{victim.advertised}", "enable.idempotence": True, "log_level": 0})
+    producer = Producer(
+        {"bootstrap.servers": f"127.0.0.1:{victim.advertised}", "enable.idempotence": True, "log_level": 0})
     for value in [b"before", b"after"]:
         writer.written.append(value)
         producer.produce("t", value, partition=victim.number - 1)
