@@ -68,6 +68,7 @@ import Testing
         ("martlet.scrub.bytes.per.second", "2048 ", "2048"),
         ("martlet.scrub.interval.ms", "10 ", "10"),
         ("martlet.tombstone.grace.ms", "2000 ", "2000"),
+        ("martlet.replica.slow.ms", "10 ", "10"),
         ("martlet.remote.deleted.topic.retention.ms", "10 ", "10"),
         ("martlet.remote.resume.enable", " False", "false"),
         ("martlet.repair.accepted.loss", "a:0:1-2 ", "a:0:1-2"),
