@@ -13,7 +13,7 @@ import Testing
     private static let deletedKey: UInt8 = 9
 
     private func cluster(
-        replicas: [Int32] = [2, 3, 4], graceMs: Int64 = 1000, retentionMs: Int64 = 1000
+        replicas: [Int32] = [2, 3, 4], graceMs: Int64 = 1000
     ) throws -> ScriptedCluster {
         let cluster = try ScriptedCluster(
             .apart(controllers: 1, brokers: 3),
@@ -25,7 +25,7 @@ import Testing
             "t", [replicas],
             configs: [
                 "cleanup.policy": "compact", "internal.segment.bytes": "700",
-                "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "\(retentionMs)",
+                "min.cleanable.dirty.ratio": "0.01", "delete.retention.ms": "1000",
             ])
         try write(8, in: cluster)
         try write(Self.deletedKey, in: cluster)
@@ -50,6 +50,16 @@ import Testing
         try cluster.run { cluster.partition("t")?.isr.contains(4) == false }
         try write(Self.deletedKey, bytes: nil, in: cluster)
         try churn(cluster)
+    }
+
+    private func set(_ key: String, to value: String, in cluster: ScriptedCluster) throws {
+        let config = IncrementalAlterConfigsRequest(
+            resources: [
+                .init(
+                    resourceType: 2, resourceName: "t",
+                    configs: [.init(name: key, configOperation: 0, value: value)])
+            ])
+        #expect(try cluster.call(config, version: 1, to: 2)?.responses.first?.errorCode == 0)
     }
 
     private func rejoin(_ cluster: ScriptedCluster) throws {
@@ -101,8 +111,17 @@ import Testing
         #expect(kept.flatMap(\.records).map(\.key) == [[8], [Self.deletedKey]])
     }
 
+    @Test(arguments: [("delete.retention.ms", "86400000"), ("cleanup.policy", "delete")])
+    func aLaterConfigDoesNotHideAMissedTombstone(key: String, value: String) throws {
+        let cluster = try cluster()
+        try deleteDuringAbsence(cluster)
+        try set(key, to: value, in: cluster)
+        try rejoin(cluster)
+        #expect(keys(on: 4, in: cluster) == [[1], [8]])
+    }
+
     @Test func aShortAbsenceKeepsTheLog() throws {
-        let cluster = try cluster(retentionMs: 86_400_000)
+        let cluster = try cluster(graceMs: 604_800_000)
         try deleteDuringAbsence(cluster)
         try rejoin(cluster)
         #expect(keys(on: 4, in: cluster) == [[1], [8]])
@@ -137,13 +156,7 @@ import Testing
         try deleteDuringAbsence(cluster)
         cluster[3].kill()
         try cluster.run { cluster.partition("t")?.isr == [2] }
-        let config = IncrementalAlterConfigsRequest(
-            resources: [
-                .init(
-                    resourceType: 2, resourceName: "t",
-                    configs: [.init(name: "min.insync.replicas", configOperation: 0, value: "2")])
-            ])
-        #expect(try cluster.call(config, version: 1, to: 2)?.responses.first?.errorCode == 0)
+        try set("min.insync.replicas", to: "2", in: cluster)
         cluster[2].stop {}
         try cluster.run { !cluster[2].isUp }
         try cluster[2].disk.removeTree("/data/replication-offset-checkpoint")

@@ -157,15 +157,14 @@ import Testing
 
     @Test func theLastBatchDatesTheDeletionsAfterIt() throws {
         var config = Self.config
-        config.deleteRetentionMs = 500
         config.timestampAfterMaxMs = 100
         let log = try TestLog.open(files, config)
-        #expect(try log.laterDeletionsKeptUntil(now: 1000) == nil)
+        #expect(try log.laterDeletionsKeptUntil(now: 1000, keptMs: 500) == nil)
         try log.append(testBatch([TestRecord("k", "v", at: 1050)]))
-        #expect(try log.laterDeletionsKeptUntil(now: 1000) == 1450)
+        #expect(try log.laterDeletionsKeptUntil(now: 1000, keptMs: 500) == 1450)
         // This node's clock is behind the one that accepted the batch.
-        #expect(try log.laterDeletionsKeptUntil(now: 949) == nil)
+        #expect(try log.laterDeletionsKeptUntil(now: 949, keptMs: 500) == nil)
         log.config.timestampAfterMaxMs = .max
-        #expect(try log.laterDeletionsKeptUntil(now: 1000) ?? 0 < 1000)
+        #expect(try log.laterDeletionsKeptUntil(now: 1000, keptMs: 500) ?? 0 < 1000)
     }
 }

@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
@@ -30,19 +31,28 @@ struct GapReview: Sendable {
     /// The number of in-sync replicas with which an outdated log is deleted instead of set aside.
     /// A single one may prove to be damaged.
     private static let safeCopies = 2
-    /// How long the gaps of a log that was never compacted need no further review, in ms.
-    private static let uncompactedMs: Int64 = 60_000
+    /// The longest absence that can be harmless, in ms. An operator may have raised the grace
+    /// period after a longer one.
+    private static let maxHarmlessMs: Int64 = 86_400_000
+
+    /// How long the other replicas are known to keep tombstones and markers for this one, in ms.
+    /// The topic's configs are no evidence, because they may have changed during the absence.
+    private var keptMs: Int64 {
+        let replicas = cell.locked { $0.replicas }
+        guard replicas.allSatisfy({ view.image.keepsTombstones(broker: $0.rawValue) }) else {
+            return 0
+        }
+        return min(view.settings.replication.tombstoneGraceMs, Self.maxHarmlessMs)
+    }
 
     /// Reviews the log. Blocks.
     func run(_ effects: inout BackgroundEffects) -> Outcome {
-        guard cell.locked({ $0.log.mayMissDeletions }) else {
-            return .harmless(forMs: Self.uncompactedMs)
-        }
+        let keptMs = keptMs
         do throws(LogError) {
             let end = try cell.lookUp { replica throws(LogError) in
-                try replica.log.laterDeletionsKeptUntil(now: wallMs)
+                try replica.log.laterDeletionsKeptUntil(now: wallMs, keptMs: keptMs)
             }
-            if let end, end > wallMs { return .harmless(forMs: end - wallMs) }
+            if let end, keptMs > 0, end > wallMs { return .harmless(forMs: end - wallMs) }
         } catch {
             // Damage at the end of the log only hides its age.
             if case .io(let cause) = error {

@@ -17,6 +17,12 @@ extension BrokersImage {
 }
 
 extension MetadataImage {
+    /// Returns whether a broker applies `martlet.tombstone.grace.ms` (ADR 69), which was released
+    /// with the verification of reductions.
+    package func keepsTombstones(broker: Int32) -> Bool {
+        brokers[broker]?.features[SupportedFeatures.verifiedReductions] != nil
+    }
+
     /// Returns the broker whose verification is all that a partition's reassignment waits for.
     package func verifier(of partition: PartitionImage) -> Int32? {
         let remaining = partition.replicas.filter { !partition.removingReplicas.contains($0) }

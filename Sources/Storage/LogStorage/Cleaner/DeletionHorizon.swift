@@ -3,25 +3,18 @@ package import KafkaWire
 
 /// What a follower needs to know before it continues its log across a gap in its leader's (ADR 69).
 extension PartitionLog {
-    /// Whether compaction may have removed a tombstone or marker that this log needs. A topic that
-    /// is not compacted now may have been.
-    package var mayMissDeletions: Bool {
-        config.compact || manifest.gaps.denseFrom > logStartOffset
-            || activeProducers().contains { $0.currentTxnFirstOffset != nil }
-    }
-
     /// Returns a time, in ms since 1970, until which every replica keeps the tombstones and markers
     /// that follow this log's end; `nil` if the log does not reveal one.
     ///
-    /// They were appended after this log's last batch, and stay for `delete.retention.ms`. A
+    /// They were appended after this log's last batch, and stay for `keptMs`. A
     /// producer's timestamp may be ahead of its append by `message.timestamp.after.max.ms`.
-    package func laterDeletionsKeptUntil(now: Int64) throws(LogError) -> Int64? {
+    package func laterDeletionsKeptUntil(now: Int64, keptMs: Int64) throws(LogError) -> Int64? {
         guard let last = try reading({ () throws(FileError) in try lastIntactBatch() }),
             last.maxTimestamp >= 0
         else { return nil }
         let leadMs = last.timestampType == .logAppendTime ? 0 : config.timestampAfterMaxMs
         let appended = last.maxTimestamp.saturatingDifference(leadMs)
-        return appended <= now ? appended.saturatingSum(config.deleteRetentionMs) : nil
+        return appended <= now ? appended.saturatingSum(keptMs) : nil
     }
 
     private func lastIntactBatch() throws(FileError) -> RecordBatchHeader? {
