@@ -206,8 +206,8 @@ import Testing
         #expect(try cluster.partition("t").leader == -1)
         let assign = try assignment(to: request.logDirs[0], in: cluster)
         try cluster.apply(cluster.controller.assignReplicasToDirs(assign))
-        #expect(try cluster.partition("t").leader == -1)
-        #expect(try cluster.partition("t").lastKnownELR == (replicas.count > 1 ? [] : [1]))
+        #expect(try cluster.partition("t").leader == (replicas.count > 1 ? -1 : 1))
+        #expect(try cluster.partition("t").lastKnownELR == [])
     }
 
     /// The replica moved to another directory, and the old directory's failure is reported first.

@@ -18,6 +18,8 @@ struct MountCheck {
     private var missing: [KafkaUUID: String] = [:]
     /// The log directories that must start offline, with the reason.
     private(set) var unmounted: [String: String] = [:]
+    /// The directories that the node had and that still exist, but that its configs no longer list.
+    private(set) var unlisted: [String] = []
     /// Whether a voter starts with an empty metadata log after it has had another one.
     private var replacesVoter = false
 
@@ -25,7 +27,8 @@ struct MountCheck {
     ///
     /// - Throws: `NodeError` if the node cannot start without a directory that is empty.
     init(_ options: NodeOptions, _ environment: NodeEnvironment) throws(NodeError) {
-        (self.options, self.environment) = (options, environment)
+        self.options = options
+        self.environment = environment
         ensemble = MetaPropertiesEnsemble.load(
             directories: options.logDirectories, metadataDirectory: options.metadataDirectory,
             from: environment.fileSystem)
@@ -35,7 +38,14 @@ struct MountCheck {
         readLists()
         try checkMetadataDirectory()
         // A controller keeps nothing in its other directories.
-        if options.isBroker { try checkLogDirectories() }
+        guard options.isBroker else { return }
+        try checkLogDirectories()
+        unlisted = missing.filter(exists).values.sorted()
+        let listed =
+            options.logDirectories + [options.metadataDirectory, KnownDirectories.unknownPath]
+        for path in missing.values.sorted() where !(listed + unlisted).contains(path) {
+            environment.report(.directory(.dropped(path: path)))
+        }
     }
 
     /// Returns the error for a node of a multi-node cluster that has no cluster ID.
@@ -64,6 +74,14 @@ struct MountCheck {
             let isTaken = ensemble.directoryID(of: path).map { known[$0] != nil } == true
             return isTaken ? KnownDirectories.unknownPath : path
         }
+    }
+
+    private func exists(_ id: KafkaUUID, at path: String) -> Bool {
+        path != KnownDirectories.unknownPath
+            && MetaPropertiesEnsemble.load(
+                directories: [path], metadataDirectory: nil, from: fileSystem
+            )
+            .directoryID(of: path) == id
     }
 
     private func isFound(_ id: KafkaUUID) -> Bool {
@@ -170,7 +188,7 @@ struct MountCheck {
         var list = KnownDirectories(
             paths: missing.filter {
                 $0.value == KnownDirectories.unknownPath
-                    ? !absent.isEmpty : absent.contains($0.value)
+                    ? !absent.isEmpty : (absent + unlisted).contains($0.value)
             })
         for (directory, properties) in formatted.valid {
             if let id = properties.directoryID { list.paths[id] = directory }

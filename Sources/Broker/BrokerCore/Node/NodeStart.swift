@@ -97,7 +97,8 @@ public enum NodeStart {
             environment.report(.directory(.offlineAtStart(path, reason: reason)))
         }
         let shared = NodeDirectories(
-            directories, metadata: metadata, fileSystem: fileSystem, space: space,
+            directories, metadata: metadata, unlisted: mounts.unlisted, fileSystem: fileSystem,
+            space: space,
             random: SplitMix64(seed: random.next()), makeLock: environment.makeLock)
         return (shared, ensemble, replays)
     }

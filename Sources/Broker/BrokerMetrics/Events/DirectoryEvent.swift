@@ -10,6 +10,8 @@ public enum DirectoryEvent: Sendable {
     /// A replica's log ends below its checkpointed high watermark. `end` is `nil` if its directory
     /// is missing.
     case replicaIncomplete(path: String, end: Int64?, highWatermark: Int64)
+    /// A directory that the node had is neither configured nor present.
+    case dropped(path: String)
     /// A replica that was deleted or moved while the broker was down is being removed.
     case replicaRemoved(path: String, reason: String)
     /// A removed replica's set-aside records remain in this directory.
@@ -43,6 +45,13 @@ public enum DirectoryEvent: Sendable {
                     + "checkpointed high watermark is \(highWatermark). Start the brokers with the "
                     + "other replicas, from which the lost records are copied, and check the disk",
                 [("path", path), ("highWatermark", "\(highWatermark)")]
+            ).unlimited
+        case .dropped(let path):
+            EventMessage(
+                "directory-dropped", .storage, .warn,
+                "\(path) is gone, and is no longer in log.dirs. Its replicas are copied from other "
+                    + "brokers, and those without another copy start empty and reuse their offsets",
+                [("directory", path)]
             ).unlimited
         case .replicaRemoved(let path, let reason):
             EventMessage(

@@ -83,10 +83,14 @@ extension Controller {
                 change.emptyReplica = broker.id
             }
             guard let record = change.record() else { return [] }
-            guard partition.isWithdrawn(broker.id), partition.lists.eligible.contains(broker.id)
-            else { return [record] }
+            let changed = partition.applying(record)
+            let returns =
+                partition.isWithdrawn(broker.id) && partition.lists.eligible.contains(broker.id)
+            guard returns || changed.leader < 0 && changed.replicas.count == 1 else {
+                return [record]
+            }
             // An election considers only the directories that are recorded already.
-            return [record, rules.changes(in: topic)(partition.applying(record)).record()]
+            return [record, rules.changes(in: topic)(changed).record()]
         }
         var change = ElectionRules(self, excluding: [broker.id]).changes(in: topic)(partition)
         change.directories[broker.id] = directory

@@ -2,7 +2,7 @@ import KafkaText
 package import KafkaWire
 
 /// The directories that a node had at its last start (ADR 71). Each of them stores the list, so
-/// that the others can tell an empty mount point from a new directory.
+/// that the others can distinguish an empty mount point from a new directory.
 package struct KnownDirectories: Equatable, Sendable {
     /// The name of the file, which has a `DIRECTORY-ID=PATH` property for each directory.
     package static let fileName = "martlet.directories"

@@ -180,3 +180,12 @@ public enum LogDirectoryScan {
         }
     }
 }
+
+extension LogDirectoryPlan.Load {
+    /// Describes a log that will not be opened, and whose checkpoints are therefore not read.
+    package init(unopened name: PartitionDirectoryName, in directory: String) {
+        self.init(
+            path: SmallFile.path(directory, name.name), name: name, recoveryPoint: .zero,
+            logStartOffset: .zero, cleanedOffset: .zero, highWatermark: .zero, cleanShutdown: false)
+    }
+}

@@ -17,6 +17,13 @@ extension PartitionLog {
         return count > 0 && segments[count].baseOffset > max(uploadedEnd ?? .zero, logStartOffset)
     }
 
+    /// The first offset at which the replicas are known to differ. Local retention keeps the
+    /// records from there on, because the remote copy may be the wrong one.
+    package var disputedFrom: Offset? {
+        get { tier.keptFrom }
+        set { tier.keptFrom = newValue }
+    }
+
     /// Returns the first snapshot that local retention needs and recovery has deleted. Pass its
     /// contents to `storeSnapshot`.
     package func snapshotAwaitedByRetention(now: Int64, highWatermark: Offset) throws(LogError)
@@ -69,7 +76,8 @@ extension PartitionLog {
     private var deletableEnd: Offset {
         guard let stored = tier.storedStart else { return .zero }
         if PlantedBug.tierEarlyDeletion.isPlanted { return syncedClosedEnd }
-        return min(syncedClosedEnd, max(uploadedEnd ?? .zero, min(stored, logStartOffset)))
+        let uploaded = min(uploadedEnd ?? .zero, tier.keptFrom ?? Offset(.max))
+        return min(syncedClosedEnd, max(uploaded, min(stored, logStartOffset)))
     }
 
     /// Returns whether recovery can rebuild the producer state without the records below `offset`.

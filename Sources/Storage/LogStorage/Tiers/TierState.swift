@@ -9,6 +9,8 @@ struct TierState {
     /// The offset that `RemoteStartFile` is known to hold durably. Local retention relies on it.
     private(set) var storedStart: Offset?
     private var mayHaveStartFile: Bool
+    /// The first offset that local retention must keep, although it is uploaded.
+    var keptFrom: Offset?
     /// Whether the next flush must write or remove `RemoteStartFile`.
     private(set) var isStartUnsynced = false
 

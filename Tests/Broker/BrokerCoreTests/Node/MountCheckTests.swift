@@ -27,7 +27,7 @@ extension MemoryFileSystem {
     }
 }
 
-/// Tests that a node tells the mount point of a missing disk from a new directory.
+/// Tests that a node distinguishes the mount point of a missing disk from a new directory.
 @Suite struct MountCheckTests {
     private func start(
         _ disks: MemoryFileSystem, _ directories: [String] = ["/a", "/b"], metadata: String? = nil
@@ -72,6 +72,34 @@ extension MemoryFileSystem {
         }
         try disks.mount("/b")
         #expect(try texts(start(disks)) == ["old", "old", "old", "old"])
+    }
+
+    @Test(arguments: [["/a"], ["/a", "/typo"]])
+    func anOmittedDirectoryKeepsItsPartitionsOffline(wrong: [String]) throws {
+        let disks = try usedDisks()
+        for _ in 0..<2 {
+            let node = try start(disks, wrong)
+            #expect(node.view.topic(named: "words")?.partitions.compactMap { $0 }.count == 2)
+            #expect(node.reports.all.contains { $0.contains("/b, which log.dirs no longer lists") })
+            node.stop()
+        }
+        #expect(try texts(start(disks)) == ["old", "old", "old", "old"])
+    }
+
+    @Test func aDamagedTopicIDKeepsItsPartitionOffline() throws {
+        let disks = try usedDisks(["/a"])
+        let id = try #require(try PartitionMetadataFile.read("/a/words-0", disks))
+        func write(_ id: KafkaUUID) throws {
+            try disks.replaceFile(
+                "/a/words-0/partition.metadata", with: Array("version: 0\ntopic_id: \(id)".utf8))
+        }
+        try write(KafkaUUID(high: id.high, low: id.low ^ 4))
+        let node = try start(disks, ["/a"])
+        #expect(node.view.topic(named: "words")?[0] == nil)
+        #expect(node.reports.all.contains { $0.contains("topic_id: \(id)") })
+        node.stop()
+        try write(id)
+        #expect(try texts(start(disks, ["/a"])) == ["old", "old", "old", "old"])
     }
 
     /// The registration no longer names a directory that has failed.

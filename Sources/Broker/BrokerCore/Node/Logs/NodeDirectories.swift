@@ -14,6 +14,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     /// The metadata log's directory, if it is not one of the log directories.
     private var metadata: LogDirectories?
     private let fileSystem: any FileSystem
+    /// See `MountCheck.unlisted`. The node never changes them.
+    let unlisted: [String]
     public let moves: ReplicaMoves
     public let space: DiskSpace
     /// The most recently published partitions of this node, used for the directories' checkpoints.
@@ -32,11 +34,13 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
     private var withheldLogs: [TopicPartition: PlannedOpen] = [:]
 
     init(
-        _ directories: LogDirectories, metadata: LogDirectories?, fileSystem: any FileSystem,
+        _ directories: LogDirectories, metadata: LogDirectories?, unlisted: [String] = [],
+        fileSystem: any FileSystem,
         space: DiskSpace, random: SplitMix64, makeLock: () -> any PartitionLock
     ) {
         self.directories = directories
         self.metadata = metadata
+        self.unlisted = unlisted
         self.space = space
         for failed in directories.offline { space.remove(failed.directory) }
         self.fileSystem = fileSystem

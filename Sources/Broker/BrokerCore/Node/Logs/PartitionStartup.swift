@@ -53,7 +53,36 @@ final class PartitionStartup {
         let originals = opens.count
         moves.adoptAbandonedCopies(&opens)
         replaced = Set(opens[originals...].map(\.load.name.topicPartition))
+        withholdUnlisted(besides: Set(opens.map(\.load.name.topicPartition)))
         return opens
+    }
+
+    private var withheld: WithheldLogs {
+        WithheldLogs(context: context, damage: logs.table.damage, removals: removals)
+    }
+
+    /// Withholds the logs in the directories that the configs omit, unless another broker leads. An
+    /// ISR is not enough, because every broker may have started with the same mistake.
+    private func withholdUnlisted(besides found: Set<TopicPartition>) {
+        for directory in context.directories.unlisted {
+            // An unreadable directory is a failed disk, which the operator has removed on purpose.
+            let names = (try? context.fileSystem.list(directory)) ?? []
+            for name in names.sorted().compactMap({ PartitionDirectoryName(parsing: $0) })
+            where name.role == .current && !found.contains(name.topicPartition) {
+                let load = LogDirectoryPlan.Load(unopened: name, in: directory)
+                guard let id = removals.topicID(in: load.path),
+                    let topic = metadata.image.topics[id],
+                    metadata.isAssignedHere(id, name.topicPartition.partition)
+                else { continue }
+                let plan = PlannedOpen(
+                    load: load, directory: directory, topic: topic,
+                    config: logs.config(of: topic.name))
+                let leader = topic[name.topicPartition.partition]?.leader ?? -1
+                if leader < 0 || leader == context.nodeID {
+                    withheld.withhold(plan, because: .unlisted)
+                }
+            }
+        }
     }
 
     /// Adds a log that has been opened to the table.
@@ -117,8 +146,7 @@ final class PartitionStartup {
         if hasOtherCopy(plan) {
             replace(plan, because: error.description)
         } else {
-            WithheldLogs(context: context, damage: logs.table.damage, removals: removals)
-                .withhold(plan, because: error)
+            withheld.withhold(plan, because: .badBlock(error))
         }
         return nil
     }
@@ -126,6 +154,11 @@ final class PartitionStartup {
     /// Removes a log that lacks its topic's ID. That ID may be damaged, so no election may rely on
     /// the empty log that replaces it.
     func removeForeign(_ plan: PlannedOpen) {
+        if removals.topicID(in: plan.load.path)?.resembles(plan.topic.id) == true,
+            !hasOtherCopy(plan)
+        {
+            return withheld.withhold(plan, because: .damagedTopicID)
+        }
         let number = plan.load.name.topicPartition.partition
         if let partition = metadata.image.topics[plan.topic.id]?[number],
             partition.reliesOnPast(of: context.nodeID)
@@ -219,6 +252,14 @@ final class PartitionStartup {
                     path: "\(directory)/\(name)", end: end?.rawValue,
                     highWatermark: highWatermark.rawValue)))
         if partition.replicas.count > 1 { hasLostRecords = true }
+    }
+}
+
+extension KafkaUUID {
+    /// Returns whether few bits differ. Two random IDs differ in 61 on average, and in at most 16
+    /// with a probability below 1e-17.
+    fileprivate func resembles(_ other: KafkaUUID) -> Bool {
+        (high ^ other.high).nonzeroBitCount + (low ^ other.low).nonzeroBitCount <= 16
     }
 }
 

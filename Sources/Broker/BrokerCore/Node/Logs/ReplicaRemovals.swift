@@ -64,12 +64,14 @@ final class ReplicaRemovals {
         let cause = removalCause(cell.topicID, number)
         guard cause == .reassigned, let partition = metadata.image.topics[cell.topicID]?[number]
         else { return cause }
+        // While the replicas differ, this may be the right one.
+        if cell.locked({ $0.log.disputedFrom != nil }) { return .unexplained }
         let epoch = LeaderEpoch(partition.leaderEpoch)
         return cell.locked { $0.isRedundant(afterMoveIn: epoch) } ? .reassigned : .unexplained
     }
 
     /// Returns `nil` also if the ID is unreadable, in which case the directory is kept.
-    private func topicID(in path: String) -> KafkaUUID? {
+    func topicID(in path: String) -> KafkaUUID? {
         try? PartitionMetadataFile.read(path, context.fileSystem)
     }
 

@@ -3,25 +3,57 @@ import ClusterController
 import KafkaWire
 import LogStorage
 
-/// The logs that have an unreadable block and no other copy, so that recovery cannot find their
-/// end (ADR 71). They stay closed and unchanged, and the rest of their directory is served.
+/// The logs that have no other copy and cannot be opened, although no empty log may replace them
+/// (ADR 71). They stay closed and unchanged, and the rest of their directory is served.
 struct WithheldLogs {
     let context: NodeContext
     let damage: DamageReports
     let removals: ReplicaRemovals
 
+    /// Why a log is withheld.
+    enum Cause {
+        /// Recovery cannot find the log's end.
+        case badBlock(FileError)
+        /// `partition.metadata` has nearly the topic's ID.
+        case damagedTopicID
+        /// `log.dirs` no longer lists the log's directory.
+        case unlisted
+
+        fileprivate func describe(_ plan: PlannedOpen) -> (reason: String, remedy: String) {
+            switch self {
+            case .badBlock(let error):
+                (
+                    "cannot \(error)",
+                    "restore the file or, to continue without the records from that block on, "
+                        + "replace it with a copy from dd bs=4096 conv=noerror,sync"
+                )
+            case .damagedTopicID:
+                (
+                    "\(plan.load.path)/\(PartitionMetadataFile.fileName) has a damaged topic ID",
+                    "correct the line to topic_id: \(plan.topic.id)"
+                )
+            case .unlisted:
+                (
+                    "the log is in \(plan.directory), which log.dirs no longer lists",
+                    "list that directory again, move \(plan.load.path) into a listed one or, to "
+                        + "continue without its records, delete it"
+                )
+            }
+        }
+    }
+
     /// Keeps a log closed, and shows it as a blocked repair.
-    func withhold(_ plan: PlannedOpen, because error: FileError) {
+    func withhold(_ plan: PlannedOpen, because cause: Cause) {
         let name = plan.load.name.topicPartition
+        let (reason, remedy) = cause.describe(plan)
         let obstacle =
-            "cannot \(error), and no other replica is in sync. The partition is offline, so that "
-            + "it reuses no offset. Stop the broker and restore the file or, to continue without "
-            + "the records from that block on, replace it with a copy from dd bs=4096 "
-            + "conv=noerror,sync"
+            "\(reason), and no other replica can lead. The partition is offline, so that it "
+            + "reuses no offset. Stop the broker and \(remedy)"
         var status = RepairStatus(
             partition: name, topicID: plan.topic.id, segment: plan.load.recoveryPoint,
-            reason: error.description)
-        (status.state, status.obstacle) = (.blocked, obstacle)
+            reason: reason)
+        status.state = .blocked
+        status.obstacle = obstacle
         damage.publish([status], of: name)
         context.directories.setWithheld(plan, for: name)
         context.report(.log(.repair(.blocked(name, reason: obstacle))))
@@ -56,7 +88,8 @@ struct WithheldLogs {
         let name = plan.load.name.topicPartition
         context.directories.setWithheld(nil, for: name)
         damage.publish([], of: name)
-        removals.removeUnserved(plan.load, in: plan.directory, "has an unreadable block")
+        guard !context.directories.unlisted.contains(plan.directory) else { return }
+        removals.removeUnserved(plan.load, in: plan.directory, "cannot be opened")
     }
 }
 
