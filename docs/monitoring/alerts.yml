@@ -50,7 +50,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
-          description: "Replace the disk and restart the broker, which then replicates the lost partitions."
+          description: "Mount or repair the disk, and restart the broker. A new disk loses the partitions that have no other replica."
       - alert: KafkaReplicaDamaged
         expr: martlet_log_damage_errors_total > 0 unless martlet_log_damage_errors_total == martlet_log_damage_errors_total offset 1h
         labels: {severity: page}

@@ -72,6 +72,8 @@ package struct ScrubStatus: Equatable, Sendable {
     package let damage: [Damage]
     /// Whether replicas are being compared; `nil` if the broker's release cannot compare them.
     package let isComparing: Bool?
+    /// The outvoted replicas that the broker has copied again since it started.
+    package let recopied: Int64
     /// The comparisons that have found a difference or skipped a replica.
     package let verdicts: [ComparisonVerdict]
 
@@ -90,6 +92,7 @@ package struct ScrubStatus: Equatable, Sendable {
         isOverdue = own["isOverdue"]?.boolean ?? false
         damage = values.dropFirst().compactMap(Damage.init)
         isComparing = own["isComparing"]?.boolean
+        recopied = own.count("recopied") ?? 0
         verdicts = values.dropFirst().compactMap { ComparisonVerdict($0) }
     }
 }

@@ -19,6 +19,11 @@ final class Comparison {
         case interrupted
     }
 
+    private static let offline = "it is offline"
+    /// The pause between two queries of the leader's uploads, in ms, and their number.
+    private static let uploadPollMs: Int64 = 500
+    private static let maxUploadPolls = 120
+
     private let partition: ComparedPartition
     private let replicas: [ReplicaStanding]
     private let session: UInt64
@@ -44,9 +49,13 @@ final class Comparison {
         host: any ComparisonHost, send: @escaping Send, isWanted: @escaping ([BrokerID]) -> Bool,
         then: @escaping (Outcome) -> Void
     ) {
-        (self.partition, self.replicas, self.isLastAttempt) = (partition, replicas, isLastAttempt)
+        self.partition = partition
+        self.replicas = replicas
+        self.isLastAttempt = isLastAttempt
         self.host = host
-        (self.send, self.isWanted, self.then) = (send, isWanted, then)
+        self.send = send
+        self.isWanted = isWanted
+        self.then = then
         verdict = ComparisonVerdict(partition: partition)
         // Two coordinators must never share a session, even if their generators have one seed.
         session = UInt64(UInt32(bitPattern: host.nodeID.rawValue)) << 32 | host.random() >> 32
@@ -62,8 +71,6 @@ final class Comparison {
         if !participants.contains(host.nodeID) { participants = [] }
         if mayContinue() { prepare(participants[...]) }
     }
-
-    private static let offline = "it is offline"
 
     private func skip(_ broker: BrokerID, _ reason: String) {
         participants.removeAll { $0 == broker }
@@ -113,11 +120,23 @@ final class Comparison {
         }
     }
 
+    /// The first offset of the differences that any replica has recorded.
+    private var differedFrom: Offset? { extents.values.compactMap(\.differedFrom).min() }
+
+    /// Continues without the replicas that have the records of a difference only in the remote
+    /// store, such as new ones. They would limit the comparison to later records.
+    private func selectHolders() {
+        guard let offset = differedFrom else { return }
+        let holders = participants.filter { extents[$0]?.lacksRecords(from: offset) == false }
+        if !holders.isEmpty { participants = holders }
+    }
+
     private func startRound() {
+        selectHolders()
         guard mayContinue() else { return }
-        guard isWanted(participants) else { return end(.yielded) }
-        let current = participants.compactMap { extents[$0] }
-        if search == nil { search = DifferenceSearch(current) }
+        guard isWanted(extents.keys.sorted()) else { return end(.yielded) }
+        let current = extents.filter { participants.contains($0.key) }
+        if search == nil { search = DifferenceSearch(Array(current.values)) }
         guard let query = search?.nextQuery(current, secret: host.random()) else {
             return conclude()
         }
@@ -141,7 +160,7 @@ final class Comparison {
             }
             guard mayContinue() else { return }
             guard results.count == participants.count else {
-                guard isWanted(participants) else { return end(.yielded) }
+                guard isWanted(extents.keys.sorted()) else { return end(.yielded) }
                 return collect(query, step: .poll, results: results)
             }
             search?.apply(results, to: query)
@@ -168,6 +187,38 @@ final class Comparison {
 
     private func conclude() {
         search?.conclude(&verdict, replicaCount: replicas.count)
+        guard verdict.differences.isEmpty, !participants.isEmpty, let offset = differedFrom,
+            extents.values.contains(where: { $0.remoteStart != nil })
+        else { return announce() }
+        // The store may have the only other copy of an absent replica's side.
+        guard verdict.skipped.allSatisfy({ $0.reason == ComparisonVerdict.Skipped.unsupported })
+        else { return postpone("it waits for the other replicas") }
+        replaceUploads(from: offset, polls: Self.maxUploadPolls)
+    }
+
+    /// Waits until the leader has uploaded the records that differed.
+    private func replaceUploads(from offset: Offset, polls: Int) {
+        sendToAll(participants, { _ in .upload(from: offset) }) { [self] replies in
+            func has(_ state: UploadState) -> Bool { replies.contains { $1 == .uploads(state) } }
+            if has(.done) { return announce() }
+            if has(.disabled) { return postpone("remote.log.copy.disable must be false") }
+            guard has(.running) else { return postpone("it must become the leader") }
+            guard polls > 0 else { return postpone("it waits for the store") }
+            host.after(ms: Self.uploadPollMs) { [self] in
+                replaceUploads(from: offset, polls: polls - 1)
+            }
+        }
+    }
+
+    /// Skips a replica that has the records that differed, so that the difference stands and is
+    /// reviewed later.
+    private func postpone(_ obstacle: String) {
+        let broker = participants.first { extents[$0]?.differedFrom != nil } ?? participants[0]
+        skip(broker, "\(obstacle) before the store's copy of the differing records is replaced")
+        announce()
+    }
+
+    private func announce() {
         verdict.skipped.sort { $0.broker < $1.broker }
         end(.concluded(verdict))
     }

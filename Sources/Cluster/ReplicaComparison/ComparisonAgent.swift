@@ -44,6 +44,10 @@ package final class ComparisonAgent {
     /// The due partitions that wait for a turn. It may list others too.
     private var ready: Deque<ComparedPartition> = []
     private var isComparing = false
+    /// The callbacks of `compareNow`.
+    private var waiters: [ComparedPartition: [() -> Void]] = [:]
+    /// The repairs of the local replicas that have ended since the broker started.
+    private var recopiedCount = 0
     /// The start of each partition's latest comparison that included all replicas.
     private var settled: [ComparedPartition: ComparisonStart] = [:]
     /// The reviews that have not made a verdict complete, and when the next one may run.
@@ -59,14 +63,26 @@ package final class ComparisonAgent {
     /// Starts with the stored findings, which it keeps until `resume`.
     package init(_ host: any ComparisonHost, findings: ComparisonFindings) {
         self.host = host
-        (sessions, self.findings) = (ComparisonSessions(host), findings)
+        sessions = ComparisonSessions(host)
+        self.findings = findings
     }
 
     // MARK: Events
 
     /// Compares the partitions of the stored verdicts again. Call it once the metadata is current.
     package func resume() {
-        for partition in findings.verdicts.keys.sorted() { add(partition, .change) }
+        for verdict in findings.sorted {
+            host.log(of: verdict.partition)?.keepLocally(from: verdict.firstDifference)
+            add(verdict.partition, .change)
+        }
+        advance()
+    }
+
+    /// Compares a partition before any other, and calls `then` once the verdict is published.
+    package func compareNow(_ partition: ComparedPartition, then: @escaping () -> Void) {
+        waiters[partition, default: []].append(then)
+        add(partition, .change)
+        ready.prepend(partition)
         advance()
     }
 
@@ -102,7 +118,14 @@ package final class ComparisonAgent {
             record(verdict, from: start)
             publish()
         }
-        sessions.serve(request, respond)
+        perform(request, respond)
+    }
+
+    private func perform(
+        _ request: ComparisonRequest, _ respond: @escaping (ComparisonReply) -> Void
+    ) {
+        let differedFrom = findings.verdicts[request.partition]?.firstDifference
+        sessions.serve(request, differedFrom: differedFrom, respond)
     }
 
     // MARK: The queue
@@ -143,8 +166,11 @@ package final class ComparisonAgent {
                 guard broker == host.nodeID else {
                     return host.send(request, to: broker, then: then)
                 }
-                sessions.serve(request, then)
-            }, isWanted: { [self] in isWanted(partition, among: $0) },
+                perform(request, then)
+            },
+            isWanted: { [self] in
+                isWanted(partition, among: $0) && (waiters.isEmpty || waiters[partition] != nil)
+            },
             then: { [self] outcome in
                 // An attempt can end without any I/O, and must then not nest the next one.
                 host.inBackground({}) { [self] in
@@ -182,7 +208,11 @@ package final class ComparisonAgent {
         }
         guard let item = due[partition] else { return }
         host.after(ms: Self.attemptBackoff.delay(after: item.attempts + item.yields)) { [self] in
-            ready.append(partition)
+            if waiters[partition] == nil {
+                ready.append(partition)
+            } else {
+                ready.prepend(partition)
+            }
             advance()
         }
     }
@@ -200,6 +230,7 @@ package final class ComparisonAgent {
             due[partition] = nil
         }
         if isComplete { reviews[partition] = nil }
+        if !result.differences.isEmpty { host.log(of: partition)?.distrustUploads() }
         var verdict = result
         let previous = findings.verdicts[partition] ?? ComparisonVerdict(partition: partition)
         // A difference stands until the replicas on both sides have been compared again.
@@ -216,8 +247,10 @@ package final class ComparisonAgent {
     }
 
     private func setVerdict(_ verdict: ComparisonVerdict?, of partition: ComparedPartition) {
+        host.log(of: partition)?.keepLocally(from: verdict?.firstDifference)
         if verdict == nil {
-            (reviews[partition], recopyCounts[partition]) = (nil, nil)
+            reviews[partition] = nil
+            recopyCounts[partition] = nil
         } else {
             scheduleReview()
         }
@@ -236,7 +269,11 @@ package final class ComparisonAgent {
         guard !exchange(&isReviewScheduled, with: true) else { return }
         host.after(ms: Self.reviewMs) { [self] in
             isReviewScheduled = false
-            for verdict in findings.sorted where due[verdict.partition] == nil { review(verdict) }
+            for verdict in findings.sorted {
+                // A move to another directory, or a new copy, has a log that knows no verdict.
+                host.log(of: verdict.partition)?.keepLocally(from: verdict.firstDifference)
+                if due[verdict.partition] == nil { review(verdict) }
+            }
             if !findings.verdicts.isEmpty { scheduleReview() }
             advance()
         }
@@ -294,6 +331,7 @@ package final class ComparisonAgent {
                 run(recopy, of: partition)
             } else {
                 recopies[partition] = nil
+                if recopy.hasStarted { recopiedCount += 1 }
                 add(partition, .change)
             }
             var verdict = findings.verdicts[partition]
@@ -310,7 +348,13 @@ package final class ComparisonAgent {
         if due.isEmpty { setPass(nil) }
         let isStored = changes.stored == changes.made
         let isRepairing = recopies.values.contains { $0.obstacle == nil }
-        host.publish(findings, isComparing: !due.isEmpty || !isStored || isRepairing)
+        host.publish(
+            ComparisonStatus(
+                findings: findings, isComparing: !due.isEmpty || !isStored || isRepairing,
+                recopiedCount: recopiedCount))
+        for partition in waiters.keys.sorted() where due[partition] == nil {
+            for waiter in waiters.removeValue(forKey: partition) ?? [] { waiter() }
+        }
         guard !isStored, !exchange(&isStoring, with: true) else { return }
         host.store(findings) { [self, made = changes.made] in
             changes.stored = made

@@ -11,12 +11,15 @@ package protocol ComparisonHost: AnyObject {
     /// The current configs.
     var settings: ComparisonSettings { get }
 
-    /// Returns the replicas of a partition in order of id, or `nil` unless this broker is one.
+    /// Returns the replicas of a partition in order of id, or `nil` unless this broker is one. It
+    /// omits those of unregistered brokers, which an operator has declared lost.
     func replicas(of partition: ComparedPartition) -> [ReplicaStanding]?
     /// Returns this broker's log of a partition, if it is open.
     func log(of partition: ComparedPartition) -> (any ComparedLog)?
     /// Returns whether damage to the local log is being repaired, and no repair is blocked.
     func isRepairing(_ partition: ComparedPartition) -> Bool
+    /// Returns whether a reassignment waits for the partition's comparison.
+    func isAwaited(_ partition: ComparedPartition) -> Bool
     /// Starts the repair of the local segment that holds `offset`.
     func reportDamage(of partition: ComparedPartition, at offset: Offset, reason: String)
     /// Keeps the local replica from leading and from the ISR, or ends that (ADR 58).
@@ -41,9 +44,25 @@ package protocol ComparisonHost: AnyObject {
     /// Replaces the stored findings, and then calls `then`. The host logs a failure.
     func store(_ findings: ComparisonFindings, then: @escaping () -> Void)
     /// Makes the findings visible to tools and metrics.
-    func publish(_ findings: ComparisonFindings, isComparing: Bool)
+    func publish(_ status: ComparisonStatus)
     /// Logs a verdict that differs from the partition's previous one.
     func report(_ verdict: ComparisonVerdict, after previous: ComparisonVerdict)
+}
+
+/// What a broker shows of its comparisons.
+package struct ComparisonStatus: Sendable {
+    package var findings: ComparisonFindings
+    /// Whether comparisons or repairs are running or waiting.
+    package var isComparing: Bool
+    /// The outvoted replicas that the broker has copied again since it started.
+    package var recopiedCount: Int
+
+    /// Creates a status.
+    package init(findings: ComparisonFindings, isComparing: Bool, recopiedCount: Int = 0) {
+        self.findings = findings
+        self.isComparing = isComparing
+        self.recopiedCount = recopiedCount
+    }
 }
 
 /// The configs that govern comparisons.
@@ -57,7 +76,8 @@ package struct ComparisonSettings {
 
     /// Creates the settings.
     package init(request: String?, intervalMs: Int64, bytesPerSecond: Int64) {
-        (self.request, self.intervalMs) = (request, intervalMs)
+        self.request = request
+        self.intervalMs = intervalMs
         self.bytesPerSecond = max(1, bytesPerSecond)
     }
 }
@@ -70,7 +90,9 @@ package struct ReplicaStanding {
 
     /// Creates an entry.
     package init(broker: BrokerID, isOnline: Bool, isInSync: Bool) {
-        (self.broker, self.isOnline, self.isInSync) = (broker, isOnline, isInSync)
+        self.broker = broker
+        self.isOnline = isOnline
+        self.isInSync = isInSync
     }
 }
 
@@ -85,4 +107,11 @@ package protocol ComparedLog: Sendable {
     func hasSpace(for bytes: Int) -> Bool
     /// Keeps the cleaner from starting on this log, or ends that.
     func setCleanerPaused(_ isPaused: Bool)
+    /// Keeps local retention and reassignments from deleting the records from `offset` on, which
+    /// may be the only right ones while the replicas differ. `nil` ends that.
+    func keepLocally(from offset: Offset?)
+    /// Forgets an earlier `uploadAgain`, because the replicas differ.
+    func distrustUploads()
+    /// Starts to replace the remote copies of the records from `offset` on, unless it has already.
+    func uploadAgain(from offset: Offset) -> UploadState
 }

@@ -14,6 +14,9 @@ package struct ComparisonRequest: Equatable, Sendable {
         case digest(DigestQuery)
         /// Report the digests, or `pending` after `pollMs`.
         case poll
+        /// The replicas are equal again. Upload the records from this offset on once more, because
+        /// a replica that differed may have uploaded them, and report the `UploadState`.
+        case upload(from: Offset)
         /// Close the session, and record the verdict if there is one.
         case end(ComparisonVerdict?)
     }
@@ -34,7 +37,9 @@ package struct ComparisonRequest: Equatable, Sendable {
 
     /// Creates a request.
     package init(partition: ComparedPartition, session: UInt64, step: Step) {
-        (self.partition, self.session, self.step) = (partition, session, step)
+        self.partition = partition
+        self.session = session
+        self.step = step
     }
 
     /// The second configuration key.
@@ -44,6 +49,7 @@ package struct ComparisonRequest: Equatable, Sendable {
             case .prepare: ("prepare", .null)
             case .digest(let query): ("digest", Self.json(query))
             case .poll: ("poll", .null)
+            case .upload(let offset): ("upload", .integer(offset.rawValue))
             case .end(let verdict): ("end", verdict?.json ?? .null)
             }
         return partition.json(with: [
@@ -57,10 +63,14 @@ package struct ComparisonRequest: Equatable, Sendable {
             let session = json["session"]?.string.flatMap({ UInt64($0) }),
             let argument = json["argument"]
         else { return nil }
-        (self.partition, self.session) = (partition, session)
+        self.partition = partition
+        self.session = session
         switch json["step"]?.string {
         case "prepare": step = .prepare
         case "poll": step = .poll
+        case "upload":
+            guard let offset = argument.offset else { return nil }
+            step = .upload(from: offset)
         case "digest":
             guard let query = Self.query(argument) else { return nil }
             step = .digest(query)
@@ -99,6 +109,24 @@ package struct LogExtent: Equatable, Sendable {
     let isCompacted: Bool
     /// Whether the cleaner has a checkpoint for the log.
     let wasCleaned: Bool
+    /// The first offset of the differences that the broker has recorded, if any.
+    var differedFrom: Offset?
+    /// The log start offset if the partition is uploaded; otherwise `nil`.
+    var remoteStart: Offset?
+
+    /// Returns whether some records from `offset` on are only in the remote store.
+    func lacksRecords(from offset: Offset) -> Bool { start > max(offset, remoteStart ?? start) }
+}
+
+/// How far a replica has replaced the remote copies of some records.
+package enum UploadState: String, Sendable {
+    /// It has finished, or the partition is no longer uploaded.
+    case done
+    case running
+    /// Only a leader uploads.
+    case following
+    /// The topic has `remote.log.copy.disable=true`.
+    case disabled
 }
 
 /// A replica's digests.
@@ -115,6 +143,7 @@ package enum ComparisonReply: Equatable, Sendable {
     case prepared(LogExtent)
     case pending
     case digests(LogDigests)
+    case uploads(UploadState)
     case ended
     /// Another broker is comparing the partition, or the log is being repaired.
     case busy
@@ -133,6 +162,8 @@ package enum ComparisonReply: Equatable, Sendable {
                     "reply": "prepared", "start": .integer(extent.start.rawValue),
                     "end": .integer(extent.end.rawValue), "compacted": .boolean(extent.isCompacted),
                     "cleaned": .boolean(extent.wasCleaned),
+                    "differed": extent.differedFrom.map { .integer($0.rawValue) } ?? .null,
+                    "remote": extent.remoteStart.map { .integer($0.rawValue) } ?? .null,
                 ]
             case .digests(let digests):
                 [
@@ -140,6 +171,7 @@ package enum ComparisonReply: Equatable, Sendable {
                     "keyless": .boolean(digests.hasKeylessRecords),
                     "ranges": .array(digests.ranges.map { .string("\($0.count):\($0.sum)") }),
                 ]
+            case .uploads(let state): ["reply": "uploads", "state": .string(state.rawValue)]
             case .pending: ["reply": "pending"]
             case .ended: ["reply": "ended"]
             case .busy: ["reply": "busy"]
@@ -157,7 +189,9 @@ package enum ComparisonReply: Equatable, Sendable {
                 let isCompacted = json["compacted"]?.boolean, let cleaned = json["cleaned"]?.boolean
             else { return nil }
             self = .prepared(
-                LogExtent(start: start, end: end, isCompacted: isCompacted, wasCleaned: cleaned))
+                LogExtent(
+                    start: start, end: end, isCompacted: isCompacted, wasCleaned: cleaned,
+                    differedFrom: json["differed"]?.offset, remoteStart: json["remote"]?.offset))
         case "digests":
             guard let start = json["start"]?.offset, let keyless = json["keyless"]?.boolean,
                 let values = json["ranges"]?.array, values.count <= DigestQuery.maxRanges
@@ -165,6 +199,9 @@ package enum ComparisonReply: Equatable, Sendable {
             let ranges = values.compactMap(Self.digest)
             guard ranges.count == values.count else { return nil }
             self = .digests(LogDigests(ranges: ranges, start: start, hasKeylessRecords: keyless))
+        case "uploads":
+            guard let state = json["state"]?.string.flatMap(UploadState.init) else { return nil }
+            self = .uploads(state)
         case "pending": self = .pending
         case "ended": self = .ended
         case "busy": self = .busy

@@ -11,7 +11,8 @@ struct ComparisonStart {
 
     /// Takes the current values.
     init(_ host: any ComparisonHost) {
-        (request, monotonicNs) = (host.settings.request, host.nowNs)
+        request = host.settings.request
+        monotonicNs = host.nowNs
     }
 }
 
@@ -46,7 +47,10 @@ final class ComparisonSessions {
         var pollCount = 0
 
         init(id: UInt64, log: any ComparedLog, start: ComparisonStart) {
-            (self.id, self.log, self.start, renewedNs) = (id, log, start, start.monotonicNs)
+            self.id = id
+            self.log = log
+            self.start = start
+            renewedNs = start.monotonicNs
         }
 
         /// Passes a reply to the waiting request, if any, which may send the next one at once.
@@ -72,22 +76,30 @@ final class ComparisonSessions {
     func start(of request: ComparisonRequest) -> ComparisonStart? { session(of: request)?.start }
 
     /// Performs a step, and calls `respond` exactly once.
-    func serve(_ request: ComparisonRequest, _ respond: @escaping Respond) {
+    ///
+    /// - Parameter differedFrom: the first offset of the partition's recorded differences.
+    func serve(_ request: ComparisonRequest, differedFrom: Offset?, _ respond: @escaping Respond) {
         let (partition, session) = (request.partition, session(of: request))
         session?.renewedNs = host.nowNs
         switch (request.step, session) {
-        case (.prepare, _): respond(prepare(partition, id: request.session))
+        case (.prepare, _):
+            respond(prepare(partition, id: request.session, differedFrom: differedFrom))
         case (.end, _):
             if session != nil { close(partition) }
             respond(.ended)
         case (_, nil): respond(.failed(reason: "it has restarted, or its session has expired"))
         case (.digest(let query), let session?):
             session.scan = DigestScan(session.log, query)
-            (session.result, session.behindSinceNs) = (nil, nil)
-            if !queue.contains(partition) { queue.append(partition) }
+            session.result = nil
+            session.behindSinceNs = nil
+            if !queue.contains(partition) {
+                queue.insert(partition, at: host.isAwaited(partition) ? 0 : queue.count)
+            }
             wait(for: session, respond)
             scanNext()
         case (.poll, let session?): wait(for: session, respond)
+        case (.upload(let offset), let session?):
+            respond(.uploads(session.log.uploadAgain(from: offset)))
         }
     }
 
@@ -95,7 +107,9 @@ final class ComparisonSessions {
         sessions[request.partition].flatMap { $0.id == request.session ? $0 : nil }
     }
 
-    private func prepare(_ partition: ComparedPartition, id: UInt64) -> ComparisonReply {
+    private func prepare(_ partition: ComparedPartition, id: UInt64, differedFrom: Offset?)
+        -> ComparisonReply
+    {
         if sessions[partition] == nil {
             guard !host.isRepairing(partition) else { return .busy }
             guard let log = host.log(of: partition) else {
@@ -114,7 +128,9 @@ final class ComparisonSessions {
                 LogExtent(
                     start: log.localStartOffset,
                     end: max(highWatermark, log.activeSegmentBaseOffset),
-                    isCompacted: log.config.compact, wasCleaned: wasCleaned))
+                    isCompacted: log.config.compact, wasCleaned: wasCleaned,
+                    differedFrom: differedFrom,
+                    remoteStart: log.config.isUploaded ? log.logStartOffset : nil))
         }
         return reply ?? .failed(reason: DigestScan.offline)
     }
@@ -148,7 +164,8 @@ final class ComparisonSessions {
         _ session: Session, of partition: ComparedPartition, with reply: ComparisonReply
     ) {
         queue.removeAll { $0 == partition }
-        (session.scan, session.result) = (nil, reply)
+        session.scan = nil
+        session.result = reply
         session.respond(reply)
     }
 
@@ -159,11 +176,13 @@ final class ComparisonSessions {
             let scan = session.scan
         else { return }
         isScanning = true
-        let share = Int(clamping: host.settings.bytesPerSecond / Self.stepsPerSecond)
+        // A reassignment would take days at the rate of a background scrub.
+        let rate = host.isAwaited(partition) ? .max : host.settings.bytesPerSecond
+        let share = Int(clamping: rate / Self.stepsPerSecond)
         let maxBytes = min(max(share, Self.stepBytes.lowerBound), Self.stepBytes.upperBound)
         paidNs = max(paidNs, host.nowNs - Self.slackNs)
         host.inBackground({ scan.step(maxBytes: maxBytes) }) { [self] step in
-            paidNs += Int64(step.bytes) * 1_000_000_000 / host.settings.bytesPerSecond
+            paidNs += Int64(step.bytes) * 1_000_000_000 / rate
             var pauseMs = (paidNs - host.nowNs) / 1_000_000
             if case .behind = step.outcome { pauseMs = max(pauseMs, Self.catchUpPauseMs) }
             if session.scan === scan { apply(step.outcome, to: session, of: partition) }
@@ -187,7 +206,8 @@ final class ComparisonSessions {
             let since = session.behindSinceNs ?? host.nowNs
             session.behindSinceNs = since
             guard host.nowNs - since > Self.catchUpMs * 1_000_000 else {
-                return queue.append(queue.removeFirst())
+                queue.removeAll { $0 == partition }
+                return queue.append(partition)
             }
             reply = .failed(reason: "its high watermark is behind the other replicas")
         case .damaged(let offset, let reason):

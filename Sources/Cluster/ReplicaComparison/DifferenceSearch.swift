@@ -23,16 +23,23 @@ struct DifferenceSearch {
     }
 
     private struct Finding {
-        let range: Range<Offset>
+        var range: Range<Offset>
+        let form: DigestQuery.Form
         let groups: [[BrokerID]]
-        /// Whether the largest group lacks records that no compaction can have removed.
-        let isShorter: Bool
+        /// Whether the largest group has fewer records than another one, and whether it has more.
+        let hasFewer: Bool
+        let hasMore: Bool
     }
 
     private var probes: [Probe]
     private var findings: [Finding] = []
     private var hasProbedFinalValues: Bool
-    private var wasCleaned = false
+    /// Whether `cleanup.policy` includes compaction.
+    private var isCompacted = false
+    /// The replicas that a cleaner has worked on.
+    private var cleaned: Set<BrokerID> = []
+    /// Whether a replica has a record at every offset; `nil` before the first digests.
+    private var hasDenseReplica: Bool?
 
     /// Starts with the whole log.
     init(_ extents: [LogExtent]) {
@@ -46,10 +53,11 @@ struct DifferenceSearch {
     var isComplete: Bool { probes.isEmpty }
 
     /// Returns the next query for the part that all logs have, or `nil` if none remains.
-    mutating func nextQuery(_ extents: [LogExtent], secret: UInt64) -> DigestQuery? {
-        let start = extents.map(\.start).max() ?? .zero
-        let end = max(start, extents.map(\.end).max() ?? .zero)
-        wasCleaned = extents.contains { $0.isCompacted || $0.wasCleaned }
+    mutating func nextQuery(_ extents: [BrokerID: LogExtent], secret: UInt64) -> DigestQuery? {
+        let start = extents.values.map(\.start).max() ?? .zero
+        let end = max(start, extents.values.map(\.end).max() ?? .zero)
+        isCompacted = extents.values.contains(where: \.isCompacted)
+        cleaned = Set(extents.filter(\.value.wasCleaned).keys)
         while let probe = probes.first {
             let ranges = Self.divided(probe.ranges.map { $0.clamped(to: start..<end) })
             if let query = DigestQuery(form: probe.form, secret: secret, ranges: ranges, end: end) {
@@ -73,8 +81,7 @@ struct DifferenceSearch {
                     form: probe.form, ranges: [cut], round: probe.round, repeats: probe.repeats + 1)
             )
         }
-        // A log stays compacted after `cleanup.policy` has changed, and so do its later copies.
-        let mayBeCompacted = wasCleaned || !results.values.contains(where: \.hasKeylessRecords)
+        let mayBeCompacted = mayBeCompacted(results, query)
         var differing: [Finding] = []
         for (index, range) in query.ranges.enumerated() where range.lowerBound >= start {
             let digests = results.mapValues { $0.ranges[index] }
@@ -92,7 +99,8 @@ struct DifferenceSearch {
         if probe.round > 1, !canNarrow || probe.round >= Self.maxRounds {
             findings += differing
         } else if !differing.isEmpty {
-            (probe.ranges, probe.round) = (differing.map(\.range), probe.round + 1)
+            probe.ranges = differing.map(\.range)
+            probe.round += 1
             probes.append(probe)
         }
     }
@@ -106,8 +114,7 @@ struct DifferenceSearch {
         if let last = reported.last, let end = sorted.map(\.range.upperBound).max(),
             sorted.count > reported.count
         {
-            reported[reported.count - 1] = Finding(
-                range: last.range.lowerBound..<end, groups: last.groups, isShorter: last.isShorter)
+            reported[reported.count - 1].range = last.range.lowerBound..<end
         }
         for groups in reported.map(\.groups) where !seen.contains(groups) {
             seen.append(groups)
@@ -117,9 +124,37 @@ struct DifferenceSearch {
         let losers = Set(findings.flatMap { $0.groups.dropFirst().joined() })
         let winners = findings.map { Set($0.groups[0]) }
         let right = winners.reduce(winners.first ?? []) { $0.intersection($1) }
-        if 2 * right.count > replicaCount, !findings.contains(where: \.isShorter) {
+        if 2 * right.count > replicaCount, !mayBeWrong(right, sorted) {
             verdict.outvoted = losers.sorted()
         }
+    }
+
+    /// Returns whether a majority shows the signs of a replica that has missed records, for which
+    /// one cause can be enough: its members may have been absent together, or copied each other.
+    private func mayBeWrong(_ majority: Set<BrokerID>, _ findings: [Finding]) -> Bool {
+        let wasCleaned = !cleaned.isDisjoint(with: majority)
+        if findings.contains(where: { $0.hasFewer && ($0.form == .records || !wasCleaned) }) {
+            return true
+        }
+        // A missed tombstone or abort marker leaves a value that is newer than any that it hides.
+        return findings.last { $0.form == .finalValues }?.hasMore == true
+    }
+
+    /// Returns whether compaction can explain the gaps of a log. A log stays compacted after
+    /// `cleanup.policy` has changed. So do its later copies, which have no cleaner's checkpoint.
+    private mutating func mayBeCompacted(_ results: [BrokerID: LogDigests], _ query: DigestQuery)
+        -> Bool
+    {
+        let isDense =
+            hasDenseReplica
+            ?? results.values.contains { log in
+                zip(query.ranges, log.ranges).allSatisfy {
+                    $0.lowerBound < log.start || $1.count == $0.width
+                }
+            }
+        hasDenseReplica = isDense
+        if isCompacted || !cleaned.isEmpty { return true }
+        return !isDense && !results.values.contains(where: \.hasKeylessRecords)
     }
 
     private mutating func probeFinalValues() {
@@ -134,8 +169,10 @@ struct DifferenceSearch {
             .sorted { ($1.count, $0[0]) < ($0.count, $1[0]) }
         guard groups.count > 1 else { return nil }
         let count = digests[groups[0][0]]?.count ?? 0
-        let isShorter = form == .records && digests.values.contains { $0.count > count }
-        return Finding(range: range, groups: groups, isShorter: isShorter)
+        return Finding(
+            range: range, form: form, groups: groups,
+            hasFewer: digests.values.contains { $0.count > count },
+            hasMore: digests.values.contains { $0.count < count })
     }
 
     /// Joins ascending ranges that touch, and drops empty ones.

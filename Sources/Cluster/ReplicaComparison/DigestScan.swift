@@ -35,7 +35,9 @@ final class DigestScan: @unchecked Sendable {
 
     /// Performs no I/O.
     init(_ log: any ComparedLog, _ query: DigestQuery) {
-        (self.log, self.query, builder) = (log, query, DigestBuilder(query))
+        self.log = log
+        self.query = query
+        builder = DigestBuilder(query)
     }
 
     /// Digests about `maxBytes` of batches, at least one. Also returns the bytes that it has read.
@@ -52,8 +54,11 @@ final class DigestScan: @unchecked Sendable {
     private func locate(in log: PartitionLog, highWatermark: Offset) -> Outcome? {
         guard !log.hasDamage else { return .failed(reason: Self.damaged) }
         if version != log.contentVersion {
-            (version, builder, scan) = (log.contentVersion, DigestBuilder(query), nil)
-            (next, start) = (.zero, .zero)
+            version = log.contentVersion
+            builder = DigestBuilder(query)
+            scan = nil
+            next = .zero
+            start = .zero
         }
         guard min(highWatermark, log.logEndOffset) >= query.end else { return .behind }
         decompressionLimit = log.config.maxDecompressedBatchBytes

@@ -40,14 +40,14 @@ final class Recopy {
     init(
         _ verdict: ComparisonVerdict, log: any ComparedLog, isWhole: Bool, host: any ComparisonHost
     ) {
-        (partition, self.log) = (verdict.partition, log)
+        partition = verdict.partition
+        self.log = log
         self.host = host
         let winners = verdict.differences.map { $0.groups[0] }
         sources = (winners.first ?? []).filter { id in winners.allSatisfy { $0.contains(id) } }
         // A superseded record would return if the source has dropped the tombstone of its key.
         let isCompacted = log.wasCleaned || log.withLog { log, _ in log.config.compact } == true
-        let differing = verdict.differences.flatMap(\.offsets).map(\.lowerBound).min()
-        first = isWhole || isCompacted ? .zero : differing ?? .zero
+        first = isWhole || isCompacted ? .zero : verdict.firstDifference ?? .zero
     }
 
     /// Whether the log may have been truncated.

@@ -30,7 +30,10 @@ package struct DigestQuery: Equatable, Sendable {
             first.lowerBound >= .zero, last.upperBound <= end, !ranges.contains(where: \.isEmpty),
             zip(ranges, ranges.dropFirst()).allSatisfy({ $0.upperBound <= $1.lowerBound })
         else { return nil }
-        (self.form, self.secret, self.ranges, self.end) = (form, secret, ranges, end)
+        self.form = form
+        self.secret = secret
+        self.ranges = ranges
+        self.end = end
     }
 
     /// Returns the index of the first range that ends after `offset`, or the number of ranges.

@@ -62,7 +62,9 @@ struct FinalValues {
         for entry in open.values.lazy.flatMap(\.values) {
             body(Entry(offset: entry.offset, hash: ~entry.hash))
         }
-        (committed, open, openCount) = ([:], [:], 0)
+        committed = [:]
+        open = [:]
+        openCount = 0
         guard slice.upperBound < .max else { return false }
         let first = slice.upperBound + 1
         slice = first...first.saturatingSum(slice.upperBound - slice.lowerBound)

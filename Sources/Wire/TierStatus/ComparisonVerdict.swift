@@ -9,7 +9,8 @@ package struct ComparedPartition: Hashable, Comparable, Sendable {
 
     /// Creates the identity of a partition.
     package init(name: TopicPartition, topicID: KafkaUUID) {
-        (self.name, self.topicID) = (name, topicID)
+        self.name = name
+        self.topicID = topicID
     }
 
     /// Parses the members `topic`, `partition` and `topicId` of an object.
@@ -45,7 +46,8 @@ package struct ComparisonVerdict: Equatable, Sendable {
 
         /// Creates a difference.
         package init(offsets: [Range<Offset>], groups: [[BrokerID]]) {
-            (self.offsets, self.groups) = (offsets, groups)
+            self.offsets = offsets
+            self.groups = groups
         }
 
         /// Describes it, as in `offsets 5-5 differ between brokers 1, 2 and broker 3`.
@@ -70,7 +72,8 @@ package struct ComparisonVerdict: Equatable, Sendable {
 
         /// Creates an entry.
         package init(broker: BrokerID, reason: String) {
-            (self.broker, self.reason) = (broker, reason)
+            self.broker = broker
+            self.reason = reason
         }
     }
 
@@ -91,6 +94,9 @@ package struct ComparisonVerdict: Equatable, Sendable {
 
     /// Whether all replicas were compared, and are equal.
     package var isClean: Bool { differences.isEmpty && skipped.isEmpty }
+
+    /// The first offset of the differences; `nil` if there are none.
+    package var firstDifference: Offset? { differences.flatMap(\.offsets).map(\.lowerBound).min() }
 
     /// The verdict as a JSON object.
     package var json: JSONValue {
@@ -120,7 +126,9 @@ package struct ComparisonVerdict: Equatable, Sendable {
             let outvoted = Self.brokers(json["outvoted"])
         else { return nil }
         self.partition = partition
-        (differences, skipped, self.outvoted) = (found, omitted, outvoted)
+        differences = found
+        skipped = omitted
+        self.outvoted = outvoted
         obstacle = json["obstacle"]?.string
     }
 

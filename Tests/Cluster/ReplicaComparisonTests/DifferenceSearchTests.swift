@@ -18,6 +18,7 @@ private struct ModelLog {
     var onlyQuery: Int?
     /// Retention deletes the records below this offset during the first query.
     var deletedBelow: Int64 = 0
+    var wasCleaned = false
 
     func digests(_ query: DigestQuery, number: Int, hasKeys: Bool) -> LogDigests {
         let shows = !(isSuperseded && query.form == .finalValues) && onlyQuery ?? number == number
@@ -34,16 +35,18 @@ private struct ModelLog {
 }
 
 private func compare(
-    _ logs: [ModelLog], end: Int64 = 50_000_000, replicas: Int = 3, hasKeys: Bool = false
+    _ logs: [ModelLog], end: Int64 = 50_000_000, replicas: Int = 3, hasKeys: Bool = false,
+    isCompacted: Bool = false
 ) -> (verdict: ComparisonVerdict, queries: Int) {
-    func extents(after queries: Int) -> [LogExtent] {
-        logs.map {
+    func extents(after queries: Int) -> [BrokerID: LogExtent] {
+        let all = logs.map {
             LogExtent(
                 start: Offset(queries > 0 ? $0.deletedBelow : 0), end: Offset(end),
-                isCompacted: false, wasCleaned: false)
+                isCompacted: isCompacted, wasCleaned: $0.wasCleaned)
         }
+        return Dictionary(uniqueKeysWithValues: zip((1...).lazy.map { BrokerID($0) }, all))
     }
-    var (search, queries) = (DifferenceSearch(extents(after: 0)), 0)
+    var (search, queries) = (DifferenceSearch(Array(extents(after: 0).values)), 0)
     while let query = search.nextQuery(extents(after: queries), secret: 1) {
         let results = logs.enumerated().map { index, log in
             (BrokerID(Int32(index + 1)), log.digests(query, number: queries, hasKeys: hasKeys))
@@ -99,10 +102,36 @@ private func compare(
     }
 
     @Test func gapsOfAFormerlyCompactedLogAreComparedByFinalValues() {
-        let cleaned = ModelLog(missing: [5], isSuperseded: true)
+        let cleaned = ModelLog(missing: [5], isSuperseded: true, wasCleaned: true)
         #expect(compare([same, cleaned], hasKeys: true).verdict.isClean)
-        #expect(!compare([same, cleaned], hasKeys: false).verdict.isClean)
+        let copies = [[5], [5, 6]].map { ModelLog(missing: $0, isSuperseded: true) }
+        #expect(compare(copies, hasKeys: true).verdict.isClean)
+        #expect(!compare(copies, hasKeys: false).verdict.isClean)
         #expect(!compare([same, ModelLog(missing: [5])], hasKeys: true).verdict.isClean)
+    }
+
+    @Test func aGapThatNoCleanerExplainsIsADifferenceAlthoughItsKeysRepeat() {
+        let short = ModelLog(missing: [5], isSuperseded: true)
+        #expect(compare([same, same, short], hasKeys: true).verdict.outvoted == [BrokerID(3)])
+        let verdict = compare([same, short, short], hasKeys: true).verdict
+        #expect(!verdict.differences.isEmpty && verdict.outvoted.isEmpty)
+    }
+
+    /// Here, `missing` lists the offsets that hold no final value.
+    @Test func aCompactedMajorityWinsOnlyIfTheOtherReplicaMayHaveMissedARecord() {
+        func wins(_ majority: [Int64], against other: [Int64], wasCleaned: Bool = true) -> Bool {
+            let log = ModelLog(missing: majority, wasCleaned: wasCleaned)
+            let verdict = compare(
+                [log, log, ModelLog(missing: other)], hasKeys: true, isCompacted: true
+            ).verdict
+            #expect(!verdict.differences.isEmpty)
+            return verdict.outvoted == [BrokerID(3)]
+        }
+        // A missed tombstone leaves a value, which only a cleaner can have removed elsewhere.
+        #expect(wins([5], against: []) && !wins([], against: [5]))
+        #expect(!wins([5], against: [], wasCleaned: false))
+        // An aborted value at offset 9,000,000 hides the committed one at offset 5.
+        #expect(wins([9_000_000], against: [5]) && !wins([5], against: [9_000_000]))
     }
 
     @Test func retentionDuringAScanHidesOnlyTheDeletedRecords() {

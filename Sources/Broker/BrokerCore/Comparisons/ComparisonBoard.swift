@@ -20,6 +20,8 @@ final class ComparisonBoard: @unchecked Sendable {
     enum Message {
         case resume
         case pass([ComparedPartition], topic: String?, isRequested: Bool)
+        /// A reassignment waits for the verdict of this partition.
+        case compare(ComparedPartition)
         /// A peer's request. Its reply is kept for `takeReply`, and `waiter` is then woken.
         case request(ComparisonRequest, id: WaitTicket, waiter: WaitTicket)
     }
@@ -39,18 +41,22 @@ final class ComparisonBoard: @unchecked Sendable {
     private var messages: [Message] = []
     private var truncations: [Int32: [Truncation]] = [:]
     private var replies: [WaitTicket: ComparisonReply] = [:]
-    private var published: ComparisonFindings
-    private var isBusy: Bool
+    private var published: ComparisonStatus
+    /// The number of `compare` messages of each partition that have no verdict yet.
+    private var awaited: [ComparedPartition: Int] = [:]
     private var hasResumed: Bool
     private var exchangedBytes = 0
 
     /// Reads the findings that are stored in `directory`.
     init(directory: String, _ environment: NodeEnvironment) {
-        (self.directory, self.environment, lock) = (directory, environment, environment.makeLock())
+        self.directory = directory
+        self.environment = environment
+        lock = environment.makeLock()
         let (findings, fault) = ComparisonFindings.load(from: directory, environment.fileSystem)
         if let fault { environment.report(.scrub(.failed(reason: fault))) }
-        (stored, published) = (findings, findings)
-        (isBusy, hasResumed) = (!findings.isEmpty, findings.isEmpty)
+        stored = findings
+        published = ComparisonStatus(findings: findings, isComparing: !findings.isEmpty)
+        hasResumed = findings.isEmpty
     }
 
     // MARK: Work
@@ -82,6 +88,25 @@ final class ComparisonBoard: @unchecked Sendable {
         }
         guard !led.isEmpty || !followed.isEmpty else { return [] }
         return post(.pass(led + followed, topic: topic, isRequested: isRequested))
+    }
+
+    /// Compares a partition before any other. Returns the tickets to wake.
+    func compare(_ partition: ComparedPartition) -> [WaitTicket] {
+        lock.locked { awaited[partition, default: 0] += 1 }
+        return post(.compare(partition))
+    }
+
+    /// Records that a `compare` message has its verdict.
+    func compared(_ partition: ComparedPartition) {
+        lock.locked { awaited[partition] = awaited[partition].flatMap { $0 > 1 ? $0 - 1 : nil } }
+    }
+
+    /// Returns whether every `compare` of the partition has its verdict, and no difference stands.
+    func isEqual(_ partition: ComparedPartition) -> Bool {
+        lock.locked {
+            awaited[partition] == nil
+                && published.findings.verdicts[partition]?.firstDifference == nil
+        }
     }
 
     /// Queues a message. Returns the tickets to wake.
@@ -121,17 +146,17 @@ final class ComparisonBoard: @unchecked Sendable {
     // MARK: Findings
 
     /// The current findings, and whether comparisons are running or waiting.
-    var status: (findings: ComparisonFindings, isComparing: Bool) {
+    var status: ComparisonStatus {
         lock.locked {
             let hasWork = messages.contains { if case .request = $0 { false } else { true } }
-            return (published, isBusy || hasWork || !hasResumed)
+            var status = published
+            if hasWork || !hasResumed { status.isComparing = true }
+            return status
         }
     }
 
     /// Replaces the status.
-    func publish(_ findings: ComparisonFindings, isComparing: Bool) {
-        lock.locked { (published, isBusy) = (findings, isComparing) }
-    }
+    func publish(_ status: ComparisonStatus) { lock.locked { published = status } }
 
     /// Writes the findings, and logs a failure. Blocks.
     func store(_ findings: ComparisonFindings) {
@@ -145,7 +170,7 @@ final class ComparisonBoard: @unchecked Sendable {
 
     /// The status as metrics.
     var families: [MetricFamily] {
-        let (verdicts, bytes) = lock.locked { (published.verdicts.values, exchangedBytes) }
+        let (verdicts, bytes) = lock.locked { (published.findings.verdicts.values, exchangedBytes) }
         return [
             MetricFamily(
                 MetricName("martlet_scrub_differing_partitions"), .gauge,

@@ -33,6 +33,8 @@ final class LoopComparisonHost: ComparisonHost {
             case .resume: agent.resume()
             case .pass(let partitions, let topic, let isRequested):
                 agent.startPass(over: partitions, topic: topic, isRequested: isRequested)
+            case .compare(let partition):
+                agent.compareNow(partition) { [board] in board.compared(partition) }
             case .request(let request, let id, let waiter):
                 agent.serve(request) { [board, unowned loop] reply in
                     board.reply(reply, to: id)
@@ -69,10 +71,11 @@ final class LoopComparisonHost: ComparisonHost {
         else {
             return nil
         }
-        return image.replicas.sorted().map { id in
-            ReplicaStanding(
-                broker: BrokerID(id), isOnline: loop.view.image.brokers[id]?.isFenced == false,
-                isInSync: image.isr.contains(id))
+        return image.replicas.sorted().compactMap { id in
+            loop.view.image.brokers[id].map {
+                ReplicaStanding(
+                    broker: BrokerID(id), isOnline: !$0.isFenced, isInSync: image.isr.contains(id))
+            }
         }
     }
 
@@ -83,6 +86,10 @@ final class LoopComparisonHost: ComparisonHost {
     func isRepairing(_ partition: ComparedPartition) -> Bool {
         let repairs = (loop.view.damage?.repairs ?? []).filter { $0.partition == partition.name }
         return !repairs.isEmpty && repairs.allSatisfy { $0.state != .blocked }
+    }
+
+    func isAwaited(_ partition: ComparedPartition) -> Bool {
+        loop.view.partition(key(of: partition)).flatMap(loop.view.image.verifier) != nil
     }
 
     func reportDamage(of partition: ComparedPartition, at offset: Offset, reason: String) {
@@ -160,9 +167,7 @@ final class LoopComparisonHost: ComparisonHost {
         inBackground({ [board] in board.store(findings) }) { _ in then() }
     }
 
-    func publish(_ findings: ComparisonFindings, isComparing: Bool) {
-        board.publish(findings, isComparing: isComparing)
-    }
+    func publish(_ status: ComparisonStatus) { board.publish(status) }
 
     func report(_ verdict: ComparisonVerdict, after previous: ComparisonVerdict) {
         let name = verdict.partition.name
@@ -197,5 +202,22 @@ private struct ComparedCell: ComparedLog {
 
     func setCleanerPaused(_ isPaused: Bool) {
         cell.locked { _ in cell.holds.isCompared = isPaused }
+    }
+
+    func keepLocally(from offset: Offset?) { cell.locked { $0.log.disputedFrom = offset } }
+
+    func distrustUploads() { cell.locked { _ in cell.uploadRepair = nil } }
+
+    func uploadAgain(from offset: Offset) -> UploadState {
+        cell.locked { replica in
+            guard replica.log.config.isUploaded else { return .done }
+            if replica.log.config.tiering?.isCopyDisabled == true { return .disabled }
+            guard let epoch = replica.leaderEpoch else { return .following }
+            if let repair = cell.uploadRepair, repair.epoch == epoch, repair.start <= offset {
+                return repair.isDone ? .done : .running
+            }
+            cell.uploadRepair = UploadRepair(epoch: epoch, start: offset)
+            return .running
+        }
     }
 }

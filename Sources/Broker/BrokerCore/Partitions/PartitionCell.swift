@@ -51,6 +51,8 @@ public final class PartitionCell: @unchecked Sendable {
     var repeatedFetches = RepeatedFetches()
     /// The work that waits for uploads, protected by the cell's lock.
     var holds = BackupHolds()
+    /// The latest request to replace remote segments, protected by the cell's lock.
+    var uploadRepair: UploadRepair?
     /// The partition's remote segments, protected by the cell's lock; `nil` until they are known.
     /// A truncation of the log, or turning tiering off, resets it.
     var remote: RemoteTier? {

@@ -1,7 +1,7 @@
 import KafkaReplication
 import LogStorage
 
-/// Tells bad blocks, which are repaired, from a disk whose read errors are widespread.
+/// Distinguishes bad blocks, which are repaired, from a disk whose read errors are widespread.
 struct BadBlockRate {
     /// The number of segments with bad blocks at which their log directory fails.
     static let maxSegments = 20

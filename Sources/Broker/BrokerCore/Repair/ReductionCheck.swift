@@ -1,15 +1,17 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import TierStatus
 
-/// Verifies a replica that will remain after a reassignment has removed the others.
+/// Verifies a replica that will remain after a reassignment has removed the others, and then
+/// compares it with them.
 final class ReductionCheck: @unchecked Sendable {
     // Sendable: `ReductionChecks` runs one step at a time, and uses only `cell` meanwhile.
 
     /// The result of a step.
     enum Outcome: Sendable {
         case again
-        /// The log needs a repair first, or cannot be read now.
+        /// The log needs a repair or a comparison first, or cannot be read now.
         case waiting
         case intact
     }
@@ -21,12 +23,16 @@ final class ReductionCheck: @unchecked Sendable {
     private var end: Offset?
     private var current: SegmentScrub?
     private var previous: SegmentScrub?
+    private var hasRequestedComparison = false
 
     init(_ cell: PartitionCell) { self.cell = cell }
 
     /// Verifies a bounded part of the log, and reports any damage for repair. Blocks.
     func step(_ view: BrokerView, _ effects: inout BackgroundEffects) -> Outcome {
-        guard let scrub = current else { return cell.locked { startSegment(of: $0.log) } }
+        guard let scrub = current else {
+            let outcome = cell.locked { startSegment(of: $0.log) }
+            return outcome == .intact ? compare(view, &effects) : outcome
+        }
         let limit = scrub.position + SegmentRepair.stepBytes
         do throws(FileError) {
             while try scrub.step() {
@@ -51,9 +57,19 @@ final class ReductionCheck: @unchecked Sendable {
                         rewrites: true) ?? []
             }
             guard scrub.findings.isEmpty else { return .waiting }
-            (verified, previous) = (scrub.offsets.upperBound, scrub)
+            verified = scrub.offsets.upperBound
+            previous = scrub
             return .again
         }
+    }
+
+    private func compare(_ view: BrokerView, _ effects: inout BackgroundEffects) -> Outcome {
+        guard let board = view.scrub?.comparisons else { return .intact }
+        let partition = ComparedPartition(name: cell.topicPartition, topicID: cell.topicID)
+        if !exchange(&hasRequestedComparison, with: true) {
+            effects.wakes += board.compare(partition)
+        }
+        return board.isEqual(partition) ? .intact : .waiting
     }
 
     private func startSegment(of log: PartitionLog) -> Outcome {

@@ -8,8 +8,8 @@ import KafkaWire
 /// to the controller until the metadata shows the result (ADR 71). Used only on the event loop of
 /// `ReplicaRepairs`.
 final class ReductionChecks {
-    /// The pause before a check that waits for a repair, or a report, is repeated, in ms.
-    private static let retryMs: Int64 = 1000
+    /// The pause before a check that waits, or a report, is repeated, in ms.
+    private static let retryMs: Int64 = 500
     private static let timeoutMs: Int64 = 10_000
 
     /// Each of these checks is running, being reported, or in one of the lists.

@@ -108,12 +108,14 @@ struct FetchedPartition {
     }
 
     /// Returns whether the replica is empty and may start after the uploaded records (KIP-1023).
+    /// One that has differed from the others must not rely on the store, which it may have filled.
     func maySkip(now: ClockReading, on loop: BrokerLoop) -> Bool {
         guard loop.view.settings.replication.skipsUploaded,
             now.monotonicNs < skipDeadline ?? .max
         else { return false }
         return cell.locked {
             $0.log.config.tiering?.mode == .tiered && $0.log.localStartOffset == $0.log.logEndOffset
+                && $0.log.disputedFrom == nil
         }
     }
 }

@@ -42,7 +42,9 @@ struct DelayTotals {
     var meanMs: Int64 { sumMs / max(1, count) }
 
     mutating func add(_ ms: Int64) {
-        (count, sumMs, longestMs) = (count + 1, sumMs + ms, max(longestMs, ms))
+        count = count + 1
+        sumMs = sumMs + ms
+        longestMs = max(longestMs, ms)
     }
 }
 

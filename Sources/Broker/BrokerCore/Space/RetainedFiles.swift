@@ -60,7 +60,7 @@ final class RetainedFiles: @unchecked Sendable {
 }
 
 extension NodeMetrics {
-    /// The space that strays and set-aside directories take in each directory.
+    /// The space that strays and set-aside directories use in each directory.
     func retainedFamilies() -> [MetricFamily] {
         guard let files = view.damage?.retained else { return [] }
         let paths = view.directories.space.all.map(\.path)

@@ -56,7 +56,7 @@ public enum ReplicationEvent: Sendable {
         case .isrShrank(let partition, let old, let new, let isLagging):
             Self.isrMessage(
                 "isr-shrank", isLagging ? .warn : .info, partition, "shrank", old, new,
-                isLagging ? ", because a follower did not keep up; check its log" : "")
+                isLagging ? ", because a follower lagged or withdrew; check its log" : "")
         case .isrExpanded(let partition, let old, let new):
             Self.isrMessage("isr-expanded", .info, partition, "expanded", old, new, "")
         }
@@ -75,8 +75,8 @@ public enum ReplicationEvent: Sendable {
         return EventMessage(
             "records-set-aside", .replication, isCommitted ? .error : .warn,
             "truncated \(partition) from offset \(end) to \(start), because its leader, broker "
-                + "\(leader), lacks these records. \(state). They were set aside in \(kept): "
-                + "export or remove them with martlet set-aside",
+                + "\(leader), lacks these records or has others. \(state). They were set aside in "
+                + "\(kept): export or remove them with martlet set-aside",
             [
                 ("partition", "\(partition)"), ("start", "\(start)"), ("end", "\(end)"),
                 ("kept", kept),
@@ -94,7 +94,8 @@ public enum ReplicationEvent: Sendable {
             "replica-outdated", .replication, .warn,
             "copying \(partition) again from broker \(leader), whose compaction may have removed "
                 + "tombstones or transaction markers that this replica lacks\(oldLog ?? "")",
-            [("partition", "\(partition)"), ("leader", "\(leader)"), ("kept", kept ?? "")]
+            [("partition", "\(partition)"), ("leader", "\(leader)")]
+                + (kept.map { [("kept", $0)] } ?? [])
         ).unlimited
     }
 

@@ -33,8 +33,8 @@ public enum StallEvent: Sendable {
                 "slower-than-peers", .replication, .warn,
                 "this broker is far slower than its peers: "
                     + (isDisk ? "a sync" : "a replication round trip")
-                    + " takes \(ms) ms, against \(peerMs) ms. Its replicas withdraw as far as "
-                    + "min.insync.replicas allows; check its "
+                    + " takes \(ms) ms, against \(peerMs) ms. Its replicas withdraw if "
+                    + "min.insync.replicas allows it and the controller runs Martlet; check its "
                     + (isDisk ? "disks" : "network and CPU load"),
                 [("cause", isDisk ? "disk" : "network"), ("ms", "\(ms)"), ("peerMs", "\(peerMs)")])
         case .slowController(let path, let ms, let peerMs):

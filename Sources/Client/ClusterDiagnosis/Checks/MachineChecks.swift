@@ -15,8 +15,10 @@ extension ClusterSnapshot {
             Finding(
                 subject: "broker \(broker.id)", cause: "the log directory \(path) has failed",
                 effect: "its replicas are offline until the broker is restarted",
-                remedy: "repair or replace the disk and restart the broker, which then "
-                    + "replicates the lost data", command: nil)
+                remedy:
+                    "see the reason in the broker's log. Mount or repair the disk, and restart the "
+                    + "broker. A new disk loses the partitions that have no other replica",
+                command: nil)
         }
     }
 

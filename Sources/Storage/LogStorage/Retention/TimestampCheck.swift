@@ -41,9 +41,14 @@ package struct TimestampCheck {
         let segment = log.segments[index]
         indexed = try segment.maxTimestamp().timestamp
         largest = TimestampEntry(timestamp: -1, offset: segment.baseOffset)
-        (size, path, unwritten) = (segment.size, segment.path(.log), segment.unwritten)
-        (truncationCount, logStart) = (log.truncationCount, log.logStartOffset)
-        (self.segment, fileSystem, order) = (segment, log.fileSystem, log.order(ofSegment: index))
+        size = segment.size
+        path = segment.path(.log)
+        unwritten = segment.unwritten
+        truncationCount = log.truncationCount
+        logStart = log.logStartOffset
+        self.segment = segment
+        fileSystem = log.fileSystem
+        order = log.order(ofSegment: index)
     }
 
     /// Reads the whole segment, without filling the page cache. Blocks. Call it once.

@@ -24,8 +24,12 @@ package final class BatchScan {
     fileprivate init(_ log: PartitionLog, from offset: Offset) {
         let index = log.segmentIndex(of: offset)
         let segment = log.segments[index]
-        (self.segment, base, size, next) = (segment, segment.baseOffset, segment.size, offset)
-        (directory, fileSystem) = (log.directory, log.fileSystem)
+        self.segment = segment
+        base = segment.baseOffset
+        size = segment.size
+        next = offset
+        directory = log.directory
+        fileSystem = log.fileSystem
         order = log.order(ofSegment: index)
         maxBatchBytes = max(log.config.maxMessageBytes, UncachedReader.maxLegacyBytes)
         reader = UncachedReader(
@@ -60,7 +64,8 @@ package final class BatchScan {
         }
         order.next = max(order.next, next)
         guard order.isComplete else { throw order.missingRecords(after: reader.path) }
-        (next, isFinished) = (order.end, true)
+        next = order.end
+        isFinished = true
         return nil
     }
 

@@ -105,6 +105,13 @@ package struct CatalogDraft {
         }
     }
 
+    /// Drops the copies of the records from `offset` on, so that they are uploaded again.
+    package mutating func removeSegments(from offset: Offset) {
+        segments.removeAll { $0.used.lowerBound >= offset }
+        guard let used = segments.last?.used, used.upperBound > offset else { return }
+        segments[segments.count - 1].used = used.lowerBound..<offset
+    }
+
     /// Drops all segments, because tiering was turned off.
     package mutating func removeAll() {
         dropAbandoned { _, _ in true }

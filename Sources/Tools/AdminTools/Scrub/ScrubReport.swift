@@ -77,7 +77,7 @@ struct ScrubReport {
                 "verifiedMs": number(status?.verifiedMs), "findings": number(status?.findings),
                 "requestFindings": number(status?.requestFindings),
                 "requestFailures": number(status?.requestFailures),
-                "error": errors[broker].map(JSONValue.string),
+                "recopied": number(status?.recopied), "error": errors[broker].map(JSONValue.string),
             ])
         }
         return [
@@ -101,6 +101,12 @@ struct ScrubReport {
         ]
         for broker in brokers {
             if let error = errors[broker] { lines.append("Broker \(broker): \(error)") }
+            if let count = statuses[broker]?.recopied, count > 0 {
+                let replicas = Formatting.count(count, "replica")
+                lines.append(
+                    "Broker \(broker) has replaced \(replicas) that differed from the majority. "
+                        + "Inspect the old records with martlet set-aside.")
+            }
             guard let count = statuses[broker]?.requestFailures, count > 0 else { continue }
             let files = Formatting.count(count, "file")
             lines.append("Broker \(broker) could not check \(files); see scrub-failed in its log.")

@@ -25,13 +25,15 @@ private final class ComparedTopic {
     ]
 
     init(on replicas: [Int32] = [3, 2, 1], configs: [String: String] = [:]) throws {
+        let store = MemoryStore()
         topic = try ReplicatedTopic(
             replicas: replicas, configs: configs,
             nodeConfigs: [
                 "broker.session.timeout.ms": "3000", "martlet.scrub.interval.ms": "0",
                 "martlet.disk.min.free.bytes": "1",
+                "follower.fetch.last.tiered.offset.enable": "true",
             ]
-        ) { TestStores(own: MemoryStore()) }
+        ) { TestStores(own: store) }
     }
 
     func produce(_ key: String, _ value: String?) throws {
@@ -192,6 +194,8 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
             default: try [data(2, "next", "x")]
             }
         try test.plant([1: rest, 2: rest, 3: [first] + rest])
+        let name = TopicPartition(topic: "t", partition: 0)
+        test.cluster[1].view.directories.recordCleaned(name, to: Offset(2), in: "/data")
         let right = try test.contents(1)
         try test.scrub()
         #expect(test.logged("offsets 0-0 differ between brokers 1, 2 and broker 3"))
@@ -199,6 +203,94 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         #expect(try test.contents(3, in: "/set-aside-0").starts(with: first))
         let log = try test.topic.log(3)
         #expect(log.lastStableOffset(highWatermark: log.logEndOffset) == log.logEndOffset)
+    }
+
+    /// Brokers 1 and 2 have missed the tombstone at offset 1.
+    @Test func aMajorityThatHasADeletedKeyDoesNotWin() throws {
+        let test = try ComparedTopic(configs: ComparedTopic.compacted)
+        let (first, rest) = (try data(0, "k", "old"), try data(2, "next", "x"))
+        try test.plant([1: [first, rest], 2: [first, rest], 3: [rest]])
+        let right = try test.contents(3)
+        try test.scrub()
+        #expect(test.verdict(3)?.firstDifference == .zero && test.verdict(3)?.outvoted == [])
+        #expect(try test.contents(3) == right)
+    }
+
+    @Test func theUploadOfAnOutvotedLeaderIsReplaced() throws {
+        let test = try ComparedTopic(configs: [
+            "retention.ms": "-1", "internal.segment.bytes": "5000",
+        ])
+        try test.plant([1: denseLog(), 2: denseLog(), 3: denseLog(changing: 100)])
+        try test.topic.alter(["remote.storage.enable": "true"])
+        try test.run { try test.topic.log(3).uploadedEnd ?? .zero > Offset(100) }
+        try test.scrub()
+        try test.run { test.isClean }
+        #expect(try test.topic.log(3).localStartOffset == .zero)
+        try test.topic.alter(["local.retention.bytes": "1"])
+        // The leader applies local retention after its next upload.
+        for _ in 0..<100 { try test.produce("k", "later") }
+        try test.run { try test.topic.log(test.topic.leader).localStartOffset > Offset(100) }
+        let values = try test.topic.fetch(from: 100).values
+        #expect(values.contains("right") && !values.contains("wrong"))
+    }
+
+    /// The new replica skips the uploaded records, and has none of those that differ.
+    @Test func aNewReplicaDoesNotHideADifference() throws {
+        let test = try ComparedTopic(
+            on: [3, 2], configs: ["retention.ms": "-1", "internal.segment.bytes": "5000"])
+        try test.plant([2: denseLog(), 3: denseLog(changing: 100)])
+        try test.scrub()
+        try test.topic.alter(["remote.storage.enable": "true"])
+        try test.run { try test.topic.log(3).uploadedEnd ?? .zero > Offset(200) }
+        try test.topic.reassign(to: [3, 2, 1])
+        try test.topic.awaitSync(of: [1, 2, 3])
+        try #require(try test.topic.log(1).localStartOffset > Offset(100))
+        try test.scrub()
+        #expect(test.verdict(2)?.firstDifference == Offset(100) && !test.logged("no longer"))
+    }
+
+    @Test func localRetentionKeepsRecordsThatDiffer() throws {
+        let test = try ComparedTopic(
+            on: [3, 2], configs: ["retention.ms": "-1", "internal.segment.bytes": "5000"])
+        try test.plant([2: denseLog(), 3: denseLog(changing: 100)])
+        try test.scrub()
+        try test.topic.alter(["remote.storage.enable": "true", "local.retention.bytes": "1"])
+        try test.run { try test.topic.log(3).uploadedEnd ?? .zero > Offset(200) }
+        try test.topic.run(ms: 20_000)
+        for node: Int32 in [2, 3] {
+            #expect(try test.topic.log(node).localStartOffset <= Offset(100))
+        }
+    }
+
+    @Test func aReductionToAnOutvotedReplicaWaitsForItsRepair() throws {
+        let test = try ComparedTopic()
+        try test.plant([1: denseLog(), 2: denseLog(), 3: denseLog(changing: 7)])
+        let right = try test.contents(1)
+        try test.topic.reassign(to: [3])
+        try test.run { test.topic.inSync == [3] }
+        #expect(try test.contents(3) == right)
+    }
+
+    @Test func aReductionWaitsWhileTheRightSideIsUnknown() throws {
+        let test = try ComparedTopic(on: [2, 3])
+        try test.plant([2: denseLog(), 3: denseLog(changing: 7)])
+        try test.topic.reassign(to: [3])
+        try test.topic.run(ms: 10_000)
+        #expect(test.topic.inSync == [2, 3] && test.verdict(3)?.firstDifference == Offset(7))
+        test.cluster.kill(2)
+        try test.topic.awaitSync(of: [3])
+        #expect(try test.cluster.ask(1, UnregisterBrokerRequest(brokerID: 2)).errorCode == 0)
+        try test.run { test.cluster[1].view.image.topics["t"]?[0]?.replicas == [3] }
+    }
+
+    @Test func aReplicaThatDiffersIsKeptWhenAnotherTakesItsPlace() throws {
+        let test = try ComparedTopic(on: [3, 2])
+        try test.plant([2: denseLog(), 3: denseLog(changing: 7)])
+        try test.scrub()
+        try test.topic.reassign(to: [3, 1])
+        try test.run {
+            try test.cluster[2].fileSystem.list("/data").contains { $0.hasSuffix("-stray") }
+        }
     }
 
     @Test func aDifferenceWithoutAMajoritySurvivesARestartUntilAReplicaIsReplaced() throws {

@@ -56,7 +56,7 @@ extension ReplicatedTopic {
         topic.cluster.kill(2)
         try topic.awaitSync(of: [3])
         try topic.reassign(to: [3])
-        try topic.cluster.run(ms: 100) { topic.replicas == [3] }
+        try topic.cluster.run(ms: 2000) { topic.replicas == [3] }
     }
 
     @Test func lostReportIsRepeated() throws {

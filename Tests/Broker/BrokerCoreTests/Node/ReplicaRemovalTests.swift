@@ -71,6 +71,7 @@ extension TestCluster {
                 .init(name: "t", partitions: [.init(partitionIndex: 0, replicas: [2])])
             ])
             _ = try cluster.ask(1, request)
+            try cluster.run { cluster.recordPartition?.replicas == [2] }
         }
         try cluster.run(for: 100)
         if isDown { try cluster.start(3) }

@@ -75,6 +75,7 @@ final class ScrubProgress: @unchecked Sendable {
             "remainingBytes": status.remainingBytes.map { .integer($0) } ?? .null,
             "verifiedMs": .integer(status.verifiedMs), "isOverdue": .boolean(status.isOverdue),
             "isComparing": .boolean(compared?.isComparing ?? false),
+            "recopied": .integer(compared?.recopiedCount ?? 0),
         ]
         var entries = [(name: Self.configKey, value: own.description)]
         for repair in repairs where isVisible(repair.partition.topic) {

@@ -11,7 +11,7 @@ import KafkaWire
 /// A broker whose session has lapsed queries the other brokers in turn. It is isolated if one has
 /// later metadata that omits it. So the loss of all controllers isolates no broker.
 ///
-/// A leader that reaches no node at all cannot tell whether it has been replaced. If writes wait
+/// A leader that reaches no node at all cannot know whether it has been replaced. If writes wait
 /// for its followers, it rejects clients for short periods. Those that reach another broker move
 /// there, and the others continue afterwards.
 final class BrokerIsolation {

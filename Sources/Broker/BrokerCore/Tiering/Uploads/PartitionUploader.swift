@@ -62,6 +62,8 @@ final class PartitionUploader {
     private var phase = Phase.idle
     /// When the pending replacement of the backup was first planned, in monotonic ms.
     private var replacingSinceMs: Int64?
+    /// The unfinished `UploadRepair` of this epoch, as of the last survey.
+    private var repair: UploadRepair?
 
     init(
         _ cell: PartitionCell, _ survey: LeaderLogState, _ known: CatalogTracker,
@@ -102,6 +104,7 @@ final class PartitionUploader {
         if phase == .idle, let writer, writer.isFenced || generation ?? 0 > writer.id.generation {
             forgetStore()
         }
+        updateRepair()
         let plan = plan()
         let step = step(for: plan)
         var state = gauges.update(survey, base, nowMs: services.context.scheduler.wallMs)
@@ -135,6 +138,31 @@ final class PartitionUploader {
         services.context.metrics.set(nil, of: cell.topicPartition)
     }
 
+    /// Takes over a new request, and completes one for which the catalog has nothing to replace.
+    /// Only this writer's own catalog shows that, because an unmounted store looks empty too.
+    private func updateRepair() {
+        guard phase == .idle else { return }
+        repair = cell.locked { _ in cell.uploadRepair }.flatMap {
+            $0.epoch == epoch && !$0.isDone ? $0 : nil
+        }
+        if writer?.isConfirmed == true, let base, let start = repairStart,
+            base.endOffset <= start || base.segments.isEmpty
+        {
+            finishRepair()
+        }
+    }
+
+    /// The first offset whose remote copy must be replaced. Only local records can be, and a backup
+    /// is replaced as a whole.
+    private var repairStart: Offset? {
+        repair.map { max(survey.isBackup ? .zero : $0.start, survey.lineage.localStartOffset) }
+    }
+
+    private func finishRepair() {
+        guard let done = repair.take() else { return }
+        cell.locked { _ in if cell.uploadRepair == done { cell.uploadRepair?.isDone = true } }
+    }
+
     /// Each pass of the cleaner restarts a replacement, so a slow one might never finish. The
     /// cleaner does not wait for a store that fails.
     private func pauseCleaner(while isReplacing: Bool) {
@@ -165,7 +193,11 @@ final class PartitionUploader {
 
     /// The offset that the first catalog after a rollback must reach. It sets aside all records
     /// that this replica has locally, although the followers may have deleted some of them.
+    /// Likewise, a repair must not shorten the catalog.
     private var requiredEnd: Offset {
+        if repair != nil, survey.copies, let base {
+            return min(base.endOffset, survey.lineage.endOffset)
+        }
         guard let base, known.isUndone(base), survey.copies else { return .zero }
         return min(base.endOffset, firstEnd)
     }
@@ -180,6 +212,7 @@ final class PartitionUploader {
         guard let base else { return nil }
         var draft = known.draft(base, for: survey.lineage)
         if survey.config.tiering == nil { draft.removeAll() }
+        if let repairStart, survey.copies { draft.removeSegments(from: repairStart) }
         draft.dropAbandoned(while: isExpired)
         return uploads?.plan(draft, survey)
     }
@@ -197,7 +230,7 @@ final class PartitionUploader {
         guard let plan else {
             let hasSegments = survey.hasRemoteHead || !survey.closed.isEmpty
             let isNeeded = hasSegments && survey.config.tiering != nil || known.isUnconfirmed
-            return isNeeded || isSweepDue ? .loadCatalog : nil
+            return isNeeded || isSweepDue || repair != nil ? .loadCatalog : nil
         }
         // Turning tiering off and on again resets the replica's knowledge.
         let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
@@ -228,6 +261,7 @@ final class PartitionUploader {
     }
 
     private func needsClaim(_ plan: UploadPlanner.Plan) -> Bool {
+        if repair != nil { return true }
         if hasOrphans || !plan.pending.isEmpty || plan.draft.discarded != nil { return true }
         guard let found = known.found, let catalog = found.catalog else {
             // A claim without a catalog means that an earlier leader did not finish its first.
@@ -381,11 +415,13 @@ final class PartitionUploader {
             services.report(.removed(name))
         }
         uploads?.accept(plan)
+        let isRepaired = survey.copies
         let abandoned = Set((base?.abandoned ?? []).flatMap(\.segments).map(\.key))
         writer?.commit(draft, isBackup: survey.isBackup) { [self] result in
             then(
                 result.map { commit in
                     hasCatalog = true
+                    if isRepaired { finishRepair() }
                     known.accept(commit.found, uploaded: plan.uploadedKeys)
                     services.ownership.catalogChanged()
                     delete(after: commit, abandoned: abandoned)
