@@ -1,8 +1,53 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// Each target lists exactly the modules that it imports. A folder of Sources imports only the
-// folders before it (docs/ARCHITECTURE.md). LayeringTests checks both rules.
+// Each target lists exactly the modules that it imports; a test target omits its module and that
+// module's imports. A folder of Sources imports only the folders before it (docs/ARCHITECTURE.md).
+// LayeringTests checks both rules.
+
+/// The kinds of build that the Makefile runs (ADR 31).
+enum Build: String {
+    /// The binary that users run, and debug builds.
+    case standard
+    /// CI's, which optimizes fewer add-ons.
+    case quick
+    /// With ThreadSanitizer.
+    case tsan
+
+    /// `nil` for a plain `swift build`, and in a package that depends on this one.
+    static let current = Context.environment["MARTLET_BUILD"].flatMap(Build.init)
+}
+
+/// The modules that are not on the path of records. Unoptimized, they compile in a quarter of the
+/// time.
+let coldModules: Set<String> = [
+    // Startup, shutdown and logins.
+    "KafkaCredentials",
+    // Pages and reports for operators. The modules below them read and decode the records.
+    "BlockingAdmin", "ClusterDiagnosis", "FileTools", "LinkInspection", "MartletConsole",
+    "TableInspection", "TableStatus", "TierQueries",
+    // Catalogs, which handle a few requests for each commit of a table.
+    "IcebergClient", "TableCatalog", "TablePointers", "Warehouse",
+    // Commands and launchers, which wait for the cluster or for a process.
+    "AdminTools", "ApplyTool", "ClusterFile", "ContainerImages", "LinkTool", "MartletCommands",
+    "MartletDoctor", "NodeCommands", "StorageCommand", "Supervision", "TableTool", "martlet",
+    "martlet-core",
+    // Code that only tests and builds run.
+    "FuzzTargets", "protocolgen",
+    // Examples that no benchmark runs.
+    "fraud-alerts", "machine-load", "newcomer", "order-quotes", "order-totals", "sensor-averages",
+    "shop-visits",
+]
+
+/// The add-ons that handle records, but too few in the tests of CI to repay their optimization.
+let coldModulesOfCI: Set<String> = [
+    "AMQPWire", "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork",
+    "ConsoleCore", "ElasticsearchConnector", "HTTPConnector", "JMSConnector", "MQTTConnector",
+    "MartletConnect", "MartletGateway", "MartletRegistry", "MartletStreams", "MySQLConnector",
+    "MySQLOffsets", "MySQLSchema", "MySQLWire", "PostgresConnector", "PostgresWire", "RESTCore",
+    "RecordDecoding", "RecordTools", "RegistryService", "S3Connector", "TopicTables", "client-load",
+    "imagescale", "streams-load",
+]
 
 let swiftTargets: [Target] = [
     core("Base/KafkaText", []),
@@ -14,7 +59,7 @@ let swiftTargets: [Target] = [
     core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/RecordDigests", ["KafkaRecords", "KafkaWire"]),
     core("Wire/ShareStatus", ["KafkaText"]),
-    core("Wire/TableStatus", ["KafkaConfig", "KafkaText"]),
+    core("Wire/TableStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
     core("Formats/AvroFiles", ["CMartletCodecs", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
     core("Formats/Iceberg", ["AvroFiles", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
@@ -23,7 +68,10 @@ let swiftTargets: [Target] = [
     core("Network/CertificateFormats", ["KafkaText"]),
     shell(
         "Network/MartletHTTPServer",
-        ["Hummingbird", "HummingbirdCore", "Logging", "NIOCore", "NIOPosix", "NIOSSL"]),
+        [
+            "Hummingbird", "HummingbirdCore", "ListeningSockets", "Logging", "NIOCore", "NIOPosix",
+            "NIOSSL",
+        ]),
     core("Network/KafkaConnection", ["KafkaProtocol", "KafkaSASL", "KafkaWire"]),
     shell(
         "Network/KafkaCredentials",
@@ -46,9 +94,7 @@ let swiftTargets: [Target] = [
             "NIOHTTP1", "NIOPosix", "NIOSSL", "ObjectStoreCore",
         ]),
     core("Network/ObjectStoreCore", ["Crypto", "KafkaText"]),
-    shell(
-        "Network/PooledHTTP",
-        ["AsyncHTTPClient", "MartletHTTPClient", "NIOCore", "NIOHTTP1", "NIOSSL"]),
+    shell("Network/ListeningSockets", ["KafkaTLS", "KafkaText", "NIOCore"]),
     shell("Network/MartletRegistryClient", ["KafkaText"]),
     shell("Network/ServerTLS", ["CertificateFormats", "KafkaTLS", "Logging", "NIOSSL"]),
     shell(
@@ -127,18 +173,17 @@ let swiftTargets: [Target] = [
         "Broker/MartletServer",
         [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
-            "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "Hummingbird",
-            "KafkaConfig", "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol",
-            "KafkaReplication", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LinkStatus",
-            "LogStorage",
-            "Logging", "MartletHTTPClient", "MartletHTTPServer", "MetadataQuorum",
-            "NIOConcurrencyHelpers", "NIOCore", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles",
-            "RemoteLog", "ServerTLS", "StoreBackends",
+            "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "KafkaConfig",
+            "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol", "KafkaReplication",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LinkStatus", "ListeningSockets",
+            "LogStorage", "Logging", "MartletHTTPClient", "MetadataQuorum", "NIOConcurrencyHelpers",
+            "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles", "RemoteLog",
+            "ServerTLS", "StoreBackends",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(
         "Client/BlockingAdmin",
-        ["KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
+        ["CommandBasics", "KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
     core(
         "Client/ClientCore",
         [
@@ -154,6 +199,7 @@ let swiftTargets: [Target] = [
             "TierStatus",
         ]),
     core("Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "Yams"]),
+    shell("Client/CommandBasics", ["KafkaTLS"]),
     shell(
         "Client/LinkInspection",
         [
@@ -210,7 +256,7 @@ let swiftTargets: [Target] = [
             "CJavaHost", "ClientCore", "ConnectCore", "ConnectWorkerCore", "Hummingbird",
             "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
             "MartletClient", "MartletHTTPClient", "MartletHTTPServer", "MartletRegistryClient",
-            "MartletSignals", "NIOCore", "NIOSSL", "PooledHTTP", "ServerTLS",
+            "MartletSignals", "NIOCore", "NIOSSL", "ServerTLS",
         ]),
     core("Connectors/AMQPWire", []),
     shell(
@@ -260,7 +306,8 @@ let swiftTargets: [Target] = [
         "Connectors/S3Connector",
         [
             "AvroFiles", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect",
-            "MartletObjectStore", "MartletParquet", "NIOCore", "PooledHTTP", "SchemaLanguages",
+            "MartletHTTPClient", "MartletObjectStore", "MartletParquet", "NIOCore",
+            "SchemaLanguages",
         ]),
     core("Connectors/StompWire", []),
     core(
@@ -297,10 +344,10 @@ let swiftTargets: [Target] = [
         "Gateway/MartletGateway",
         [
             "BlockingAdmin", "ClientCore", "Crypto", "Hummingbird", "Iceberg", "KafkaProtocol",
-            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
-            "MartletConsole", "MartletHTTPServer", "MartletRegistry", "NIOCore", "NIOPosix",
-            "RESTCore", "RegistryService", "SchemaLanguages", "ServerTLS", "SharedFetching",
-            "TableCatalog",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "ListeningSockets", "Logging",
+            "MartletClient", "MartletConsole", "MartletHTTPServer", "MartletRegistry", "NIOCore",
+            "NIOPosix", "RESTCore", "RegistryService", "SchemaLanguages", "ServerTLS",
+            "SharedFetching", "TableCatalog",
         ]),
     core(
         "Gateway/RESTCore",
@@ -315,8 +362,8 @@ let swiftTargets: [Target] = [
         "Gateway/TableCatalog",
         [
             "BlockingAdmin", "Iceberg", "IcebergClient", "KafkaConfig", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "TablePointers",
-            "Warehouse",
+            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "StoreBackends",
+            "TablePointers", "Warehouse",
         ]),
     core("Gateway/TablePointers", ["Iceberg", "KafkaConfig", "KafkaText"]),
     core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
@@ -349,7 +396,7 @@ let swiftTargets: [Target] = [
             "BlockingAdmin", "ClusterController", "KafkaConfig", "KafkaCoordinators",
             "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
             "MartletClient", "MetadataQuorum", "PosixFiles", "Rebalancing", "RemoteLog",
-            "ShareStatus", "TierQueries", "TierStatus", "ToolSupport",
+            "ShareStatus", "StorageCommand", "TierQueries", "TierStatus", "ToolSupport",
         ]),
     shell(
         "Tools/ApplyTool",
@@ -358,11 +405,12 @@ let swiftTargets: [Target] = [
             "ToolSupport",
         ]
     ),
+    shell("Tools/CommandLineSupport", ["CommandBasics", "KafkaConfig", "KafkaText"]),
     shell(
         "Tools/ContainerImages",
         [
-            "FileTools", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage", "PosixFiles",
-            "ToolSupport",
+            "CommandLineSupport", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage",
+            "PosixFiles", "StorageCommand",
         ]),
     shell(
         "Tools/LinkTool",
@@ -377,8 +425,26 @@ let swiftTargets: [Target] = [
             "AdminTools", "BrokerCore", "ClusterController", "Crypto", "HistoryChecker",
             "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
             "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "PosixFiles",
-            "RecordDecoding", "RemoteLog", "StoreBackends", "SwiftASN1", "TierQueries",
-            "TierStatus", "ToolSupport", "X509",
+            "RecordDecoding", "RemoteLog", "StorageCommand", "StoreBackends", "SwiftASN1",
+            "TierQueries", "TierStatus", "ToolSupport", "X509",
+        ]),
+    shell(
+        "Tools/MartletCommands",
+        [
+            "AdminTools", "ApplyTool", "CProcessCalls", "ClientCore", "ElasticsearchConnector",
+            "FileTools", "HTTPConnector", "JMSConnector", "KafkaConfig", "KafkaRecords",
+            "KafkaText", "LinkTool", "ListeningSockets", "Logging", "MQTTConnector",
+            "MartletClient", "MartletConnect", "MartletDoctor", "MartletGateway", "MartletRegistry",
+            "MySQLConnector", "NodeCommands", "PostgresConnector", "RecordTools", "RegistryService",
+            "S3Connector", "SchemaLanguages", "ServerTLS", "Supervision", "TableCatalog",
+            "TableRows", "TableStatus", "TableTool", "TableWriter", "ToolSupport", "TopicTables",
+        ]),
+    shell(
+        "Tools/NodeCommands",
+        [
+            "BrokerCore", "BrokerMetrics", "CProcessCalls", "CommandLineSupport", "ContainerImages",
+            "KafkaConfig", "KafkaTLS", "KafkaText", "ListeningSockets", "Logging", "MartletServer",
+            "MartletSignals", "PosixFiles", "StoreBackends", "Supervision", "TableStatus",
         ]),
     shell(
         "Tools/RecordTools",
@@ -388,27 +454,23 @@ let swiftTargets: [Target] = [
             "ToolSupport",
         ]),
     shell(
+        "Tools/StorageCommand",
+        [
+            "ClusterController", "CommandLineSupport", "KafkaConfig", "KafkaProtocol",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles",
+        ]),
+    shell(
         "Tools/Supervision",
         [
-            "CProcessCalls", "CThreadCalls", "ConnectWorkerCore", "KafkaConfig", "KafkaTLS",
-            "KafkaText", "KafkaWire", "Logging", "MartletHTTPServer", "MartletSignals", "NIOCore",
-            "ToolSupport",
+            "CProcessCalls", "CThreadCalls", "CommandLineSupport", "KafkaConfig", "KafkaTLS",
+            "KafkaText", "KafkaWire", "ListeningSockets", "Logging", "MartletSignals", "NIOCore",
         ]),
     shell("Tools/TableTool", ["KafkaText", "TableInspection", "TableStatus", "ToolSupport"]),
-    shell("Tools/ToolSupport", ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient"]),
+    shell("Tools/ToolSupport", ["BlockingAdmin", "CommandLineSupport", "MartletClient"]),
+    executable("Tools/martlet", ["MartletCommands"]),
     executable(
-        "Tools/martlet",
-        [
-            "AdminTools", "ApplyTool", "BrokerCore", "BrokerMetrics", "CProcessCalls", "ClientCore",
-            "ContainerImages", "ElasticsearchConnector", "FileTools", "HTTPConnector",
-            "JMSConnector", "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "LinkTool",
-            "Logging", "MQTTConnector", "MartletClient", "MartletConnect", "MartletDoctor",
-            "MartletGateway", "MartletHTTPServer", "MartletRegistry", "MartletServer",
-            "MartletSignals", "MySQLConnector", "PosixFiles", "PostgresConnector", "RESTCore",
-            "RecordTools", "RegistryService", "S3Connector", "SchemaLanguages", "ServerTLS",
-            "Supervision", "TableCatalog", "TableRows", "TableStatus", "TableTool", "TableWriter",
-            "ToolSupport", "TopicTables",
-        ]),
+        "Tools/martlet-core",
+        ["CommandLineSupport", "Logging", "NodeCommands", "StorageCommand", "Supervision"]),
     executable("Tools/protocolgen", []),
     executable("Tools/simulate", ["ClusterSimulator", "KafkaWire"]),
 ]
@@ -464,296 +526,122 @@ let testTargets: [Target] = [
     support("TableTestSupport", ["Iceberg", "IcebergTables", "KafkaWire", "MartletParquet"]),
     support("TestSupport", []),
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
-    tests("Base/KafkaText", ["KafkaText"], data: ["Golden"]),
-    tests("Base/KafkaWire", ["KafkaText", "KafkaWire"]),
-    tests("Base/MartletSignals", ["MartletSignals"]),
-    tests("Wire/KafkaConfig", ["KafkaConfig", "KafkaText", "TestSupport"]),
-    tests("Wire/KafkaProtocol", ["KafkaProtocol", "KafkaWire"], data: ["Golden"]),
-    tests("Wire/KafkaRecords", ["KafkaRecords", "KafkaWire", "TestSupport"]),
-    tests("Wire/RecordDigests", ["KafkaRecords", "KafkaWire", "RecordDigests"]),
+    tests("Base/KafkaText", data: ["Golden"]),
+    tests("Base/KafkaWire"),
+    tests("Base/MartletSignals"),
+    tests("Wire/KafkaConfig", ["TestSupport"]),
+    tests("Wire/KafkaProtocol", data: ["Golden"]),
+    tests("Wire/KafkaRecords", ["TestSupport"]),
+    tests("Wire/RecordDigests"),
+    tests("Formats/Iceberg", data: ["Golden"]),
+    tests("Formats/MartletParquet"),
+    tests("Formats/SchemaLanguages", data: ["Golden"]),
+    tests("Network/CertificateFormats", data: ["Golden"]),
+    tests("Network/KafkaConnection", ["KafkaSecurity"]),
+    tests("Network/KafkaCredentials"),
+    tests("Network/KafkaSecurity", data: ["Golden"]),
+    tests("Network/KafkaTLS", ["NIOEmbedded", "ServerTLS", "TestSupport"], data: ["Golden"]),
+    tests("Network/ObjectStoreCore"),
+    tests("Network/MartletObjectStore", ["TestSupport"]),
+    tests("Network/MartletRegistryClient"),
+    tests("Network/MartletHTTPClient", ["TestSupport"]),
     tests(
-        "Formats/Iceberg", ["AvroFiles", "Iceberg", "KafkaRecords", "KafkaText"], data: ["Golden"]),
-    tests("Formats/MartletParquet", ["KafkaText", "MartletParquet"]),
-    tests("Formats/SchemaLanguages", ["KafkaText", "SchemaLanguages"], data: ["Golden"]),
-    tests("Network/CertificateFormats", ["CertificateFormats", "KafkaText"], data: ["Golden"]),
-    tests(
-        "Network/KafkaConnection",
-        ["KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaWire"]),
-    tests(
-        "Network/KafkaCredentials",
-        ["KafkaCredentials", "KafkaSecurity", "KafkaText", "MartletHTTPClient"]),
-    tests("Network/KafkaSecurity", ["KafkaSASL", "KafkaSecurity", "KafkaText"], data: ["Golden"]),
-    tests(
-        "Network/KafkaTLS",
-        [
-            "CertificateFormats", "KafkaTLS", "KafkaText", "NIOCore", "NIOEmbedded", "NIOSSL",
-            "ServerTLS", "TestSupport",
-        ], data: ["Golden"]),
-    tests("Network/ObjectStoreCore", ["ObjectStoreCore"]),
-    tests(
-        "Network/MartletObjectStore",
-        ["MartletHTTPClient", "MartletObjectStore", "NIOHTTP1", "TestSupport"]),
-    tests("Network/MartletRegistryClient", ["KafkaText", "MartletRegistryClient"]),
-    tests(
-        "Network/MartletHTTPClient",
-        ["KafkaText", "MartletHTTPClient", "NIOCore", "NIOHTTP1", "NIOPosix", "TestSupport"]),
-    tests(
-        "Storage/LogStorage",
-        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "PosixFiles"],
+        "Storage/LogStorage", ["PosixFiles"],
         data: ["Golden"]),
-    tests(
-        "Storage/RemoteLog",
-        [
-            "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RemoteLog",
-            "TestSupport",
-        ], data: ["Aiven/Golden"]),
-    tests(
-        "Storage/StoreBackends",
-        [
-            "KafkaConfig", "KafkaWire", "LogStorage", "MartletObjectStore", "NIOCore", "NIOHTTP1",
-            "NIOPosix", "PosixFiles", "RemoteLog", "StoreBackends",
-        ]),
-    tests("Storage/Warehouse", ["Iceberg", "Warehouse"]),
-    tests(
-        "Storage/IcebergClient",
-        ["Iceberg", "IcebergClient", "NIOCore", "NIOHTTP1", "NIOPosix", "Warehouse"]),
-    tests(
-        "Cluster/ClusterController",
-        [
-            "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire", "TestSupport",
-        ]),
-    tests(
-        "Cluster/ClusterLinks",
-        [
-            "ClusterController", "ClusterLinks", "KafkaCoordinators", "KafkaProtocol",
-            "KafkaRecords", "KafkaReplication", "KafkaWire", "LinkStatus", "LogStorage",
-        ]),
-    tests(
-        "Cluster/KafkaCoordinators",
-        [
-            "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaText",
-            "KafkaWire", "TestSupport",
-        ], data: ["Golden", "Transcripts"]),
-    tests(
-        "Cluster/MetadataQuorum",
-        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "LogStorage", "MetadataQuorum"]),
-    tests(
-        "Cluster/KafkaReplication",
-        ["KafkaProtocol", "KafkaRecords", "KafkaReplication", "KafkaWire", "LogStorage"]),
+    tests("Storage/RemoteLog", ["TestSupport"], data: ["Aiven/Golden"]),
+    tests("Storage/StoreBackends", ["NIOHTTP1", "NIOPosix"]),
+    tests("Storage/Warehouse"),
+    tests("Storage/IcebergClient", ["NIOHTTP1"]),
+    tests("Cluster/ClusterController", ["KafkaRecords", "TestSupport"]),
+    tests("Cluster/ClusterLinks"),
+    tests("Cluster/KafkaCoordinators", ["TestSupport"], data: ["Golden", "Transcripts"]),
+    tests("Cluster/MetadataQuorum"),
+    tests("Cluster/KafkaReplication"),
     tests(
         "Cluster/ReplicaComparison",
-        ["KafkaWire", "LogStorage", "RecordDigests", "ReplicaComparison", "TierStatus"],
         data: ["Golden"]),
-    tests(
-        "Cluster/SharePartitions",
-        ["KafkaProtocol", "KafkaRecords", "KafkaWire", "SharePartitions", "ShareStatus"]),
-    tests(
-        "Broker/BrokerCore",
-        [
-            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "KafkaConfig",
-            "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus",
-            "LogStorage", "MetadataQuorum", "RemoteLog", "ReplicaComparison", "ShareStatus",
-            "TierStatus",
-        ], data: ["Cluster/Golden"]),
-    tests("Broker/BrokerMetrics", ["BrokerMetrics", "KafkaWire"]),
-    tests(
-        "Broker/MartletServer",
-        [
-            "BrokerCore", "Crypto", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "Logging",
-            "MartletHTTPServer", "MartletServer", "MetadataQuorum", "NIOConcurrencyHelpers",
-            "NIOCore", "NIOPosix", "PosixFiles", "TestSupport",
-        ], data: ["Golden"]),
-    tests("Broker/MartletTesting", ["MartletClient", "MartletTesting"]),
-    tests(
-        "Client/ClientCore",
-        ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText", "KafkaWire"]),
-    tests(
-        "Client/ClusterDiagnosis",
-        [
-            "BlockingAdmin", "ClusterDiagnosis", "KafkaProtocol", "KafkaWire", "LinkInspection",
-            "LinkStatus", "MartletClient", "ShareStatus", "TableInspection", "TableStatus",
-            "TierStatus", "ToolTestSupport",
-        ]),
+    tests("Cluster/SharePartitions"),
+    tests("Broker/BrokerCore", ["ClientCore"], data: ["Cluster/Golden"]),
+    tests("Broker/BrokerMetrics"),
+    tests("Broker/MartletServer", ["KafkaRecords", "TestSupport"], data: ["Golden"]),
+    tests("Broker/MartletTesting", ["MartletClient"]),
+    tests("Client/ClientCore", ["KafkaSecurity"]),
+    tests("Client/ClusterDiagnosis", ["ToolTestSupport"]),
     tests(
         "Client/MartletClient",
-        [
-            "ClientCore", "InMemoryTracing", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaWire", "Logging", "MartletClient", "MartletTesting", "MetricsTestKit", "NIOCore",
-            "NIOPosix", "NIOSSL", "ServiceLifecycle", "TestSupport", "Tracing",
-        ]),
-    tests("Client/ClusterFile", ["ClusterFile"]),
-    tests("Client/Rebalancing", ["KafkaWire", "Rebalancing"]),
-    tests("Client/RecordDecoding", ["RecordDecoding", "TestSupport"]),
-    tests(
-        "Client/SharedFetching",
-        ["KafkaWire", "Logging", "MartletClient", "MartletTesting", "SharedFetching"]),
-    tests("Streams/DiskStates", ["ClientCore", "DiskStates", "KafkaWire", "StreamsCore"]),
+        ["InMemoryTracing", "MartletTesting", "MetricsTestKit", "TestSupport"]),
+    tests("Client/ClusterFile"),
+    tests("Client/Rebalancing"),
+    tests("Client/RecordDecoding", ["TestSupport"]),
+    tests("Client/SharedFetching", ["MartletTesting"]),
+    tests("Streams/DiskStates", ["ClientCore", "KafkaWire"]),
     tests(
         "Streams/MartletStreams",
         [
-            "DiskStates", "KafkaProtocol", "KafkaText", "KafkaWire", "Logging", "MartletClient",
-            "MartletHTTPServer", "MartletStreams", "MartletTesting", "MetricsTestKit",
-            "RegistryService", "ServiceLifecycle", "StreamsCore", "TestSupport",
-        ], data: ["Golden"]),
-    tests("Streams/MartletTopology", ["KafkaWire", "MartletTopology", "TestSupport"]),
-    tests(
-        "Streams/StreamsCore",
-        ["ClientCore", "KafkaRecords", "KafkaText", "KafkaWire", "StreamsCore", "TestSupport"],
-        data: ["Golden"]),
-    tests(
-        "Connect/ConnectCore", ["ConnectCore", "KafkaConfig", "KafkaText", "TestSupport"],
-        data: ["Golden"]),
-    tests(
-        "Connect/ConnectWorkerCore",
-        [
-            "ClientCore", "ConnectCore", "ConnectWorkerCore", "KafkaConfig", "KafkaRecords",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "TestSupport",
-        ], data: ["Golden"]),
-    tests(
-        "Connect/MartletConnect",
-        [
-            "ConnectCore", "ConnectWorkerCore", "MartletClient", "MartletConnect", "MartletTesting",
+            "DiskStates", "KafkaProtocol", "MartletTesting", "MetricsTestKit", "RegistryService",
             "TestSupport",
-        ]),
-    tests("Connectors/AMQPWire", ["AMQPWire"]),
-    tests("Connectors/ChangeCapture", ["ChangeCapture", "ConnectCore", "KafkaText", "Logging"]),
-    tests("Connectors/ConnectorNetwork", ["ConnectorNetwork", "NIOCore"]),
+        ], data: ["Golden"]),
+    tests("Streams/MartletTopology", ["TestSupport"]),
     tests(
-        "Connectors/ElasticsearchConnector",
-        ["ElasticsearchConnector", "MartletConnect", "TestSupport"], data: ["Golden"]),
-    tests("Connectors/HTTPConnector", ["HTTPConnector", "KafkaText", "MartletConnect"]),
+        "Streams/StreamsCore", ["TestSupport"],
+        data: ["Golden"]),
     tests(
-        "Connectors/IcebergTables",
-        [
-            "Iceberg", "IcebergTables", "KafkaWire", "MartletParquet", "TableTestSupport",
-        ]
+        "Connect/ConnectCore", ["TestSupport"],
+        data: ["Golden"]),
+    tests("Connect/ConnectWorkerCore", ["TestSupport"], data: ["Golden"]),
+    tests("Connect/MartletConnect", ["MartletTesting", "TestSupport"]),
+    tests("Connectors/AMQPWire"),
+    tests("Connectors/ChangeCapture"),
+    tests("Connectors/ConnectorNetwork"),
+    tests("Connectors/ElasticsearchConnector", ["TestSupport"], data: ["Golden"]),
+    tests("Connectors/HTTPConnector"),
+    tests(
+        "Connectors/IcebergTables", ["TableTestSupport"]
     ),
-    tests("Connectors/JMSConnector", ["AMQPWire", "JMSConnector", "MartletConnect", "StompWire"]),
-    tests("Connectors/MQTTConnector", ["Logging", "MQTTConnector", "MQTTWire", "MartletConnect"]),
+    tests("Connectors/JMSConnector"),
+    tests("Connectors/MQTTConnector"),
     tests(
         "Connectors/MySQLConnector",
-        ["ChangeCapture", "ConnectCore", "MartletConnect", "MySQLConnector", "MySQLSchema"],
         data: ["Golden"]),
+    tests("Connectors/MySQLOffsets", ["KafkaWire"], data: ["Golden"]),
+    tests("Connectors/MySQLSchema"),
+    tests("Connectors/MySQLWire"),
+    tests("Connectors/PostgresConnector", ["KafkaWire", "TestSupport"], data: ["Golden"]),
+    tests("Connectors/PostgresWire"),
     tests(
-        "Connectors/MySQLOffsets",
-        ["ConnectCore", "KafkaWire", "MySQLOffsets", "MySQLSchema", "MySQLWire"], data: ["Golden"]),
-    tests("Connectors/MySQLSchema", ["KafkaText", "MySQLSchema"]),
-    tests("Connectors/MySQLWire", ["KafkaText", "MySQLWire"]),
-    tests(
-        "Connectors/PostgresConnector",
-        [
-            "ChangeCapture", "ConnectCore", "KafkaText", "KafkaWire", "Logging", "MartletConnect",
-            "PostgresConnector", "PostgresWire", "TestSupport",
-        ], data: ["Golden"]),
-    tests("Connectors/PostgresWire", ["KafkaSASL", "KafkaSecurity", "PostgresWire"]),
-    tests(
-        "Connectors/S3Connector",
-        [
-            "AvroFiles", "MartletConnect", "MartletObjectStore", "MartletParquet", "S3Connector",
-            "TestSupport",
-        ],
+        "Connectors/S3Connector", ["TestSupport"],
         data: ["Golden"]
     ),
-    tests(
-        "Connectors/TableWriter",
-        [
-            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaWire",
-            "MartletParquet", "TableRows", "TableTestSupport", "TableWriter",
-        ], data: ["Golden"]),
-    tests(
-        "Connectors/TopicTables",
-        [
-            "BlockingAdmin", "KafkaProtocol", "KafkaRecords", "KafkaWire", "TableRows",
-            "TableStatus", "TableWriter", "TopicTables",
-        ], data: ["Golden"]),
-    tests(
-        "Connectors/TableRows",
-        [
-            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
-            "MartletParquet", "SchemaLanguages", "TableRows",
-        ]),
-    tests("Gateway/ConsoleCore", ["ConsoleCore", "KafkaText", "SchemaLanguages"]),
-    tests(
-        "Gateway/MartletConsole",
-        [
-            "ConsoleCore", "KafkaText", "Logging", "MartletClient", "MartletConsole",
-            "MartletHTTPServer", "MartletTesting", "TestSupport",
-        ]),
-    tests(
-        "Gateway/MartletGateway",
-        [
-            "Hummingbird", "KafkaText", "Logging", "MartletGateway", "MartletTesting", "RESTCore",
-            "TestSupport",
-        ]),
-    tests(
-        "Gateway/RESTCore",
-        ["ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "RESTCore"]),
-    tests(
-        "Gateway/RegistryService",
-        [
-            "Logging", "MartletClient", "MartletHTTPServer", "MartletTesting", "RegistryService",
-            "TestSupport",
-        ]),
-    tests(
-        "Gateway/TableCatalog",
-        [
-            "Iceberg", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire", "TableCatalog",
-            "TablePointers", "Warehouse",
-        ], data: ["Golden"]),
-    tests("Gateway/MartletRegistry", ["KafkaText", "MartletRegistry", "SchemaLanguages"]),
-    tests(
-        "Simulation/ClusterSimulator",
-        [
-            "BrokerCore", "BrokerMetrics", "ClusterController", "ClusterSimulator", "KafkaProtocol",
-            "KafkaRecords", "KafkaWire", "MetadataQuorum", "ShareStatus",
-        ], data: ["Transcripts"]),
-    tests(
-        "Simulation/FuzzTargets",
-        [
-            "AMQPWire", "BrokerMetrics", "FuzzTargets", "KafkaProtocol", "KafkaRecords",
-            "KafkaWire", "MetadataQuorum", "TestSupport",
-        ], data: ["Corpus"]),
-    tests("Simulation/HistoryChecker", ["HistoryChecker"]),
-    tests(
-        "Tools/AdminTools",
-        [
-            "AdminTools", "KafkaProtocol", "KafkaText", "KafkaWire", "LogStorage", "MartletClient",
-            "MetadataQuorum", "PosixFiles", "Rebalancing", "ToolSupport", "ToolTestSupport",
-        ]),
-    tests(
-        "Tools/ContainerImages",
-        ["ContainerImages", "KafkaText", "TestSupport", "ToolSupport", "ToolTestSupport"]),
-    tests(
-        "Tools/FileTools",
-        [
-            "BrokerCore", "ClusterController", "FileTools", "KafkaCoordinators", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "PosixFiles",
-            "RemoteLog", "TestSupport", "ToolSupport", "ToolTestSupport",
-        ]),
-    tests(
-        "Tools/RecordTools",
-        [
-            "ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaWire", "RecordTools",
-            "ToolSupport", "ToolTestSupport",
-        ]),
+    tests("Connectors/TableWriter", ["TableTestSupport"], data: ["Golden"]),
+    tests("Connectors/TopicTables", data: ["Golden"]),
+    tests("Connectors/TableRows", ["KafkaWire"]),
+    tests("Gateway/ConsoleCore"),
+    tests("Gateway/MartletConsole", ["MartletHTTPServer", "MartletTesting", "TestSupport"]),
+    tests("Gateway/MartletGateway", ["MartletTesting", "TestSupport"]),
+    tests("Gateway/RESTCore"),
+    tests("Gateway/RegistryService", ["MartletHTTPServer", "MartletTesting", "TestSupport"]),
+    tests("Gateway/TableCatalog", data: ["Golden"]),
+    tests("Gateway/MartletRegistry"),
+    tests("Simulation/ClusterSimulator", data: ["Transcripts"]),
+    tests("Simulation/FuzzTargets", ["TestSupport"], data: ["Corpus"]),
+    tests("Simulation/HistoryChecker"),
+    tests("Tools/AdminTools", ["ToolTestSupport"]),
+    tests("Tools/ContainerImages", ["TestSupport", "ToolSupport", "ToolTestSupport"]),
+    tests("Tools/FileTools", ["KafkaCoordinators", "TestSupport", "ToolTestSupport"]),
+    tests("Tools/RecordTools", ["ToolTestSupport"]),
     tests(
         "Tools/ToolSupport",
         [
             "ClientCore", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire",
-            "MartletClient", "ToolSupport", "ToolTestSupport",
+            "ToolTestSupport",
         ]),
     tests(
-        "Tools/martlet",
+        "Tools/MartletCommands",
         [
-            "BrokerCore", "ClientCore", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore",
-            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "Logging", "MartletClient",
-            "MartletConnect", "MartletServer", "MartletStreams", "TestSupport", "ToolSupport",
-            "ToolTestSupport", "martlet",
+            "BrokerCore", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore", "KafkaProtocol",
+            "MartletServer", "MartletStreams", "TestSupport", "ToolTestSupport",
         ], data: ["Golden"]),
-    tests("Tools/protocolgen", ["protocolgen"]),
+    tests("Tools/protocolgen"),
     tests(
         "Project/ConfigParity",
         ["ClientCore", "ClusterController", "KafkaConfig", "KafkaProtocol"], data: ["Golden"]),
@@ -779,10 +667,20 @@ let package = Package(
         // The library that `scripts/fuzz` links with libFuzzer.
         .library(name: "FuzzTargets", type: .static, targets: ["FuzzTargets"]),
     ],
+    // There is only one trait, because SwiftPM passes several to the compiler in a random order,
+    // and then rebuilds every module.
+    traits: [
+        .trait(
+            name: "AddOns",
+            description: "What MartletStreams, MartletConnect and the executable need."),
+        .default(enabledTraits: ["AddOns"]),
+    ],
     dependencies: [
-        .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.37.0"),
         .package(url: "https://github.com/apple/swift-nio.git", from: "2.101.2"),
-        .package(url: "https://github.com/apple/swift-nio-ssl.git", exact: "2.37.6"),
+        // The binary gets the version whose private members ServerTLS was tested with (ADR 34).
+        .package(
+            url: "https://github.com/apple/swift-nio-ssl.git",
+            "2.37.6"..<(Build.current == nil ? "3.0.0" : "2.37.7")),
         .package(url: "https://github.com/apple/swift-certificates.git", from: "1.21.1"),
         .package(url: "https://github.com/apple/swift-asn1.git", from: "1.7.4"),
         .package(url: "https://github.com/apple/swift-crypto.git", from: "4.5.2"),
@@ -791,7 +689,10 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
         .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.3"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift.git", from: "0.2.0"),
-        .package(url: "https://github.com/jpsim/Yams.git", from: "6.2.2"),
+        // No library uses Yams, so an application may choose an older one.
+        .package(
+            url: "https://github.com/jpsim/Yams.git",
+            (Build.current == nil ? "5.0.0" : "6.2.2")..<"7.0.0"),
         .package(
             url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.28.1",
             traits: []),
@@ -801,8 +702,8 @@ let package = Package(
     targets: swiftTargets + cTargets + programs + testTargets
 )
 
-// `make test-swift TARGET=LogStorage,KafkaReplication` declares only the test targets of those modules,
-// because SwiftPM builds and links all declared ones together.
+// `make test-swift TARGET=LogStorage,KafkaReplication` declares only the test targets of those
+// modules, because SwiftPM builds and links all declared ones together.
 if let selection = Context.environment["MARTLET_TEST_TARGETS"], !selection.isEmpty {
     let selected = selection.split(separator: ",").map { "\($0)Tests" }
     package.targets.removeAll { $0.isTest && !selected.contains($0.name) }
@@ -811,7 +712,6 @@ if let selection = Context.environment["MARTLET_TEST_TARGETS"], !selection.isEmp
 /// Resolves module names to targets of this package or to products of its dependencies.
 func dependencies(_ modules: [String]) -> [Target.Dependency] {
     let externalModules = [
-        "async-http-client": ["AsyncHTTPClient"],
         "hdrhistogram-swift": ["Histogram"],
         "hummingbird": ["Hummingbird", "HummingbirdCore"],
         "swift-asn1": ["SwiftASN1"],
@@ -828,15 +728,44 @@ func dependencies(_ modules: [String]) -> [Target.Dependency] {
         "swift-service-lifecycle": ["ServiceLifecycle"],
         "Yams": ["Yams"],
     ]
+    let packagesOfAddOns = ["hummingbird", "swift-certificates", "Yams"]
     return modules.map { module in
-        externalModules.first { $0.value.contains(module) }
-            .map { .product(name: module, package: $0.key) } ?? .target(name: module)
+        guard let package = externalModules.first(where: { $0.value.contains(module) })?.key else {
+            return .target(name: module)
+        }
+        return .product(
+            name: module, package: package,
+            condition: packagesOfAddOns.contains(package) ? .when(traits: ["AddOns"]) : nil)
+    }
+}
+
+/// Returns whether release builds optimize a module.
+func isOptimized(_ module: String) -> Bool {
+    switch Build.current {
+    // Races do not depend on optimization. Only the loops over bytes need it.
+    case .tsan: ["KafkaRecords", "KafkaText", "KafkaWire"].contains(module)
+    case .quick: !coldModules.contains(module) && !coldModulesOfCI.contains(module)
+    case .standard, nil: !coldModules.contains(module)
     }
 }
 
 /// Returns the settings of every Swift target, plus the given experimental features.
-func settings(_ features: [String] = []) -> [SwiftSetting] {
-    [.enableUpcomingFeature("ExistentialAny")] + features.map { .enableExperimentalFeature($0) }
+func settings(isOptimized: Bool, _ features: [String] = []) -> [SwiftSetting] {
+    // The unit tests use the objects of the binary.
+    var flags = ["-enable-testing"]
+    // By default, an unoptimized module is parsed twice: for its interface and for its code.
+    if !isOptimized {
+        flags += ["-Onone", "-assert-config", "Release", "-no-emit-module-separately-wmo"]
+    }
+    var settings: [SwiftSetting] = [
+        .enableUpcomingFeature("ExistentialAny"),
+        .unsafeFlags(flags, .when(configuration: .release)),
+    ]
+    // The new warnings of a later compiler must not stop a user's build.
+    #if compiler(<6.4)
+        if Build.current != nil { settings.append(.treatAllWarnings(as: .error)) }
+    #endif
+    return settings + features.map { .enableExperimentalFeature($0) }
 }
 
 func name(of path: String) -> String { String(path.drop { $0 != "/" }.dropFirst()) }
@@ -845,35 +774,60 @@ func name(of path: String) -> String { String(path.drop { $0 != "/" }.dropFirst(
 func core(_ path: String, _ imports: [String], features: [String] = []) -> Target {
     .target(
         name: name(of: path), dependencies: dependencies(imports), path: "Sources/\(path)",
-        swiftSettings: settings(["Lifetimes"] + features) + [.strictMemorySafety()])
+        swiftSettings: settings(isOptimized: isOptimized(name(of: path)), ["Lifetimes"] + features)
+            + [.strictMemorySafety()])
 }
 
 /// Returns a target that may perform I/O.
 func shell(_ path: String, _ imports: [String]) -> Target {
     .target(
         name: name(of: path), dependencies: dependencies(imports), path: "Sources/\(path)",
-        swiftSettings: settings())
+        swiftSettings: settings(isOptimized: isOptimized(name(of: path))))
 }
 
 func executable(_ path: String, _ imports: [String]) -> Target {
     program(name(of: path), "Sources/\(path)", imports)
 }
 
+/// Returns an executable that contains Swift's libraries, unless tests import it or the sanitizer
+/// must intercept their calls.
 func program(_ name: String, _ path: String, _ imports: [String]) -> Target {
-    .executableTarget(
-        name: name, dependencies: dependencies(imports), path: path, swiftSettings: settings())
+    // Testing exists only as a shared library, so modules are compiled for shared linking, and do
+    // not name Foundation's own dependencies.
+    let staticLibraries = [
+        "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims",
+        "-l_FoundationCollections", "-lswiftSynchronization",
+    ]
+    let isStatic = name != "protocolgen" && Build.current != .tsan
+    return .executableTarget(
+        name: name, dependencies: dependencies(imports), path: path,
+        swiftSettings: settings(isOptimized: isOptimized(name)),
+        linkerSettings: isStatic
+            ? [.unsafeFlags(staticLibraries, .when(platforms: [.linux], configuration: .release))]
+            : [])
+}
+
+/// Returns the settings of tests, plus the given experimental features.
+func testSettings(_ features: [String] = []) -> [SwiftSetting] {
+    // Without the checks, the compiler rejects a span that is taken from a property of a class.
+    // The frontend's flag overrides the Makefile's.
+    settings(isOptimized: false, features)
+        + [.unsafeFlags(["-Xfrontend", "-enforce-exclusivity=checked"])]
 }
 
 /// Returns a library that only tests import.
 func support(_ name: String, _ imports: [String]) -> Target {
     .target(
         name: name, dependencies: dependencies(imports), path: "Tests/Support/\(name)",
-        swiftSettings: settings())
+        swiftSettings: testSettings())
 }
 
-/// Returns the test target of a module. Tests read their `data` directories by path.
-func tests(_ path: String, _ imports: [String], data: [String] = []) -> Target {
-    .testTarget(
-        name: "\(name(of: path))Tests", dependencies: dependencies(imports),
-        path: "Tests/\(path)Tests", exclude: data, swiftSettings: settings(["Lifetimes"]))
+/// Returns the test target of a module, which may also import that module and its imports. Tests
+/// read their `data` directories by path.
+@MainActor func tests(_ path: String, _ imports: [String] = [], data: [String] = []) -> Target {
+    let module = swiftTargets.first { $0.name == name(of: path) }
+    let inherited = module.map { [.target(name: $0.name)] + $0.dependencies } ?? []
+    return .testTarget(
+        name: "\(name(of: path))Tests", dependencies: inherited + dependencies(imports),
+        path: "Tests/\(path)Tests", exclude: data, swiftSettings: testSettings(["Lifetimes"]))
 }

@@ -16,7 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 
 
 def has_previous_release() -> bool:
-    release = re.findall(r"PREVIOUS_RELEASE := (\w+)", (ROOT / "Makefile").read_text())[0]
+    release = re.findall(r"PREVIOUS_RELEASE := (\w+)", (ROOT / "scripts/make/release.mk").read_text())[0]
     found = subprocess.run(["git", "cat-file", "-e", release], cwd=ROOT, capture_output=True, check=False)
     return found.returncode == 0 or "PREVIOUS_MARTLET" in os.environ
 

@@ -12,7 +12,7 @@ import tempfile
 FULL_PATH = os.environ["PATH"]
 # On every Debian system, although no essential package contains a file of that name.
 REQUIRED = ["awk", "mount", "umount", "which"]
-# From scripts/install-clients and the Makefile's LIBRARIES.
+# From scripts/install-clients and the LIBRARIES of scripts/make/build.mk.
 INSTALLED = ["as", "curl", "gcc", "ip", "jar", "java", "javac", "kcat", "keytool", "ld", "openssl",
              "python3", "xz"]
 

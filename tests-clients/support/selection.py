@@ -92,12 +92,12 @@ def omissions(reports: list[pytest.TestReport], selected: str) -> Iterator[tuple
     ran = [report for report in reports if not report.skipped]
     covered = {suite for report in ran for _, suite in report.user_properties}
     if "core" not in covered:
-        yield "core", "make test"
+        yield "core", "make test-all"
     for suite in suites.FIXTURES:
         if suite not in covered:
             yield suite, f"make test-{suite} (make verify runs all suites)"
     if not any("test_mixed_cluster.py" in report.nodeid for report in ran):
-        yield "mixed cluster with Apache Kafka", "KAFKA_HOME=FOLDER make test"
+        yield "mixed cluster with Apache Kafka", "KAFKA_HOME=FOLDER make test-all"
     if not any("slow" in report.keywords for report in ran):
         yield "long-running tests", "make soak, make release-check"
     if "timing" not in selected:

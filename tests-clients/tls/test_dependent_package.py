@@ -48,7 +48,7 @@ await consumer.close()
 
 
 def build(directory):
-    """Returns the directory of the products. The dependency has a version, as SwiftPM then rejects unsafe flags."""
+    """Returns the directory of the products. The dependency has a version, as that of most users."""
     repository, package = directory / "martlet.git", directory / "Birds"
     subprocess.run(["git", "clone", "--quiet", "--bare", ROOT, repository], check=True)
     subprocess.run(["git", "-C", repository, "tag", "99.0.0"], check=True)

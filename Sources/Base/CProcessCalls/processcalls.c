@@ -21,7 +21,8 @@ static const char *own_binary(void) {
 }
 
 // Spawns with `sources` as descriptors 3 and up. None of them may be among the targets.
-static int spawn(const char *command, const int *sources, int count, pid_t *child) {
+static int spawn(const char *binary, const char *command, const int *sources, int count,
+                 pid_t *child) {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none;
@@ -38,13 +39,13 @@ static int spawn(const char *command, const int *sources, int count, pid_t *chil
         error = posix_spawn_file_actions_addclosefrom_np(&actions, MT_CHANNEL_DESCRIPTOR + count);
     }
     char *arguments[] = {"martlet", (char *)command, NULL};
-    if (!error) error = posix_spawn(child, own_binary(), &actions, &attributes, arguments, environ);
+    if (!error) error = posix_spawn(child, binary, &actions, &attributes, arguments, environ);
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
     return error;
 }
 
-int mt_spawn_self(const char *command, int channel, int listener, pid_t *child) {
+int mt_spawn(const char *binary, const char *command, int channel, int listener, pid_t *child) {
     const int given[] = {channel, listener};
     int sources[2];
     int count = 0, error = 0;
@@ -52,7 +53,7 @@ int mt_spawn_self(const char *command, int channel, int listener, pid_t *child) 
         sources[count] = fcntl(given[count], F_DUPFD_CLOEXEC, MT_LISTENER_DESCRIPTOR + 1);
         if (sources[count] < 0) error = errno; else count++;
     }
-    if (!error) error = spawn(command, sources, count, child);
+    if (!error) error = spawn(binary ? binary : own_binary(), command, sources, count, child);
     while (count > 0) close(sources[--count]);
     return error;
 }

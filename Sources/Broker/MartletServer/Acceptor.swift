@@ -1,7 +1,7 @@
 import BrokerCore
 import KafkaProtocol
 import KafkaTLS
-import MartletHTTPServer
+import ListeningSockets
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix

@@ -1,5 +1,5 @@
 import BrokerCore
-import MartletHTTPServer
+import ListeningSockets
 import NIOConcurrencyHelpers
 import NIOCore
 

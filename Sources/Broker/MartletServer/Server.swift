@@ -3,9 +3,9 @@ import ClusterController
 import KafkaConfig
 import KafkaReplication
 import KafkaWire
+import ListeningSockets
 import LogStorage
 import Logging
-import MartletHTTPServer
 import NIOCore
 import NIOPosix
 import PosixFiles
@@ -135,8 +135,7 @@ public final class Server: Sendable {
         }
         // Start monitoring first, so that metrics are available as soon as the node serves.
         let monitoring = Monitoring(
-            configuration, shell, clients, security.certificates, denials, pool, group.next(), log,
-            logger)
+            configuration, shell, clients, security.certificates, denials, pool, group.next(), log)
         shell.start(controller, options.logDirectories, stores, configuration.intervals)
         for channel in channels { acceptor.accept(on: channel) }
         do {

@@ -69,12 +69,7 @@ package final class AdminSession: Sendable {
     }
 }
 
-extension Error {
-    /// The error message for command-line users.
-    package var cause: String { (self as? ClientError)?.failure.description ?? reason }
-}
-
-extension ClientError {
+extension ClientError: FailureConvertible {
     /// The error as shown to users: Kafka's message, followed by a remedy if there is one.
     package var failure: Failure {
         switch self {

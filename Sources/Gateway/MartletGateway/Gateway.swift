@@ -1,10 +1,11 @@
 import ClientCore
 import KafkaTLS
 import KafkaText
-public import Logging
+import ListeningSockets
 import MartletHTTPServer
 import NIOCore
 import RESTCore
+public import Logging
 
 /// An HTTP gateway to a Kafka cluster. Before the first request, it only samples the cluster for
 /// the console's charts, and not even that if users have to authenticate.
@@ -23,7 +24,11 @@ public final class Gateway: Sendable {
     ///
     /// - Throws: `GatewayFailure`, `ClientError.invalidSetting`.
     public convenience init(_ settings: GatewaySettings, log: Logger) throws {
-        try self.init(settings, socket: try Self.bind(settings.address), log: log)
+        let socket: BoundSocket
+        do throws(ListenFailure) { socket = try .listening(on: settings.address) } catch {
+            throw GatewayFailure(reason: "The gateway \(error)")
+        }
+        try self.init(settings, socket: socket, log: log)
     }
 
     /// Starts serving the connections of `socket`, which is bound to the address of `settings`.
@@ -74,24 +79,6 @@ public final class Gateway: Sendable {
                     + "certificate, and an http listener must not have one.")
         }
         return try ClientAccess(settings.properties, log: log)
-    }
-
-    /// Returns a socket that listens on `address`.
-    ///
-    /// - Parameter fallsBack: whether to use a free port if that of `address` is in use.
-    package static func bind(
-        _ address: HTTPListenerAddress, fallsBack: Bool = false
-    ) throws(GatewayFailure) -> BoundSocket {
-        do {
-            let socket = try BoundSocket(host: address.host, port: address.port)
-            try socket.listen()
-            return socket
-        } catch {
-            if fallsBack { return try bind(HTTPListenerAddress(host: address.host, port: 0)) }
-            throw GatewayFailure(
-                reason: "The gateway cannot listen on \(address.url): \(error.reason). Choose "
-                    + "another port.")
-        }
     }
 
     /// The URL on which the gateway listens, such as `http://localhost:8082`.

@@ -4,6 +4,7 @@ import KafkaConfig
 import KafkaText
 import Logging
 import MartletClient
+import StoreBackends
 import Warehouse
 
 /// A node's `martlet.table.warehouse` and `martlet.table.catalog.*` configs. They include secrets.
@@ -40,16 +41,10 @@ package struct CatalogSettings: Codable, Sendable, Equatable {
     package private(set) var warnings: [String] = []
 
     /// Checks a node's configuration. It creates nothing and sends no request.
-    ///
-    /// - Parameter warehouse: the value of `martlet.table.warehouse`, or its default.
-    package init(_ config: BrokerConfig, warehouse: String, workingDirectory: String)
-        throws(ConfigError)
-    {
-        var properties = config.staticConfigs.texts
-        properties[ConfigKey.martletTableWarehouse.name] = warehouse
-        try self.init(properties: properties, workingDirectory: workingDirectory)
-        self.warehouse.isDefault = config.staticConfigs[ConfigKey.martletTableWarehouse.name] == nil
-        try self.warehouse.checkSeparate(from: config, workingDirectory: workingDirectory)
+    package init(_ node: NodeWarehouse) throws(ConfigError) {
+        try self.init(properties: node.properties, workingDirectory: node.workingDirectory)
+        warehouse.isDefault = node.isDefault
+        try warehouse.checkSeparate(from: node)
     }
 
     /// Reads the keys from the properties of a process that is not a node, and skips all others.

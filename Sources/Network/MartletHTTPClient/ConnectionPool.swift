@@ -15,19 +15,22 @@ package final class ConnectionPool: Sendable {
 
     private let maxIdlePerServer: Int
     private let idleTimeout: TimeAmount
+    private let resends: Bool
     /// `nil` once the pool is closed.
     private let state = Mutex<State?>(State())
 
     /// - Parameters:
     ///   - maxIdlePerServer: the maximum number of unused connections that stay open.
     ///   - idleTimeout: the time after which an unused connection is closed.
-    package init(maxIdlePerServer: Int, idleTimeout: TimeAmount) {
+    ///   - resends: whether a request is sent again if the server turns out to have closed a
+    ///     reused connection. All requests must then be idempotent.
+    package init(maxIdlePerServer: Int, idleTimeout: TimeAmount, resends: Bool = true) {
+        self.resends = resends
         self.maxIdlePerServer = maxIdlePerServer
         self.idleTimeout = idleTimeout
     }
 
-    /// Sends a request. If the pool keeps connections, the request must be idempotent: it is sent
-    /// again if the server turns out to have closed a reused one.
+    /// Sends a request.
     ///
     /// The future fails with `HTTPFailure`, or the error of the request's body or sink.
     ///
@@ -55,8 +58,29 @@ package final class ConnectionPool: Sendable {
         observe(connection.channel)
         let loop = connection.channel.eventLoop
         return loop.flatSubmit { self.send(request, on: connection, to: server) }.flatMapError {
-            $0 is HTTPConnection.ClosedEarly ? sendOnNewConnection() : loop.makeFailedFuture($0)
+            guard let early = $0 as? HTTPConnection.ClosedEarly else {
+                return loop.makeFailedFuture($0)
+            }
+            return self.resends ? sendOnNewConnection() : loop.makeFailedFuture(early.failure)
         }
+    }
+
+    /// Sends a request that must end within `timeout`. Failing the returned promise cancels the
+    /// request and closes its connection.
+    func start(
+        _ request: StreamedRequest, via route: HTTPRoute, within timeout: TimeAmount,
+        on loop: any EventLoop
+    ) -> EventLoopPromise<HTTPReply> {
+        let result = loop.makePromise(of: HTTPReply.self)
+        let timer = loop.scheduleTask(in: timeout) {
+            let milliseconds = timeout.nanoseconds / 1_000_000
+            result.fail(HTTPFailure(.timeout, "no response within \(milliseconds) ms"))
+        }
+        result.futureResult.whenComplete { _ in timer.cancel() }
+        send(request, via: route, on: loop) { channel in
+            result.futureResult.whenFailure { _ in channel.close(promise: nil) }
+        }.cascade(to: result)
+        return result
     }
 
     /// Closes the connections. The requests in flight and all later ones fail.
@@ -100,5 +124,18 @@ package final class ConnectionPool: Sendable {
                 if state?.idle[server]?.isEmpty == true { state?.idle[server] = nil }
             }
         }
+    }
+}
+
+extension EventLoopPromise<HTTPReply> {
+    /// Waits for the result of `ConnectionPool.start`. Cancelling the task cancels the request.
+    func reply() async throws(HTTPFailure) -> HTTPReply {
+        do {
+            return try await withTaskCancellationHandler {
+                try await futureResult.get()
+            } onCancel: {
+                fail(CancellationError())
+            }
+        } catch { throw HTTPFailure(error) }
     }
 }

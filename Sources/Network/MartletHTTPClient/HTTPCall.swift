@@ -47,14 +47,7 @@ package struct HTTPCall: Sendable {
 
     /// Sends the request and returns the response, whatever its status.
     package func send() async throws(HTTPFailure) -> HTTPReply {
-        let result = start(on: MultiThreadedEventLoopGroup.singleton.next())
-        do {
-            return try await withTaskCancellationHandler {
-                try await result.futureResult.get()
-            } onCancel: {
-                result.fail(CancellationError())
-            }
-        } catch { throw HTTPFailure(error) }
+        try await start(on: MultiThreadedEventLoopGroup.singleton.next()).reply()
     }
 
     /// Sends the request. The future fails only with `HTTPFailure`.
@@ -64,23 +57,14 @@ package struct HTTPCall: Sendable {
 
     private var sharesConnection: Bool { keepsAlive && !endpoint.isEncrypted && proxy == nil }
 
-    /// Starts the request and its timeout. Failing the returned promise cancels the request and
-    /// closes its connection.
     private func start(on loop: any EventLoop) -> EventLoopPromise<HTTPReply> {
-        let result = loop.makePromise(of: HTTPReply.self)
-        let timer = loop.scheduleTask(in: timeout) {
-            let milliseconds = timeout.nanoseconds / 1_000_000
-            result.fail(HTTPFailure(.timeout, "no response within \(milliseconds) ms"))
-        }
-        result.futureResult.whenComplete { _ in timer.cancel() }
         var request = StreamedRequest(head, body: body, timeout: timeout)
         request.maxResponseBytes = maxResponseBytes
-        let route = HTTPRoute(to: endpoint, tls: tls, proxy: proxy, connectTimeout: connectTimeout)
+        let route = HTTPRoute(
+            to: endpoint, tls: tls, proxy: proxy.map { ProxyServer($0) },
+            connectTimeout: connectTimeout)
         let pool = sharesConnection ? Self.keepAlivePool : Self.singleUsePool
-        pool.send(request, via: route, on: loop) { channel in
-            result.futureResult.whenFailure { _ in channel.close(promise: nil) }
-        }.cascade(to: result)
-        return result
+        return pool.start(request, via: route, within: timeout, on: loop)
     }
 
     private var head: HTTPRequestHead {

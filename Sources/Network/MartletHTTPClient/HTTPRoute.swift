@@ -11,12 +11,12 @@ package struct HTTPRoute: Sendable {
     package let endpoint: HTTPEndpoint
     /// The context for an `https` URL; `nil` trusts the system's certificate authorities.
     package let tls: ClientTLS?
-    private let proxy: HostPort?
+    private let proxy: ProxyServer?
     private let connectTimeout: TimeAmount
 
-    /// - Parameter proxy: forwards the requests, or tunnels them for an `https` URL.
+    /// Creates a route without connecting.
     package init(
-        to endpoint: HTTPEndpoint, tls: ClientTLS?, proxy: HostPort?, connectTimeout: TimeAmount
+        to endpoint: HTTPEndpoint, tls: ClientTLS?, proxy: ProxyServer?, connectTimeout: TimeAmount
     ) {
         self.endpoint = endpoint
         self.tls = tls
@@ -26,9 +26,10 @@ package struct HTTPRoute: Sendable {
 
     /// Returns the request with the absolute URL if a proxy forwards it.
     func addressed(_ request: StreamedRequest) -> StreamedRequest {
-        guard proxy != nil, !endpoint.isEncrypted else { return request }
+        guard let proxy, !endpoint.isEncrypted else { return request }
         var forwarded = request
         forwarded.head.uri = "http://\(endpoint.authority)\(request.head.uri)"
+        forwarded.head.headers.add(contentsOf: proxy.headers)
         return forwarded
     }
 
@@ -47,7 +48,10 @@ package struct HTTPRoute: Sendable {
             .connectTimeout(connectTimeout)
             .channelOption(.recvAllocator, value: buffers)
             .channelOption(.maxMessagesPerRead, value: 2)
-            .connect(host: proxy?.host ?? endpoint.host, port: proxy?.port ?? endpoint.port)
+            .connect(
+                host: proxy?.address.host ?? endpoint.host,
+                port: proxy?.address.port ?? endpoint.port
+            )
             .flatMap { channel in
                 let ready = loop.makeCompletedFuture { try opened(channel) }
                     .flatMap { openTunnel(on: channel, timeout: tunnelTimeout) }
@@ -84,13 +88,17 @@ package struct HTTPRoute: Sendable {
     /// Requests a tunnel from the proxy, if an `https` URL has one (RFC 9110, section 9.3.6).
     private func openTunnel(on channel: any Channel, timeout: TimeAmount) -> EventLoopFuture<Void> {
         let (loop, authority) = (channel.eventLoop, endpoint.authority)
-        guard proxy != nil, endpoint.isEncrypted else { return loop.makeSucceededVoidFuture() }
+        guard let proxy, endpoint.isEncrypted else { return loop.makeSucceededVoidFuture() }
         let head = HTTPRequestHead(
-            version: .http1_1, method: .CONNECT, uri: authority, headers: ["Host": authority])
+            version: .http1_1, method: .CONNECT, uri: authority,
+            headers: HTTPHeaders([("Host", authority)] + proxy.headers))
         return loop.makeCompletedFuture { try addHandlers(to: channel) }
             .flatMap { $0.send(StreamedRequest(head, timeout: timeout)) }
             .flatMap { response in
                 let status = HTTPResponseStatus(statusCode: response.reply.status)
+                guard response.reply.status != ProxyServer.denialStatus else {
+                    return loop.makeFailedFuture(HTTPFailure.proxyDenial)
+                }
                 guard (200..<300).contains(status.code) else {
                     return loop.makeFailedFuture(
                         HTTPFailure(.status, "the proxy responded to CONNECT with \(status)"))

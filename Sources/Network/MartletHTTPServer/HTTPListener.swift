@@ -1,5 +1,6 @@
 package import Hummingbird
 import HummingbirdCore
+package import ListeningSockets
 package import Logging
 import NIOCore
 package import NIOPosix

@@ -2,14 +2,15 @@ import MartletHTTPClient
 import NIOCore
 import ObjectStoreCore
 
-/// Sends the HTTP requests of an object store client. The owner chooses the implementation, so that
-/// the server need not link a pooled client (ADR 33).
+/// Sends the HTTP requests of an object store client.
 package protocol HTTPTransport: Sendable {
     /// Returns the complete response, whatever its status. Must not follow redirects.
     func send(
         _ method: String, _ url: String, headers: [(String, String)], body: [UInt8]
     ) async throws(HTTPFailure) -> HTTPReply
 }
+
+extension HTTPPool: HTTPTransport {}
 
 extension HTTPTransport {
     /// Sends a request, and classifies the lack of a response.

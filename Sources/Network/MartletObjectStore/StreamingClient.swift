@@ -59,7 +59,7 @@ package final class StreamingClient: Sendable {
         }
         timeout = connections.timeout
         route = HTTPRoute(
-            to: endpoint, tls: tls, proxy: connections.proxy(endpoint),
+            to: endpoint, tls: tls, proxy: connections.proxy(endpoint).map { ProxyServer($0) },
             connectTimeout: min(timeout, Self.maxConnectTimeout))
         // By default this precedes Amazon S3, which closes an unused connection after 20 seconds.
         let idleTimeout = TimeAmount.nanoseconds(timeout.nanoseconds / 2)

@@ -50,28 +50,17 @@ package struct WarehouseSettings: Codable, Sendable, Equatable {
     package var directory: String? { location.droppingBytePrefix("file://").map(String.init) }
 
     /// Checks that the warehouse neither contains nor lies in a directory or store of the node.
-    package func checkSeparate(from config: BrokerConfig, workingDirectory: String)
-        throws(ConfigError)
-    {
-        var others = config.logDirs.map { (key: "log.dirs", path: $0) }
-        for key in ["metadata.log.dir", "martlet.remote.cache.dir"] {
-            if let path = config.staticConfigs[key]?.javaTrimmed, !path.isEmpty {
-                others.append((key, path))
-            }
-        }
-        let stores = try StoreSettings(config, workingDirectory: workingDirectory)
-        if let own = stores.own { others.append(("martlet.remote.storage", own.location)) }
-        if let source = stores.source { others.append(("martlet.remote.source", source.location)) }
+    package func checkSeparate(from node: NodeWarehouse) throws(ConfigError) {
         func names(_ path: String) -> [Substring] {
             guard !path.hasPrefix("s3://") else { return path.split(separator: "/") }
-            let whole = path.hasPrefix("/") ? path : "\(workingDirectory)/\(path)"
+            let whole = path.hasPrefix("/") ? path : "\(node.workingDirectory)/\(path)"
             return ["file:"] + resolved(whole).split(separator: "/")
         }
         let own = names(directory ?? location)
-        for (key, path) in others where zip(own, names(path)).allSatisfy(==) {
+        for other in node.others where zip(own, names(other.path)).allSatisfy(==) {
             throw .conflict(
-                "the warehouse \(directory ?? location) and \(path) of \(key) must not contain "
-                    + "each other; choose another location for \(Self.key)")
+                "the warehouse \(directory ?? location) and \(other.path) of \(other.key) must not "
+                    + "contain each other; choose another location for \(Self.key)")
         }
     }
 

@@ -1,6 +1,6 @@
+import CommandLineSupport
 import KafkaConfig
 import KafkaText
-import ToolSupport
 
 /// The configs that the scripts of `apache/kafka` and `confluentinc/cp-kafka` derive from
 /// variables.

@@ -1,5 +1,5 @@
+import CommandLineSupport
 import KafkaConfig
-import ToolSupport
 
 extension BitnamiImage {
     /// The files in which Bitnami's image configures the tools for the node's client listener.

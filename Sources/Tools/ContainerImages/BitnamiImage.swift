@@ -1,6 +1,6 @@
-import FileTools
+import CommandLineSupport
 import KafkaConfig
-import ToolSupport
+import StorageCommand
 
 /// The TLS, SASL and quorum settings that the scripts of `bitnami/kafka` derive from variables.
 struct BitnamiImage {

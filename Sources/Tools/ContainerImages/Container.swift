@@ -1,4 +1,4 @@
-import ToolSupport
+import CommandLineSupport
 
 /// The environment and the files of a container, as the entry points of Kafka's images read them.
 struct Container {

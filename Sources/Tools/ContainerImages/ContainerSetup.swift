@@ -1,10 +1,10 @@
-import FileTools
+import CommandLineSupport
 import KafkaConfig
 import KafkaText
 import KafkaWire
 import LogStorage
 import PosixFiles
-import ToolSupport
+import StorageCommand
 
 /// `martlet server --container`: configures and formats a node as the entry points of Kafka's
 /// images do, so that a compose file keeps its meaning when only the image changes.
@@ -163,7 +163,7 @@ package struct ContainerSetup {
         guard (container["CLUSTER_ID"] != nil && !isConfigured) || stored.valid.isEmpty else {
             return
         }
-        // Only the node can tell a new directory from the mount point of a missing volume.
+        // Only the node can distinguish a new directory from the mount point of a missing volume.
         if !stored.emptyDirectories.isEmpty, stored.hasBeenUsed(in: PosixFileSystem()) {
             return try stored.verify(clusterID: requested)
         }

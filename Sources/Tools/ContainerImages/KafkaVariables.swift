@@ -1,7 +1,7 @@
+import CommandLineSupport
 import Foundation
 import KafkaConfig
 import KafkaText
-import ToolSupport
 
 /// The environment variables by which Kafka's container images are configured: `KAFKA_*` for
 /// `apache/kafka` and `confluentinc/cp-kafka`, and `KAFKA_CFG_*` for `bitnami/kafka`.

@@ -1,5 +1,5 @@
+import CommandLineSupport
 import Foundation
-import ToolSupport
 
 /// The volumes of a container, and the log directory that they imply.
 struct Volumes {

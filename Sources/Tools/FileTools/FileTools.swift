@@ -1,3 +1,4 @@
+import StorageCommand
 import ToolSupport
 
 extension ToolGroup {

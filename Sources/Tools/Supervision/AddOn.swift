@@ -1,13 +1,13 @@
 import CProcessCalls
 import CThreadCalls
+import CommandLineSupport
 import Foundation
 import KafkaConfig
 import KafkaTLS
+import ListeningSockets
 import Logging
-import MartletHTTPServer
 import MartletSignals
 import NIOCore
-import ToolSupport
 
 /// A service that a node runs in a child process, so that no fault in it can stop the broker
 /// (ADR 28). A value holds the service's settings: the node encodes it, and the child runs it.
@@ -24,7 +24,10 @@ package protocol AddOn: Codable, Sendable {
     static var stableAfter: Duration { get }
     /// How the add-on's clients connect to the node.
     var clientProperties: [String: String] { get set }
+}
 
+/// An add-on in a binary that has its code.
+package protocol RunnableAddOn: AddOn {
     /// Runs in the child. Starts the service, and returns the function that stops it.
     func start() throws -> @Sendable () async -> Void
 }
@@ -41,22 +44,25 @@ extension AddOn {
     /// Runs in the node. Starts supervising a child with these settings.
     ///
     /// - Parameters:
+    ///   - binary: the binary that has the add-on's code; nil for the running one.
     ///   - containerMemory: the memory limit of the node's container in bytes, if it has one. By
     ///     default, the child may use at most half of it.
     ///   - listener: a socket for the child to accept connections from.
     ///   - dialogue: the node's side of an exchange of messages with the child.
     ///   - clientProperties: returns the current client properties. A change restarts the child.
+    ///   - whenBuilt: called once `binary` exists.
     package func supervise(
-        _ config: BrokerConfig, containerMemory: Int?, listener: BoundSocket? = nil,
-        dialogue: (any ChildDialogue)? = nil,
-        clientProperties: @escaping @Sendable () -> [String: String]
+        _ config: BrokerConfig, binary: PendingBinary?, containerMemory: Int?,
+        listener: BoundSocket? = nil, dialogue: (any ChildDialogue)? = nil,
+        clientProperties: @escaping @Sendable () -> [String: String],
+        whenBuilt: @escaping @Sendable () -> Void = {}
     ) throws -> Supervisor {
         let memoryMax = Self.memoryMax(config, containerMemory: containerMemory)
         let input = ChildInput(
             settings: self, parent: getpid(), memoryMax: memoryMax,
             logFormat: config.text(.martletLogFormat))
         let job = Supervisor.Job(
-            name: Self.name, command: Self.command,
+            name: Self.name, command: Self.command, binary: binary, whenBuilt: whenBuilt,
             clientProperties: clientProperties,
             input: { properties in
                 var input = input
@@ -74,7 +80,9 @@ extension AddOn {
         guard let containerMemory, config.staticConfigs[memoryKey] == nil else { return limit }
         return min(limit, containerMemory / 2)
     }
+}
 
+extension RunnableAddOn {
     /// The child's entry point. Returns its exit code.
     package static func runInChild(_ console: Console) -> Int32 {
         let input: ChildInput<Self>

@@ -1,9 +1,9 @@
 import CProcessCalls
+import CommandLineSupport
 import Foundation
 import NIOCore
-import ToolSupport
 
-/// A running copy of this binary, as its parent sees it. Only the thread that started it may use
+/// A running add-on, as its parent sees it. Only the thread that started it may use
 /// it, and that thread must outlive it: the kernel kills the child when the thread ends.
 struct ChildProcess {
     /// How a child ended.
@@ -27,15 +27,17 @@ struct ChildProcess {
     /// Starts `martlet COMMAND` and sends it `input`, which is one line. The input may contain
     /// secrets, which is why it is not passed in arguments or in the environment.
     ///
-    /// - Parameter listener: a listening socket for the child to accept connections from.
-    init(command: String, input: [UInt8], listener: Int32?) throws(IOError) {
+    /// - Parameters:
+    ///   - binary: the path of the program; nil for the running one.
+    ///   - listener: a listening socket for the child to accept connections from.
+    init(binary: String?, command: String, input: [UInt8], listener: Int32?) throws(IOError) {
         var ends: [Int32] = [-1, -1]
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, type, 0, &ends) == 0 else {
             throw IOError(errnoCode: errno, reason: "socketpair")
         }
         var pid: pid_t = 0
-        let error = mt_spawn_self(command, ends[1], listener ?? -1, &pid)
+        let error = mt_spawn(binary, command, ends[1], listener ?? -1, &pid)
         close(ends[1])
         guard error == 0 else {
             close(ends[0])

@@ -1,7 +1,7 @@
+import CommandLineSupport
 import Foundation
 import KafkaText
 import Logging
-import ToolSupport
 
 /// Writes each event as a line of JSON to standard error: `time`, `level`, `message`, and the
 /// event's fields.

@@ -1,11 +1,10 @@
-import ConnectWorkerCore
+import CommandLineSupport
 import Foundation
 import KafkaWire
+import ListeningSockets
 import Logging
-import MartletHTTPServer
 import NIOCore
 import Synchronization
-import ToolSupport
 
 /// Runs one add-on in a child process, and restarts it with backoff whenever it exits or exceeds
 /// its memory limit (ADR 28). A thread of its own does all the work, so the node never waits for a
@@ -17,6 +16,10 @@ package final class Supervisor: Sendable {
         var name: String
         /// The subcommand that runs it.
         var command: String
+        /// The binary that has the command; nil for the running one.
+        var binary: PendingBinary?
+        /// Called once that binary exists.
+        var whenBuilt: @Sendable () -> Void
         /// Returns how the child's clients connect to the node. A change restarts the child.
         var clientProperties: @Sendable () -> [String: String]
         /// Returns the child's input for these client properties. It is called for each start.
@@ -89,6 +92,7 @@ package final class Supervisor: Sendable {
     }
 
     private func supervise() {
+        guard awaitBinary() else { return }
         if let listener = job.listener?.descriptor {
             guard wait(for: listener, Int16(POLLIN), timeoutMs: -1) != .stopRequested else {
                 return
@@ -110,6 +114,22 @@ package final class Supervisor: Sendable {
             log.error("\(job.name) \(problem); restarting it in \(delay) ms")
             guard pause(ms: delay) else { return }
         }
+    }
+
+    /// Waits until the binary is built, and explains that to the listener's clients meanwhile.
+    /// Returns false if the node stops first.
+    private func awaitBinary() -> Bool {
+        guard let binary = job.binary else { return true }
+        let listener = job.listener?.descriptor ?? -1
+        while !binary.isBuilt {
+            switch wait(for: listener, Int16(POLLIN), timeoutMs: PendingBinary.pollMs) {
+            case .stopRequested: return false
+            case .ready: PendingBinary.rejectClient(of: listener)
+            case .hungUp, .refreshed, .timedOut: break
+            }
+        }
+        job.whenBuilt()
+        return true
     }
 
     /// Waits until a child is needed. Returns false if the node stops first.
@@ -142,7 +162,7 @@ package final class Supervisor: Sendable {
         let child: ChildProcess
         do {
             child = try ChildProcess(
-                command: job.command, input: try job.input(properties),
+                binary: job.binary?.path, command: job.command, input: try job.input(properties),
                 listener: job.listener?.descriptor)
         } catch { return .failed("could not be started: \(error.reason)") }
         log.info("started \(job.name) as process \(child.pid)")

@@ -1,5 +1,5 @@
+import ListeningSockets
 import LogStorage
-import MartletHTTPServer
 import NIOConcurrencyHelpers
 import NIOPosix
 import Testing

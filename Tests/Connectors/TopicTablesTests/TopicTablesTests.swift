@@ -4,9 +4,9 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 import TableRows
-import TableStatus
 import Testing
 
+@testable import TableStatus
 @testable import TableWriter
 @testable import TopicTables
 

@@ -63,21 +63,4 @@ import Testing
         #expect(!rules.allows("http://kafka.example"))
         #expect(OriginRules(allowed: ["*"], isLocal: true).allows("http://a"))
     }
-
-    @Test func parsesListenerAddresses() throws {
-        #expect(
-            try HTTPListenerAddress(gatewayListener: "http://localhost:8082") == .gatewayDefault)
-        #expect(try HTTPListenerAddress(gatewayListener: "localhost:0").port == 0)
-        #expect(
-            try HTTPListenerAddress(gatewayListener: "HTTPS://a:1")
-                == HTTPListenerAddress(host: "a", port: 1, isEncrypted: true))
-        #expect(try HTTPListenerAddress(gatewayListener: "https://a:1").url == "https://a:1")
-        #expect(try HTTPListenerAddress(gatewayListener: "http://:80").host == "0.0.0.0")
-        #expect(
-            try HTTPListenerAddress(gatewayListener: "http://[::1]:80").url == "http://[::1]:80")
-        #expect(try HTTPListenerAddress(gatewayListener: "http://[::1]:80").address.isLoopback)
-        for text in ["", "localhost", "http://a:b", "http://a:1/b", "a:70000"] {
-            #expect(throws: RESTError.self) { try HTTPListenerAddress(gatewayListener: text) }
-        }
-    }
 }

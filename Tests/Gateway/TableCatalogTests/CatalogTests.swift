@@ -4,6 +4,7 @@ import KafkaConfig
 import KafkaRecords
 import KafkaText
 import KafkaWire
+import StoreBackends
 import Synchronization
 import TablePointers
 import Testing
@@ -228,7 +229,8 @@ private struct Administrator: CatalogUser {
             ]
             let config = try BrokerConfig(
                 file: nil, overrides: entries + store.map { .init(key: $0, value: $1) })
-            return try CatalogSettings(config, warehouse: warehouse, workingDirectory: "/srv")
+            return try CatalogSettings(
+                NodeWarehouse(config, warehouse: warehouse, workingDirectory: "/srv"))
         }
         for line in [
             "type=hive", "catalog-impl=a.GlueCatalog", "s3.sse.type=custom", "s3.sse.key=k",

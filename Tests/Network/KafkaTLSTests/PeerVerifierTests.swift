@@ -121,7 +121,6 @@ import Testing
         #expect(error.map(TLSFailure.isUntrustedCertificate) == true)
     }
 
-    /// AsyncHTTPClient creates its contexts in this way.
     @Test func plainConfigurationVerifiesUpToAnIntermediate() throws {
         let chain = try RecordedChain.named("control")
         let trusted = try TrustStore(.text(chain.certificates[1]), password: nil)

@@ -19,12 +19,15 @@ private final class Server: Sendable {
         var path = ""
         var body = ""
         var served = 0
+        var credentials: String?
 
         init(_ server: Server) { self.server = server }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {
-            case .head(let head): (path, body) = (head.uri, "")
+            case .head(let head):
+                (path, body) = (head.uri, "")
+                credentials = head.headers.first(name: "Proxy-Authorization")
             case .body(let bytes): body += String(buffer: bytes)
             case .end:
                 server.requests.add(1, ordering: .relaxed)
@@ -33,6 +36,9 @@ private final class Server: Sendable {
                 case "/silent", "localhost:1": break
                 case "localhost:2": send("HTTP/1.0 407 No\r\n\r\n", context)
                 case "http://localhost:3/a?b": send("HTTP/1.1 204 No Content\r\n\r\n", context)
+                case "http://localhost:4/", "localhost:4":
+                    let status = credentials == "Basic YTpi" ? "502 No" : "407 No"
+                    send("HTTP/1.1 \(status)\r\nContent-Length: 0\r\n\r\n", context)
                 case "/close": context.close(promise: nil)
                 case "/once" where served > 1: context.close(promise: nil)
                 case "/garbage": send("SSH-2.0\r\n\r\n", context)
@@ -131,6 +137,58 @@ private final class Server: Sendable {
         }
     }
 
+    private func pool(proxy: ProxyServer? = nil) -> HTTPPool {
+        HTTPPool(
+            connectTimeout: .minutes(2), readTimeout: .minutes(2), idleTimeout: .minutes(2),
+            tls: nil, proxy: proxy)
+    }
+
+    @Test(arguments: [0, 5, 256 << 10, (1 << 20) + 1])
+    func poolSendsWholeBodiesOnOneConnection(size: Int) async throws {
+        try await server.run { url in
+            let (pool, body) = (pool(), (0..<size).map { UInt8(65 + $0 % 26) })
+            for _ in 0..<2 {
+                let reply = try await pool.send("POST", url, body: body)
+                #expect(reply.body == body)
+            }
+            let accepted = server.connections.load(ordering: .relaxed)
+            #expect(accepted == 1)
+        }
+    }
+
+    @Test func poolNeverRepeatsARequest() async throws {
+        try await server.run { url in
+            let pool = pool()
+            _ = try await pool.send("POST", url + "/once")
+            await #expect(throws: HTTPFailure.closed) { try await pool.send("POST", url + "/once") }
+            let requests = server.requests.load(ordering: .relaxed)
+            #expect(requests == 2)
+        }
+    }
+
+    /// The proxy responds with 502 once it has accepted the credentials.
+    @Test func poolAuthenticatesToTheProxy() async throws {
+        try await server.run { url in
+            let endpoint = try #require(HTTPEndpoint(url))
+            let address = HostPort(host: endpoint.host, port: endpoint.port)
+            let right = pool(proxy: ProxyServer(address, user: "a", password: "b"))
+            #expect(try await right.send("GET", "http://localhost:4").status == 502)
+            let tunnel = await #expect(throws: HTTPFailure.self) {
+                try await right.send("GET", "https://localhost:4")
+            }
+            #expect(tunnel?.kind == .status)
+            let wrong = pool(proxy: ProxyServer(address, user: "a", password: "c"))
+            for url in ["http://localhost:4", "https://localhost:4"] {
+                await #expect(throws: HTTPFailure.proxyDenial) { try await wrong.send("GET", url) }
+            }
+        }
+    }
+
+    @Test func poolAcceptsURLsAsUsersWriteThem() {
+        let endpoint = HTTPEndpoint(lenient: "http://user:secret@host:81/a b/%2F?q=é#part")
+        #expect(endpoint?.description == "http://host:81/a%20b/%2F?q=%C3%A9")
+    }
+
     /// The server acts as the proxy, and selects its behavior by the port of the URL.
     @Test func sendsRequestsToTheProxy() async throws {
         try await server.run { url in
@@ -143,8 +201,8 @@ private final class Server: Sendable {
             var silent = try proxied("https://localhost:1")
             silent.timeout = .milliseconds(20)
             #expect(await failure(of: silent) == .timeout)
-            let denied = "the proxy responded to CONNECT with 407 Proxy Authentication Required"
-            await #expect(throws: HTTPFailure(.status, denied)) {
+            let denied = "the proxy requires a valid user name and password"
+            await #expect(throws: HTTPFailure(.invalidRequest, denied)) {
                 try await proxied("https://localhost:2").send()
             }
             #expect(try await proxied("http://localhost:3/a?b").send().status == 204)

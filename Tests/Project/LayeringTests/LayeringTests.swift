@@ -59,8 +59,30 @@ import Testing
             var imported = Set(own.flatMap(\.imports)).subtracting(Self.system)
             // NIOSSL's BoringSSL is not a product, so it cannot be declared (ADR 34).
             if Self.boringSSLUsers.contains(target.path) { imported.remove("CNIOBoringSSL") }
+            if let module = targets.first(where: {
+                target.path == "Tests\($0.path.dropFirst(7))Tests"
+            }) {
+                imported.subtract(module.dependencies.union([module.name]))
+            }
             #expect(imported == target.dependencies, "\(target.path)")
         }
+    }
+
+    /// Each further module delays the first record of `make start` (ADR 74).
+    @Test func theFirstStageBuildsOnlyTheNode() {
+        var reached: Set = ["martlet-core"]
+        for _ in targets {
+            for target in targets where reached.contains(target.name) {
+                reached.formUnion(target.dependencies)
+            }
+        }
+        #expect(reached.isDisjoint(with: ["Hummingbird", "ServiceLifecycle", "X509", "Yams"]))
+        let outside = targets.filter {
+            reached.contains($0.name)
+                && $0.path.contains(
+                    /^Sources\/(?:Formats|Client|Streams|Connect|Gateway|Simulation)/)
+        }
+        #expect(outside.map(\.name) == ["CommandBasics"])
     }
 
     @Test func testsMirrorSources() {

@@ -33,9 +33,9 @@ import Testing
 
     @Test func nothingIsForcedOrUnchecked() throws {
         expectNone(/\btry!|\bas!/, in: SourceTree.sources + SourceTree.tests)
-        for path in ["Package.swift", "Makefile"] {
+        for path in ["Package.swift", "scripts/make/build.mk"] {
             let text = try SourceTree.text(path)
-            #expect(!text.contains("-Ounchecked") && !text.contains("unsafeFlags"), "\(path)")
+            #expect(!text.contains("-Ounchecked"), "\(path)")
         }
     }
 
@@ -44,7 +44,6 @@ import Testing
         ("KafkaText", ["base64Encoded", "addingPercentEncoding", "removingPercentEncoding"]),
         ("KafkaText", ["DateFormatter", "ISO8601", "try Regex(", "0123456789abcdef", "%02x"]),
         ("KafkaTLS", ["makeClientConfiguration", "makeServerConfiguration"]),
-        ("PooledHTTP", ["import AsyncHTTPClient"]),
         (
             "MartletHTTPClient",
             ["addHTTPClientHandlers", "HTTPRequestEncoder", "HTTPResponseDecoder"]

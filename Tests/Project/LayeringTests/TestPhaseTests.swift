@@ -18,10 +18,10 @@ import Testing
 
     @Test func exactlyTheTargetsThatNeverWaitAreCPUBound() throws {
         let list = try #require(
-            try Repository.text("Makefile").firstMatch(of: /\nCPU_BOUND :=((?:\\\n|.)*)/))
+            try Repository.text("scripts/make/tests.mk").firstMatch(
+                of: /\nCPU_BOUND :=((?:\\\n|.)*)/))
         let listed = Set(list.1.matches(of: /\w+/).map { "\($0.output)Tests" })
-        let cores = try DeclaredTarget.all().filter(\.isCore)
-            .compactMap { $0.path.split(separator: "/").last.map(String.init) }
+        let cores = try DeclaredTarget.all().filter(\.isCore).map(\.name)
         let allowed = Self.passive.union(cores)
         let targets = Dictionary(grouping: SourceTree.tests, by: \.target)
         #expect(listed.subtracting(targets.keys) == [])
@@ -31,7 +31,7 @@ import Testing
             if let reason, listed.contains(name) {
                 Issue.record("\(reason): move that test, or remove its target from CPU_BOUND")
             } else if reason == nil, !listed.contains(name) {
-                Issue.record("\(name) never waits: add it to CPU_BOUND in the Makefile")
+                Issue.record("\(name) never waits: add it to CPU_BOUND in scripts/make/tests.mk")
             }
         }
     }

@@ -3,6 +3,7 @@ import Testing
 import ToolSupport
 
 @testable import FileTools
+@testable import StorageCommand
 
 /// Tools that read a node's `server.properties` see it as the node does.
 @Suite struct ProvidedPropertiesTests {

@@ -6,6 +6,7 @@ import ToolSupport
 import ToolTestSupport
 
 @testable import FileTools
+@testable import StorageCommand
 
 @Suite struct StorageToolTests {
     private func properties(_ directory: String, _ more: String = "") -> String {

@@ -1,6 +1,7 @@
 import KafkaText
 import Testing
 
+@testable import CommandLineSupport
 @testable import ToolSupport
 
 @Suite struct DateFormatTests {

@@ -4,6 +4,7 @@ import KafkaRecords
 import KafkaWire
 import Testing
 
+@testable import CommandLineSupport
 @testable import ToolSupport
 
 @Suite struct InputLinesTests {

@@ -2,6 +2,7 @@ import KafkaText
 import KafkaWire
 import Testing
 
+@testable import CommandLineSupport
 @testable import ToolSupport
 
 @Suite struct JSONTests {

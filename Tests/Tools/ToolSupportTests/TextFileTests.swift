@@ -2,6 +2,7 @@ import KafkaText
 import Testing
 import ToolTestSupport
 
+@testable import CommandLineSupport
 @testable import ToolSupport
 
 /// Tests that a file is read identically however it was saved.

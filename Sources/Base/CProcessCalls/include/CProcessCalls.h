@@ -7,13 +7,14 @@
 // Linux calls for processes that Swift's Glibc module does not import. Each result is 0 or an errno
 // value.
 
-// The descriptors that a child of `mt_spawn_self` has besides the standard streams.
+// The descriptors that a child of `mt_spawn` has besides the standard streams.
 enum { MT_CHANNEL_DESCRIPTOR = 3, MT_LISTENER_DESCRIPTOR = 4 };
 
-// Starts the running binary again as `martlet COMMAND`, even if an upgrade has replaced its file.
+// Starts `binary` as `martlet COMMAND`. NULL selects the running binary, even if an upgrade has
+// replaced its file.
 // The child inherits the environment, the working directory, the standard streams, `channel`, and
 // `listener` unless that is -1. All other descriptors are closed in the child.
-int mt_spawn_self(const char *command, int channel, int listener, pid_t *child);
+int mt_spawn(const char *binary, const char *command, int channel, int listener, pid_t *child);
 
 // Has the kernel kill this process when the thread that spawned it ends, and names the process.
 // Returns ESRCH if `parent` has exited already.

@@ -1,7 +1,6 @@
 /// Events about a node's HTTP listener and the collector to which it sends metrics.
 public enum HTTPEvent: Sendable {
     case listenerNotOpened(address: String, reason: String)
-    case requestFailed(String, reason: String)
     case collectorNotReached(String, reason: String)
     case collectorReached(String)
 
@@ -13,10 +12,6 @@ public enum HTTPEvent: Sendable {
                 "metrics are unavailable because this node cannot listen on \(address): "
                     + "\(reason); set another port in martlet.admin.listener, or leave it empty",
                 [("address", address), ("reason", reason)])
-        case .requestFailed(let path, let reason):
-            EventMessage(
-                "http-request-failed", .http, .warn, "HTTP request for \(path) failed: \(reason)",
-                [("path", path), ("reason", reason)])
         case .collectorNotReached(let endpoint, let reason):
             EventMessage(
                 "collector-not-reached", .http, .warn,

@@ -1,11 +1,8 @@
 import BrokerCore
 import BrokerMetrics
-import Hummingbird
 import KafkaConfig
 import KafkaTLS
-import Logging
 import MartletHTTPClient
-import MartletHTTPServer
 import NIOCore
 import NIOPosix
 
@@ -32,13 +29,13 @@ public struct OTLPSettings: Sendable {
 /// Exposes a running node's metrics and health over HTTP, and exports the metrics to a collector.
 struct Monitoring: Sendable {
     /// The admin HTTP listener; `nil` if none is configured or its port could not be bound.
-    let listener: HTTPListener?
+    let listener: AdminListener?
     private let exporter: OTLPExporter?
 
     init(
         _ configuration: ServerConfiguration, _ shell: NodeShell, _ clients: ClientListeners,
         _ certificates: NodeCertificates, _ denials: AccessDenials, _ pool: IOThreads,
-        _ eventLoop: any EventLoop, _ log: EventLog, _ logger: Logger
+        _ eventLoop: any EventLoop, _ log: EventLog
     ) {
         let expiry = CertificateExpiry(certificates, log)
         let listeners = (configuration.bindings + configuration.controllerBindings).map(\.name)
@@ -62,7 +59,7 @@ struct Monitoring: Sendable {
             clusterID: shell.view.settings.clusterID,
             isStalled: { !shell.view.stalledDirectories(now: Clock().monotonicNs).isEmpty },
             readableSince: { shell.fold.readableSince($0, in: $1) })
-        listener = configuration.http.flatMap { Self.listen($0, routes, log, logger) }
+        listener = configuration.http.flatMap { Self.listen($0, routes, log) }
         let started = Clock().wallMs
         exporter = configuration.otlp.map { settings in
             OTLPExporter(
@@ -79,15 +76,10 @@ struct Monitoring: Sendable {
     /// Opens the HTTP listener. Returns `nil` if the port cannot be bound; the node then runs
     /// without it.
     private static func listen(
-        _ settings: HTTPSettings, _ routes: NodeRoutes, _ log: EventLog, _ logger: Logger
-    ) -> HTTPListener? {
-        let router = Router()
-        routes.add(to: router)
-        for add in settings.routes { add(router) }
+        _ settings: HTTPSettings, _ routes: NodeRoutes, _ log: EventLog
+    ) -> AdminListener? {
         do {
-            return try HTTPListener(
-                host: settings.host, port: settings.port, router.buildResponder(), logger: logger
-            ) { log.report(.http(.requestFailed($0, reason: "\($1)"))) }
+            return try AdminListener(settings, respond: routes.response)
         } catch {
             let address = "\(settings.host):\(settings.port)"
             log.report(.http(.listenerNotOpened(address: address, reason: error.reason)))

@@ -1,7 +1,7 @@
 import BrokerMetrics
-import Hummingbird
+import KafkaText
 import KafkaWire
-import NIOCore
+import NIOHTTP1
 
 /// The HTTP routes that every node serves.
 struct NodeRoutes: Sendable {
@@ -21,71 +21,84 @@ struct NodeRoutes: Sendable {
     /// Returns when an offset first became readable by consumers, in ms since the epoch; `nil` if
     /// that was not tracked.
     let readableSince: @Sendable (Int64, TopicPartition) -> Int64?
+    let catchUp = CatchUp()
 
-    func add(to router: Router<BasicRequestContext>) {
-        router.get("metrics") { request, _ in answer(request) { metrics($0) } }
-        router.get("metrics/clients") { request, _ in answer(request) { _ in clientMetrics() } }
-        router.get("health") { _, _ in Self.state("up", isGood: true) }
-        let catchUp = CatchUp()
-        router.get("ready") { request, _ in
-            guard isServing() else { return Self.state("starting", isGood: false) }
-            if isStalled() { return Self.state("disk-stalled", isGood: false) }
-            let needsQuorum = request.uri.queryParameters["quorum"] != nil
-            guard !needsQuorum || hasController() else {
-                return Self.state("no-controller", isGood: false)
-            }
-            if request.uri.queryParameters["in-sync"] != nil,
-                let obstacle = catchUp.obstacle(hasController: hasController, isInSync: isInSync)
-            {
-                return Self.state(obstacle.rawValue, isGood: false)
-            }
-            return Self.state("ready", isGood: true)
-        }
-        router.get("log-time/:topic/:partition/:offset") { _, context in
-            let parameters = context.parameters
-            let partition = TopicPartition(
-                topic: try parameters.require("topic"),
-                partition: try parameters.require("partition", as: Int32.self))
-            let time = readableSince(try parameters.require("offset", as: Int64.self), partition)
-            return Self.json(
-                "{\"clusterId\":\"\(clusterID)\","
-                    + "\"readableSinceMs\":\(time.map(String.init) ?? "null")}")
+    /// Returns the response to a request.
+    @Sendable func response(to request: HTTPRequestHead) -> AdminResponse {
+        let target = request.uri.split(
+            separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
+        let path = target[0].split(separator: "/")
+        let query = Self.parameters(in: target.dropFirst().first ?? "")
+        guard request.method == .GET else { return AdminResponse(.notFound) }
+        switch path {
+        case ["metrics"]: return Self.response(to: request, query, with: metrics)
+        case ["metrics", "clients"]:
+            return Self.response(to: request, query) { _ in clientMetrics() }
+        case ["health"]: return .json("{\"status\":\"up\"}")
+        case ["ready"]:
+            guard let obstacle = obstacle(query) else { return .json("{\"status\":\"ready\"}") }
+            return .json("{\"status\":\"\(obstacle)\"}", .serviceUnavailable)
+        case _ where path.count == 4 && path[0] == "log-time":
+            return logTime(topic: path[1], partition: path[2], offset: path[3])
+        default: return AdminResponse(.notFound)
         }
     }
 
-    private static func state(_ state: String, isGood: Bool) -> Response {
-        json("{\"status\":\"\(state)\"}", isGood ? .ok : .serviceUnavailable)
+    /// Returns the first value of each parameter, which is empty if it has none.
+    private static func parameters(in query: Substring) -> [String: String] {
+        let pairs = query.split(separator: "&").map { parameter in
+            let parts = parameter.split(
+                separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let value = parts.dropFirst().first ?? ""
+            return (String(parts[0]), PercentEncoding.decodeLeniently(value))
+        }
+        return Dictionary(pairs) { first, _ in first }
     }
 
-    private static func json(
-        _ text: String, _ status: HTTPResponse.Status = .ok
-    ) -> Response {
-        Response(
-            status: status, headers: [.contentType: "application/json"],
-            body: .init(byteBuffer: ByteBuffer(string: text + "\n")))
+    /// Returns why the node is not ready in the sense of the query, if it is not.
+    private func obstacle(_ query: [String: String]) -> String? {
+        guard isServing() else { return "starting" }
+        if isStalled() { return "disk-stalled" }
+        if query["quorum"] != nil, !hasController() { return "no-controller" }
+        guard query["in-sync"] != nil else { return nil }
+        return catchUp.obstacle(hasController: hasController, isInSync: isInSync)?.rawValue
+    }
+
+    private func logTime(topic: Substring, partition: Substring, offset: Substring) -> AdminResponse
+    {
+        guard let partition = Int32(partition), let offset = Int64(offset) else {
+            return .rejection("the partition and the offset must be numbers")
+        }
+        let time = readableSince(offset, TopicPartition(topic: String(topic), partition: partition))
+        return .json(
+            "{\"clusterId\":\"\(clusterID)\","
+                + "\"readableSinceMs\":\(time.map(String.init) ?? "null")}")
     }
 
     /// Responds with the metrics, using the naming scheme in the query and the format in the
     /// `Accept` header.
-    private func answer(
-        _ request: Request, with families: (NamingScheme) -> [MetricFamily]
-    ) -> Response {
-        let names = request.uri.queryParameters.get("names") ?? NamingScheme.strimzi.rawValue
+    private static func response(
+        to request: HTTPRequestHead, _ query: [String: String],
+        with families: (NamingScheme) -> [MetricFamily]
+    ) -> AdminResponse {
+        let names = query["names"] ?? NamingScheme.strimzi.rawValue
         guard let scheme = NamingScheme(rawValue: names) else {
             let known = NamingScheme.allCases.map(\.rawValue).joined(separator: ", ")
-            return Response(
-                status: .badRequest, headers: [.contentType: "text/plain; charset=utf-8"],
-                body: .init(
-                    byteBuffer: ByteBuffer(
-                        string: "unknown naming scheme names=\(names); valid values: \(known)\n")))
+            return .rejection("unknown naming scheme names=\(names); valid values: \(known)")
         }
-        let format = MetricsFormat(accept: request.headers[.accept] ?? "")
-        let text = MetricsText(families(scheme), format, scheme)
-        return Response(
-            status: .ok, headers: [.contentType: format.contentType],
-            body: ResponseBody { writer in
-                for piece in text { try await writer.write(ByteBuffer(bytes: piece)) }
-                try await writer.finish(nil)
-            })
+        let format = MetricsFormat(accept: request.headers["Accept"].joined(separator: ", "))
+        return AdminResponse(
+            .ok, contentType: format.contentType,
+            body: .metrics(MetricsText(families(scheme), format, scheme)))
+    }
+}
+
+extension AdminResponse {
+    fileprivate static func json(_ text: String, _ status: HTTPResponseStatus = .ok) -> Self {
+        Self(status, contentType: "application/json", body: .text(text + "\n"))
+    }
+
+    fileprivate static func rejection(_ reason: String) -> Self {
+        Self(.badRequest, contentType: "text/plain; charset=utf-8", body: .text(reason + "\n"))
     }
 }

@@ -27,6 +27,8 @@ final class Link {
 
     /** The failure of a request, with the HTTP status that the REST API returns for it. */
     static final class Failure extends Exception {
+        private static final long serialVersionUID = 1L;
+
         final int status;
 
         Failure(Throwable thrown, UnaryOperator<String> hide) {

@@ -1,6 +1,5 @@
 import MartletHTTPClient
 import NIOCore
-import PooledHTTP
 
 /// An HTTP client with persistent connections, whose errors tell the worker whether to retry.
 ///
@@ -18,7 +17,7 @@ public final class HTTPCalls: Sendable {
         pool = HTTPPool(
             connectTimeout: .milliseconds(options.connectTimeout),
             readTimeout: .milliseconds(options.readTimeout),
-            idleTimeout: .milliseconds(options.idleTimeout), tls: try options.tls?.configuration(),
+            idleTimeout: .milliseconds(options.idleTimeout), tls: try options.tls?.context(),
             proxy: options.proxy?.server)
     }
 
@@ -43,5 +42,5 @@ public final class HTTPCalls: Sendable {
     }
 
     /// Closes all connections.
-    public func close() async { await pool.close() }
+    public func close() async { pool.close() }
 }

@@ -1,6 +1,7 @@
 import KafkaTLS
+import KafkaText
+import MartletHTTPClient
 import NIOSSL
-import PooledHTTP
 
 /// The connection options of an HTTP client. Timeouts are in milliseconds.
 public struct HTTPOptions: Sendable {
@@ -19,10 +20,10 @@ public struct HTTPOptions: Sendable {
 
 /// An HTTP proxy and its credentials.
 public struct HTTPProxy: Sendable {
-    let server: HTTPPool.Proxy
+    let server: ProxyServer
 
     public init(host: String, port: Int, user: String?, password: HiddenText?) {
-        server = HTTPPool.Proxy(host: host, port: port, user: user, password: password?.text)
+        server = ProxyServer(HostPort(host: host, port: port), user: user, password: password?.text)
     }
 }
 
@@ -40,12 +41,13 @@ public struct HTTPSecurity: Sendable {
 
     public init() {}
 
-    func configuration() throws -> TLSConfiguration {
-        do throws(StoreError) {
+    func context() throws -> ClientTLS {
+        do {
             let trusted = try TrustStore(path: trustStore, password: trustStorePassword?.text)
             let identity = try KeyStore(
                 path: keyStore, password: keyStorePassword?.text, keyPassword: keyPassword?.text)
-            return .client(identity: identity, trusted: trusted, verifiesHostName: verifiesHostName)
-        } catch { throw RunFailure(error.description) }
+            return try ClientTLS(
+                .client(identity: identity, trusted: trusted, verifiesHostName: verifiesHostName))
+        } catch { throw RunFailure(error.reason) }
     }
 }

@@ -1,10 +1,8 @@
 import Foundation
 import MartletConnect
+import MartletHTTPClient
 import MartletObjectStore
 import NIOCore
-import PooledHTTP
-
-extension HTTPPool: HTTPTransport {}
 
 /// A task's client for its bucket, and the connections of that client.
 struct Bucket {
@@ -25,13 +23,13 @@ struct Bucket {
             task.log.warning("task \(task.id): \($0)")
         }
         do throws(ObjectStoreError) { try await client.check() } catch {
-            await pool.close()
+            pool.close()
             throw error.taskError
         }
     }
 
     /// Closes all connections.
-    func close() async { await pool.close() }
+    func close() async { pool.close() }
 }
 
 extension ObjectStoreError {

@@ -1,8 +1,8 @@
 import Foundation
 import KafkaText
 import MartletConnect
+import MartletHTTPClient
 import MartletObjectStore
-import PooledHTTP
 
 /// The bucket location and credentials settings that all S3 connectors share.
 protocol BucketSettings: Sendable {
@@ -29,7 +29,7 @@ protocol BucketSettings: Sendable {
 
 extension BucketSettings {
     /// The proxy for the requests to the store and to STS.
-    var httpProxy: HTTPPool.Proxy? {
+    var httpProxy: ProxyServer? {
         get throws(SettingError) {
             guard let proxy, !proxy.isEmpty else { return nil }
             let url = URLComponents(string: proxy.contains("://") ? proxy : "http://\(proxy)")
@@ -39,8 +39,8 @@ extension BucketSettings {
                 throw SettingError(
                     "s3.proxy.url", "[hidden]", "expected a URL such as http://host:port")
             }
-            return HTTPPool.Proxy(
-                host: host, port: url.port ?? 8080, user: proxyUser ?? url.user,
+            return ProxyServer(
+                HostPort(host: host, port: url.port ?? 8080), user: proxyUser ?? url.user,
                 password: proxyPassword?.text ?? url.password)
         }
     }

@@ -27,7 +27,7 @@ public struct TrustStore: Sendable {
 
     /// Loads an intermediate CA in the format of `openssl x509 -addtrust serverAuth`.
     ///
-    /// AsyncHTTPClient keeps NIOSSL's own verification, which otherwise ends only at a root.
+    /// NIOSSL's own verification otherwise ends only at a root.
     private static func markedAsTrusted(
         _ certificate: X509Certificate, in name: String
     ) throws(StoreError) -> NIOSSLCertificate {

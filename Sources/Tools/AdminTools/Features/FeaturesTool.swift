@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaText
 import MartletClient
+import StorageCommand
 import ToolSupport
 
 /// `martlet features`, `kafka-features.sh`.

@@ -3,6 +3,7 @@ import Foundation
 import KafkaConfig
 import KafkaText
 import RemoteLog
+import StorageCommand
 import StoreBackends
 import ToolSupport
 

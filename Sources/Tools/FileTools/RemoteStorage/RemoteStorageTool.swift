@@ -1,4 +1,5 @@
 import BrokerCore
+import StorageCommand
 import ToolSupport
 
 /// `martlet remote-storage`.

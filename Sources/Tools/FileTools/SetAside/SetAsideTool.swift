@@ -1,5 +1,6 @@
 import KafkaText
 import KafkaWire
+import StorageCommand
 import ToolSupport
 
 /// `martlet set-aside`.

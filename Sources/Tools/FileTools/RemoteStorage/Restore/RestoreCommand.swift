@@ -7,6 +7,7 @@ import KafkaWire
 import LogStorage
 import PosixFiles
 import RemoteLog
+import StorageCommand
 import ToolSupport
 
 /// `martlet remote-storage restore` (ADR 46).

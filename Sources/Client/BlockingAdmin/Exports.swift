@@ -1,0 +1,2 @@
+// Sessions throw `Failure`, and their users need the clocks for deadlines.
+@_exported import CommandBasics

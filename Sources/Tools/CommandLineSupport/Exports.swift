@@ -1,0 +1,2 @@
+// Every tool throws `Failure`.
+@_exported import CommandBasics

@@ -1,0 +1,4 @@
+@testable import MartletCommands
+
+/// The command table that these tests run.
+let tools = Martlet.tools

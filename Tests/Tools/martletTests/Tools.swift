@@ -1,4 +1,0 @@
-@testable import martlet
-
-/// The command table that these tests run.
-let tools = Martlet.tools
