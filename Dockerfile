@@ -7,7 +7,7 @@ ARG SWIFT_IMAGE=docker.io/library/swift:6.3-bookworm
 
 FROM $SWIFT_IMAGE AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends \
-    binutils busybox-static ca-certificates gcc make python3
+    binutils ca-certificates gcc make python3
 WORKDIR /martlet
 COPY . .
 RUN make build
