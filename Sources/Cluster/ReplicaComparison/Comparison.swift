@@ -214,7 +214,7 @@ final class Comparison {
     /// reviewed later.
     private func postpone(_ obstacle: String) {
         let broker = participants.first { extents[$0]?.differedFrom != nil } ?? participants[0]
-        skip(broker, "\(obstacle) before the store's copy of the differing records is replaced")
+        skip(broker, "\(obstacle) \(ComparisonVerdict.Skipped.storeClause)")
         announce()
     }
 

@@ -41,7 +41,8 @@ package final class ConnectionPool: Sendable {
         _ request: StreamedRequest, via route: HTTPRoute, on loops: any EventLoopGroup,
         observe: @escaping @Sendable (any Channel) -> Void = { _ in }
     ) -> EventLoopFuture<HTTPReply> {
-        let (request, server) = (route.addressed(request), route.endpoint.authority)
+        let request = route.addressed(request)
+        let server = (route.endpoint.isEncrypted ? "https://" : "") + route.endpoint.authority
         @Sendable func sendOnNewConnection() -> EventLoopFuture<HTTPReply> {
             let loop = loops.next()
             if state.withLock({ $0 == nil }) { return loop.makeFailedFuture(Self.closedFailure) }

@@ -65,6 +65,9 @@ package struct ComparisonVerdict: Equatable, Sendable {
     package struct Skipped: Equatable, Sendable {
         /// The reason for a broker that does not know comparisons.
         package static let unsupported = "it runs Apache Kafka or an earlier release"
+        /// The end of the reason for which a difference stands although the replicas are equal.
+        package static let storeClause =
+            "before the store's copy of the differing records is replaced"
 
         package let broker: BrokerID
         /// A clause such as `it is offline`.

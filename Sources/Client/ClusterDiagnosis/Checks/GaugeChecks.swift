@@ -101,8 +101,9 @@ extension GaugeCheck {
             metric: "martlet_log_directory_stray_bytes", label: "logDirectory",
             cause: { "the *-stray directories in \($1) hold \(Formatting.bytes($0))" },
             effect: "no retention frees this space",
-            remedy: "the broker's log-set-aside events give the reasons; delete the directories "
-                + "once their partitions are in sync on other brokers"),
+            remedy: "the broker's log-set-aside events give the reasons. A stray may have records "
+                + "that the partition lacks or that differ, so compare it with a replica (martlet "
+                + "dump-log) before you delete it"),
         GaugeCheck(
             name: "set-aside", summary: "records that were set aside, and take disk space",
             metric: "martlet_log_directory_set_aside_bytes", label: "logDirectory",

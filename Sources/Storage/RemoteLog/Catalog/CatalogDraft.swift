@@ -105,8 +105,12 @@ package struct CatalogDraft {
         }
     }
 
-    /// Drops the copies of the records from `offset` on, so that they are uploaded again.
-    package mutating func removeSegments(from offset: Offset) {
+    /// Abandons the copies of the records from `offset` on, so that they are uploaded again. No log
+    /// revives them, but they stay in the store, because they may be the only right ones.
+    package mutating func abandonSegments(from offset: Offset, nowMs: Int64) {
+        let old = segments.used(from: offset)
+        guard !old.isEmpty else { return }
+        abandoned.append(CatalogBranch(sinceMs: nowMs, epochs: Self.foreignEpochs, segments: old))
         segments.removeAll { $0.used.lowerBound >= offset }
         guard let used = segments.last?.used, used.upperBound > offset else { return }
         segments[segments.count - 1].used = used.lowerBound..<offset

@@ -88,6 +88,15 @@ struct ComparisonReport {
 
     private static func describe(_ verdict: ComparisonVerdict) -> [String] {
         let lines = verdict.differences.map { "\(verdict.partition.name): \($0.text)" }
+        if verdict.skipped.contains(where: {
+            $0.reason.hasSuffix(ComparisonVerdict.Skipped.storeClause)
+        }) {
+            return lines + [
+                "  The replicas that still have these offsets agree, so replace none of them.",
+                "  Their records will replace those in the remote store, which become abandoned "
+                    + "segments. Check first that the right side has remained.",
+            ]
+        }
         let replacement =
             "stop its broker, move the partition's directory out of the log directory, and start "
             + "the broker."

@@ -226,6 +226,8 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         try test.scrub()
         try test.run { test.isClean }
         #expect(try test.topic.log(3).localStartOffset == .zero)
+        let catalog = test.topic.cell(test.topic.leader)?.remote?.catalog
+        #expect(catalog?.abandoned.first?.segments.first?.used.lowerBound == Offset(100))
         try test.topic.alter(["local.retention.bytes": "1"])
         // The leader applies local retention after its next upload.
         for _ in 0..<100 { try test.produce("k", "later") }

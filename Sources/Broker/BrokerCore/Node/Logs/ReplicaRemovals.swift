@@ -138,7 +138,7 @@ final class ReplicaRemovals {
         }
         let brokers = partition.replicas.map(String.init).joined(separator: ", ")
         return "was reassigned to brokers \(brokers) while this broker was down. It is kept in "
-            + "case they lack records, so delete it once they are in sync"
+            + "case they lack records or have other ones, so compare it before you delete it"
     }
 
     private func planDiscard(
@@ -157,7 +157,9 @@ final class ReplicaRemovals {
     func finishDiscard(_ plan: PlannedDiscard) {
         if plan.cause == .unexplained {
             let path = "\(plan.directory)/\(plan.name)"
-            let reason = "is not assigned to this node, but may have records that no replica has"
+            let reason =
+                "is not assigned to this node, but may have records that no replica has, or be one "
+                + "side of a difference between replicas"
             context.report(.recovery(.logSetAside(path: path, reason: reason, name: plan.target)))
             logs.table.damage.retained.track(plan.target)
         } else {

@@ -212,7 +212,9 @@ final class PartitionUploader {
         guard let base else { return nil }
         var draft = known.draft(base, for: survey.lineage)
         if survey.config.tiering == nil { draft.removeAll() }
-        if let repairStart, survey.copies { draft.removeSegments(from: repairStart) }
+        if let repairStart, survey.copies {
+            draft.abandonSegments(from: repairStart, nowMs: services.context.scheduler.wallMs)
+        }
         draft.dropAbandoned(while: isExpired)
         return uploads?.plan(draft, survey)
     }
