@@ -72,7 +72,7 @@ class Start:
         with self.output.open("w") as output:
             self.process = subprocess.Popen(
                 ["scripts/start", ".build/release/martlet", "./build"], cwd=directory, stdout=output, stderr=output,
-                process_group=0, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))  # noqa: PLW1509
+                process_group=0, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
 
     def expect(self, text):
         wait_for(lambda: text in self.output.read_text(), text, interval=0.05)
