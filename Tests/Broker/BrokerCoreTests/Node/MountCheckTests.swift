@@ -86,6 +86,17 @@ extension MemoryFileSystem {
         #expect(try texts(start(disks)) == ["old", "old", "old", "old"])
     }
 
+    @Test(arguments: ["", "garbage", "version: 0"])
+    func anOmittedLogNeedsNoReadableTopicID(metadata: String) throws {
+        let disks = try usedDisks()
+        for name in try disks.list("/b") where name.hasPrefix("words-") {
+            try disks.replaceFile("/b/\(name)/partition.metadata", with: Array(metadata.utf8))
+        }
+        let node = try start(disks, ["/a"])
+        #expect(node.view.topic(named: "words")?.partitions.compactMap { $0 }.count == 2)
+        #expect(node.reports.all.contains { $0.contains("/b, which log.dirs no longer lists") })
+    }
+
     @Test func aDamagedTopicIDKeepsItsPartitionOffline() throws {
         let disks = try usedDisks(["/a"])
         let id = try #require(try PartitionMetadataFile.read("/a/words-0", disks))

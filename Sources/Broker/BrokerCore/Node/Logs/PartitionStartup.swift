@@ -64,25 +64,31 @@ final class PartitionStartup {
     /// Withholds the logs in the directories that the configs omit, unless another broker leads. An
     /// ISR is not enough, because every broker may have started with the same mistake.
     private func withholdUnlisted(besides found: Set<TopicPartition>) {
-        for directory in context.directories.unlisted {
-            // An unreadable directory is a failed disk, which the operator has removed on purpose.
-            let names = (try? context.fileSystem.list(directory)) ?? []
-            for name in names.sorted().compactMap({ PartitionDirectoryName(parsing: $0) })
-            where name.role == .current && !found.contains(name.topicPartition) {
-                let load = LogDirectoryPlan.Load(unopened: name, in: directory)
-                guard let id = removals.topicID(in: load.path),
-                    let topic = metadata.image.topics[id],
-                    metadata.isAssignedHere(id, name.topicPartition.partition)
+        guard !context.directories.unlisted.isEmpty else { return }
+        for topic in metadata.image.topics.sorted {
+            for partition in topic.partitions where partition.hasReplica(on: context.nodeID) {
+                let name = TopicPartition(topic: topic.name, partition: partition.id)
+                guard !found.contains(name),
+                    partition.leader < 0 || partition.leader == context.nodeID,
+                    let plan = unlistedLog(name, of: topic)
                 else { continue }
-                let plan = PlannedOpen(
-                    load: load, directory: directory, topic: topic,
-                    config: logs.config(of: topic.name))
-                let leader = topic[name.topicPartition.partition]?.leader ?? -1
-                if leader < 0 || leader == context.nodeID {
-                    withheld.withhold(plan, because: .unlisted)
-                }
+                withheld.withhold(plan, because: .unlisted)
             }
         }
+    }
+
+    /// Returns the log that an omitted directory may have. Only a readable ID of another topic, or
+    /// a lookup without an error, shows that it has none.
+    private func unlistedLog(_ name: TopicPartition, of topic: TopicImage) -> PlannedOpen? {
+        for directory in context.directories.unlisted {
+            let load = LogDirectoryPlan.Load(unopened: PartitionDirectoryName(name), in: directory)
+            let lookup = Result { () throws(FileError) in try context.fileSystem.status(load.path) }
+            if case .success(nil) = lookup { continue }
+            if removals.topicID(in: load.path)?.resembles(topic.id) == false { continue }
+            return PlannedOpen(
+                load: load, directory: directory, topic: topic, config: logs.config(of: topic.name))
+        }
+        return nil
     }
 
     /// Adds a log that has been opened to the table.

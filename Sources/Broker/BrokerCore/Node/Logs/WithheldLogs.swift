@@ -36,7 +36,7 @@ struct WithheldLogs {
                 (
                     "the log is in \(plan.directory), which log.dirs no longer lists",
                     "list that directory again, move \(plan.load.path) into a listed one or, to "
-                        + "continue without its records, delete it"
+                        + "continue without its records, delete it or unmount its disk"
                 )
             }
         }
