@@ -214,7 +214,8 @@ final class Comparison {
     /// reviewed later.
     private func postpone(_ obstacle: String) {
         let broker = participants.first { extents[$0]?.differedFrom != nil } ?? participants[0]
-        skip(broker, "\(obstacle) \(ComparisonVerdict.Skipped.storeClause)")
+        skip(broker, "\(obstacle) before the store's copy of the differing records is replaced")
+        verdict.awaitsStore = true
         announce()
     }
 

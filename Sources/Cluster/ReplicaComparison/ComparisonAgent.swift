@@ -72,7 +72,7 @@ package final class ComparisonAgent {
     /// Compares the partitions of the stored verdicts again. Call it once the metadata is current.
     package func resume() {
         for verdict in findings.sorted {
-            host.log(of: verdict.partition)?.keepLocally(from: verdict.firstDifference)
+            protectRecords(of: verdict.partition)
             add(verdict.partition, .change)
         }
         advance()
@@ -145,7 +145,7 @@ package final class ComparisonAgent {
             guard let item = due[partition] else { continue }
             guard let replicas = host.replicas(of: partition) else {
                 due[partition] = nil
-                setVerdict(nil, of: partition)
+                reviewRemoved(partition)
                 continue
             }
             guard isWanted(partition, among: replicas.map(\.broker)) else { continue }
@@ -241,13 +241,19 @@ package final class ComparisonAgent {
             }
             if !verdict.differences.isEmpty { verdict.outvoted = previous.outvoted }
         }
-        verdict.obstacle = repair(after: result)
+        if !verdict.differences.isEmpty {
+            let replicas = host.replicas(of: partition)?.map(\.broker) ?? []
+            verdict.voters = previous.voters.isEmpty ? replicas : previous.voters
+            if verdict.restsOnLaterCopy { verdict.outvoted = [] }
+        }
+        // Only a new comparison starts a repair.
+        verdict.obstacle = repair(after: result.differences.isEmpty ? result : verdict)
         if verdict != previous { host.report(verdict, after: previous) }
         setVerdict(verdict.isClean ? nil : verdict, of: partition)
     }
 
     private func setVerdict(_ verdict: ComparisonVerdict?, of partition: ComparedPartition) {
-        host.log(of: partition)?.keepLocally(from: verdict?.firstDifference)
+        defer { protectRecords(of: partition) }
         if verdict == nil {
             reviews[partition] = nil
             recopyCounts[partition] = nil
@@ -257,6 +263,12 @@ package final class ComparisonAgent {
         guard findings.verdicts[partition] != verdict else { return }
         findings.verdicts[partition] = verdict
         changes.made += 1
+    }
+
+    /// Marks the log with the first difference of its verdict. A log that was opened, moved or
+    /// copied since has no mark.
+    private func protectRecords(of partition: ComparedPartition) {
+        host.log(of: partition)?.setDisputed(from: findings.verdicts[partition]?.firstDifference)
     }
 
     private func setPass(_ pass: ComparisonFindings.Pass?) {
@@ -270,8 +282,7 @@ package final class ComparisonAgent {
         host.after(ms: Self.reviewMs) { [self] in
             isReviewScheduled = false
             for verdict in findings.sorted {
-                // A move to another directory, or a new copy, has a log that knows no verdict.
-                host.log(of: verdict.partition)?.keepLocally(from: verdict.firstDifference)
+                protectRecords(of: verdict.partition)
                 if due[verdict.partition] == nil { review(verdict) }
             }
             if !findings.verdicts.isEmpty { scheduleReview() }
@@ -281,7 +292,8 @@ package final class ComparisonAgent {
 
     /// Makes a partition due if a replica that its verdict names has left or may have returned.
     private func review(_ verdict: ComparisonVerdict) {
-        let (partition, replicas) = (verdict.partition, host.replicas(of: verdict.partition) ?? [])
+        let partition = verdict.partition
+        guard let replicas = host.replicas(of: partition) else { return reviewRemoved(partition) }
         let named =
             verdict.skipped.map(\.broker) + verdict.differences.flatMap { $0.groups.joined() }
         guard named.allSatisfy(replicas.map(\.broker).contains) else {
@@ -297,6 +309,26 @@ package final class ComparisonAgent {
         let pauseNs = Self.reviewBackoff.delay(after: count + 1) * 1_000_000
         reviews[partition] = (count + 1, host.nowNs + pauseNs)
         add(partition, .review)
+    }
+
+    /// Ends the verdict of a partition that has left this broker, unless its stray may be the right
+    /// side of a difference. The remaining replicas agree, so no other broker would report it.
+    private func reviewRemoved(_ partition: ComparedPartition) {
+        guard let verdict = findings.verdicts[partition], !verdict.differences.isEmpty,
+            !verdict.outvoted.contains(host.nodeID)
+        else { return setVerdict(nil, of: partition) }
+        scheduleReview()
+        host.findStray(of: partition) { [self] path in
+            guard host.replicas(of: partition) == nil, findings.verdicts[partition] != nil else {
+                return
+            }
+            var kept = ComparisonVerdict(partition: partition)
+            kept.differences = verdict.differences
+            kept.voters = verdict.voters
+            kept.stray = path.map { .init(broker: host.nodeID, path: $0) }
+            setVerdict(path == nil ? nil : kept, of: partition)
+            publish()
+        }
     }
 
     // MARK: Repairs
@@ -319,7 +351,8 @@ package final class ComparisonAgent {
         }
         guard let log = host.log(of: partition) else { return DigestScan.offline }
         let recopy = Recopy(verdict, log: log, isWhole: count > 0, host: host)
-        (recopies[partition], recopyCounts[partition]) = (recopy, count + 1)
+        recopies[partition] = recopy
+        recopyCounts[partition] = count + 1
         run(recopy, of: partition)
         return nil
     }

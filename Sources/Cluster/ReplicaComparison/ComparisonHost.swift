@@ -16,6 +16,9 @@ package protocol ComparisonHost: AnyObject {
     func replicas(of partition: ComparedPartition) -> [ReplicaStanding]?
     /// Returns this broker's log of a partition, if it is open.
     func log(of partition: ComparedPartition) -> (any ComparedLog)?
+    /// Passes on the directory in which this broker keeps a replica that it no longer serves, or
+    /// `nil` if there is none. Does not call `then` if a search fails.
+    func findStray(of partition: ComparedPartition, then: @escaping (String?) -> Void)
     /// Returns whether damage to the local log is being repaired, and no repair is blocked.
     func isRepairing(_ partition: ComparedPartition) -> Bool
     /// Returns whether a reassignment waits for the partition's comparison.
@@ -109,7 +112,7 @@ package protocol ComparedLog: Sendable {
     func setCleanerPaused(_ isPaused: Bool)
     /// Keeps local retention and reassignments from deleting the records from `offset` on, which
     /// may be the only right ones while the replicas differ. `nil` ends that.
-    func keepLocally(from offset: Offset?)
+    func setDisputed(from offset: Offset?)
     /// Forgets an earlier `uploadAgain`, because the replicas differ.
     func distrustUploads()
     /// Starts to replace the remote copies of the records from `offset` on, unless it has already.

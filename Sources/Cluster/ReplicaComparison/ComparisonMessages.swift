@@ -53,7 +53,7 @@ package struct ComparisonRequest: Equatable, Sendable {
             case .end(let verdict): ("end", verdict?.json ?? .null)
             }
         return partition.json(with: [
-            "session": .string("\(session)"), "step": .string(name), "argument": argument,
+            ("session", .string("\(session)")), ("step", .string(name)), ("argument", argument),
         ]).description
     }
 

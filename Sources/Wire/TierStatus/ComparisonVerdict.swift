@@ -22,12 +22,12 @@ package struct ComparedPartition: Hashable, Comparable, Sendable {
     }
 
     /// Returns an object with those members and `others`.
-    package func json(with others: KeyValuePairs<String, JSONValue>) -> JSONValue {
+    package func json(with others: [(String, JSONValue)]) -> JSONValue {
         let own: [(String, JSONValue)] = [
             ("topic", .string(name.topic)), ("partition", .integer(name.partition)),
             ("topicId", .string(topicID.description)),
         ]
-        return .object(JSONObject(own + others.map { ($0.key, $0.value) }))
+        return .object(JSONObject(own + others))
     }
 
     /// Orders by name.
@@ -65,9 +65,6 @@ package struct ComparisonVerdict: Equatable, Sendable {
     package struct Skipped: Equatable, Sendable {
         /// The reason for a broker that does not know comparisons.
         package static let unsupported = "it runs Apache Kafka or an earlier release"
-        /// The end of the reason for which a difference stands although the replicas are equal.
-        package static let storeClause =
-            "before the store's copy of the differing records is replaced"
 
         package let broker: BrokerID
         /// A clause such as `it is offline`.
@@ -77,6 +74,18 @@ package struct ComparisonVerdict: Equatable, Sendable {
         package init(broker: BrokerID, reason: String) {
             self.broker = broker
             self.reason = reason
+        }
+    }
+
+    /// A removed replica that is one side of a difference.
+    package struct Stray: Equatable, Sendable {
+        package let broker: BrokerID
+        package let path: String
+
+        /// Creates an entry.
+        package init(broker: BrokerID, path: String) {
+            self.broker = broker
+            self.path = path
         }
     }
 
@@ -91,6 +100,12 @@ package struct ComparisonVerdict: Equatable, Sendable {
     package var outvoted: [BrokerID] = []
     /// Why the reporting broker, which is outvoted, cannot copy the records yet.
     package var obstacle: String?
+    /// Whether the replicas agree again, and only the remote store's copy may still be wrong.
+    package var awaitsStore = false
+    /// The replicas that the partition had when the reporting broker learned of the differences.
+    package var voters: [BrokerID] = []
+    /// Where the reporting broker, from which the partition was reassigned, keeps its side.
+    package var stray: Stray?
 
     /// Creates the verdict that all replicas are equal.
     package init(partition: ComparedPartition) { self.partition = partition }
@@ -100,6 +115,16 @@ package struct ComparisonVerdict: Equatable, Sendable {
 
     /// The first offset of the differences; `nil` if there are none.
     package var firstDifference: Offset? { differences.flatMap(\.offsets).map(\.lowerBound).min() }
+
+    /// Whether the majority depends on a replica that is not one of the `voters`. Such a replica
+    /// has copied one side, and is no evidence for it.
+    package var restsOnLaterCopy: Bool {
+        differences.contains { difference in
+            let majority = difference.groups[0]
+            let votes = majority.count(where: voters.contains)
+            return votes < majority.count && 2 * votes <= voters.count
+        }
+    }
 
     /// The verdict as a JSON object.
     package var json: JSONValue {
@@ -115,10 +140,17 @@ package struct ComparisonVerdict: Equatable, Sendable {
         let omitted = skipped.map { entry -> JSONValue in
             ["broker": .integer(entry.broker.rawValue), "reason": .string(entry.reason)]
         }
-        return partition.json(with: [
-            "differences": .array(found), "skipped": .array(omitted), "outvoted": list(outvoted),
-            "obstacle": obstacle.map(JSONValue.string) ?? .null,
-        ])
+        var members: [(String, JSONValue)] = [
+            ("differences", .array(found)), ("skipped", .array(omitted)),
+            ("outvoted", list(outvoted)), ("obstacle", obstacle.map(JSONValue.string) ?? .null),
+        ]
+        if awaitsStore { members.append(("awaitsStore", true)) }
+        if !voters.isEmpty { members.append(("voters", list(voters))) }
+        if let stray {
+            members.append(
+                ("stray", ["broker": .integer(stray.broker.rawValue), "path": .string(stray.path)]))
+        }
+        return partition.json(with: members)
     }
 
     /// Parses `json`, ignoring unknown members. Returns `nil` if it is malformed.
@@ -133,6 +165,11 @@ package struct ComparisonVerdict: Equatable, Sendable {
         skipped = omitted
         self.outvoted = outvoted
         obstacle = json["obstacle"]?.string
+        awaitsStore = json["awaitsStore"] == true
+        voters = Self.brokers(json["voters"]) ?? []
+        if let broker = json["stray"]?["broker"]?.int32, let path = json["stray"]?["path"]?.string {
+            stray = Stray(broker: BrokerID(broker), path: path)
+        }
     }
 
     private static func list<Item>(_ json: JSONValue?, of parse: (JSONValue) -> Item?) -> [Item]? {

@@ -83,6 +83,16 @@ final class LoopComparisonHost: ComparisonHost {
         cell(of: partition).map { ComparedCell(cell: $0, directories: loop.view.directories) }
     }
 
+    func findStray(of partition: ComparedPartition, then: @escaping (String?) -> Void) {
+        guard loop.view.image.topics[partition.topicID] != nil else {
+            return inBackground({}) { then(nil) }
+        }
+        let directories = loop.view.directories
+        inBackground({ [board] in board.findStray(of: partition.name, in: directories) }) {
+            if case .success(let path) = $0 { then(path) }
+        }
+    }
+
     func isRepairing(_ partition: ComparedPartition) -> Bool {
         let repairs = (loop.view.damage?.repairs ?? []).filter { $0.partition == partition.name }
         return !repairs.isEmpty && repairs.allSatisfy { $0.state != .blocked }
@@ -204,7 +214,7 @@ private struct ComparedCell: ComparedLog {
         cell.locked { _ in cell.holds.isCompared = isPaused }
     }
 
-    func keepLocally(from offset: Offset?) { cell.locked { $0.log.disputedFrom = offset } }
+    func setDisputed(from offset: Offset?) { cell.locked { $0.log.disputedFrom = offset } }
 
     func distrustUploads() { cell.locked { _ in cell.uploadRepair = nil } }
 

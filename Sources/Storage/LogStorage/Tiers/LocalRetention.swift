@@ -20,8 +20,8 @@ extension PartitionLog {
     /// The first offset at which the replicas are known to differ. Local retention keeps the
     /// records from there on, because the remote copy may be the wrong one.
     package var disputedFrom: Offset? {
-        get { tier.keptFrom }
-        set { tier.keptFrom = newValue }
+        get { tier.disputedFrom }
+        set { tier.disputedFrom = newValue }
     }
 
     /// Returns the first snapshot that local retention needs and recovery has deleted. Pass its
@@ -76,7 +76,7 @@ extension PartitionLog {
     private var deletableEnd: Offset {
         guard let stored = tier.storedStart else { return .zero }
         if PlantedBug.tierEarlyDeletion.isPlanted { return syncedClosedEnd }
-        let uploaded = min(uploadedEnd ?? .zero, tier.keptFrom ?? Offset(.max))
+        let uploaded = min(uploadedEnd ?? .zero, tier.disputedFrom ?? Offset(.max))
         return min(syncedClosedEnd, max(uploaded, min(stored, logStartOffset)))
     }
 

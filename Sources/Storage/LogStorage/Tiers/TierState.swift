@@ -10,7 +10,7 @@ struct TierState {
     private(set) var storedStart: Offset?
     private var mayHaveStartFile: Bool
     /// The first offset that local retention must keep, although it is uploaded.
-    var keptFrom: Offset?
+    var disputedFrom: Offset?
     /// Whether the next flush must write or remove `RemoteStartFile`.
     private(set) var isStartUnsynced = false
 

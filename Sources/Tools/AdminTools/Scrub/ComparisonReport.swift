@@ -17,7 +17,7 @@ struct ComparisonReport {
     /// The number of partitions that a line names.
     private static let maxNamed = 5
 
-    /// One verdict for each partition that has differences.
+    /// One verdict for each partition whose replicas differ, and one for each stray that differs.
     private var differing: [ComparisonVerdict] = []
     private var skipped: [Skipped] = []
 
@@ -27,11 +27,12 @@ struct ComparisonReport {
         for (_, copies) in Dictionary(grouping: verdicts, by: \.partition).sorted(by: {
             $0.key < $1.key
         }) {
-            // Only an outvoted broker knows why its repair cannot start.
-            let found = copies.filter { !$0.differences.isEmpty }
-            if let verdict = found.first(where: { $0.obstacle != nil }) ?? found.first {
-                differing.append(verdict)
-            }
+            // Only an outvoted broker knows why its repair cannot start, and a new replica does not
+            // know that it has no vote.
+            let found = copies.filter { !$0.differences.isEmpty && $0.stray == nil }
+            let best = found.first { $0.obstacle != nil } ?? found.first { $0.outvoted.isEmpty }
+            if let verdict = best ?? found.first { differing.append(verdict) }
+            differing += copies.filter { $0.stray != nil }
             for verdict in copies {
                 for entry in verdict.skipped { add(entry, of: verdict.partition.name) }
             }
@@ -88,9 +89,15 @@ struct ComparisonReport {
 
     private static func describe(_ verdict: ComparisonVerdict) -> [String] {
         let lines = verdict.differences.map { "\(verdict.partition.name): \($0.text)" }
-        if verdict.skipped.contains(where: {
-            $0.reason.hasSuffix(ComparisonVerdict.Skipped.storeClause)
-        }) {
+        if let stray = verdict.stray {
+            return lines + [
+                "  A reassignment has removed broker \(stray.broker), whose side may be the right "
+                    + "one. It is kept in \(stray.path).",
+                "  Compare it with a replica with martlet dump-log, save any records that you need, "
+                    + "and then delete it.",
+            ]
+        }
+        if verdict.awaitsStore {
             return lines + [
                 "  The replicas that still have these offsets agree, so replace none of them.",
                 "  Their records will replace those in the remote store, which become abandoned "
@@ -103,7 +110,7 @@ struct ComparisonReport {
         guard !verdict.outvoted.isEmpty else {
             return lines + [
                 "  The right side is unknown. Find the wrong replica with martlet dump-log.",
-                "  To replace it, \(replacement)",
+                "  To replace it, make sure that a right one leads. Then \(replacement)",
             ]
         }
         let brokers = Formatting.brokers(verdict.outvoted.map(\.rawValue))

@@ -285,14 +285,34 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         try test.run { test.cluster[1].view.image.topics["t"]?[0]?.replicas == [3] }
     }
 
-    @Test func aReplicaThatDiffersIsKeptWhenAnotherTakesItsPlace() throws {
+    @Test func aReassignedSideIsReportedUntilItsStrayIsDeleted() throws {
         let test = try ComparedTopic(on: [3, 2])
         try test.plant([2: denseLog(), 3: denseLog(changing: 7)])
         try test.scrub()
         try test.topic.reassign(to: [3, 1])
-        try test.run {
-            try test.cluster[2].fileSystem.list("/data").contains { $0.hasSuffix("-stray") }
-        }
+        try test.run { test.verdict(2)?.stray?.path.hasSuffix("-stray") == true }
+        let path = try #require(test.verdict(2)?.stray?.path)
+        try test.scrub()
+        test.cluster.kill(2)
+        try test.cluster.start(2)
+        try test.scrub()
+        #expect(test.verdict(3) == nil && test.verdict(2)?.stray?.path == path)
+        #expect(test.verdict(2)?.firstDifference == Offset(7))
+        try test.cluster[2].fileSystem.removeTree(path)
+        try test.run { test.isClean }
+    }
+
+    @Test func aCopyOfOneSideDoesNotOutvoteTheOther() throws {
+        let test = try ComparedTopic(on: [3, 2])
+        try test.plant([2: denseLog(), 3: denseLog(changing: 7)])
+        let right = try test.contents(2)
+        try test.scrub()
+        try test.topic.reassign(to: [3, 2, 1])
+        try test.topic.awaitSync(of: [1, 2, 3])
+        for _ in 0..<2 { try test.scrub() }
+        let expected = ["offsets 7-7 differ between brokers 1, 3 and broker 2"]
+        #expect(test.verdict(2)?.differences.map(\.text) == expected)
+        #expect(try test.verdict(2)?.outvoted == [] && test.contents(2) == right)
     }
 
     @Test func aDifferenceWithoutAMajoritySurvivesARestartUntilAReplicaIsReplaced() throws {
