@@ -87,6 +87,13 @@ final class ReplicaRepairs {
                 && image.isr.contains { $0 != node && !job.damagedSources.contains(.broker($0)) }
         }
         let isOn = hasBetterReplica && (image.leader == node || view.isWithdrawn(cell))
+        let committed = cell.locked { $0.highWatermark }
+        view.withdrawals[blocksFollowers: key] =
+            image.leader == node
+            && jobs.contains { job in
+                job.status.state == .blocked
+                    && job.status.ranges.contains { $0.upperBound > committed }
+            }
         let wakes = view.withdrawals.set(.damaged, isOn: isOn, for: key)
         if !wakes.isEmpty { loop.emit(.wake(wakes)) }
         let isElectable = (image.isr + image.eligibleLeaderReplicas).contains(node)

@@ -98,9 +98,13 @@ final class WithdrawalRequests {
         -> [AssignReplicasToDirsRequest.DirectoryData]
     {
         let node = view.settings.nodeID.rawValue
-        let replicas = candidates.filter { cell, _ in
-            guard let partition = view.partition(ReplicaKey(cell)) else { return false }
-            return !partition.isWithdrawn(node) && partition.isr.contains { $0 != node }
+        let replicas = candidates.compactMap { cell, reason -> (PartitionCell, WithdrawalReason)? in
+            let key = ReplicaKey(cell)
+            guard let partition = view.partition(key), !partition.isWithdrawn(node),
+                partition.isr.contains(where: { $0 != node })
+            else { return nil }
+            // As for an unreachable leader, `min.insync.replicas` protects no write then.
+            return (cell, view.withdrawals[blocksFollowers: key] ? .unreachable : reason)
         }
         return WithdrawalReason.allCases.compactMap { reason in
             var topics: [AssignReplicasToDirsRequest.TopicData] = []

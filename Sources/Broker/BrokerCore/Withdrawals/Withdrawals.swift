@@ -32,6 +32,7 @@ final class Withdrawals: @unchecked Sendable {
     private let lock: any PartitionLock
     private var current = Reasons()
     private var outdated: Offset?
+    private var impassable: Set<ReplicaKey> = []
 
     init(makeLock: () -> any PartitionLock) {
         syncs = SyncMonitor(lock: makeLock())
@@ -61,7 +62,23 @@ final class Withdrawals: @unchecked Sendable {
     }
 
     /// Drops the reasons of a replica that has left this node.
-    func remove(_ replica: ReplicaKey) { lock.locked { current.replicas[replica] = nil } }
+    func remove(_ replica: ReplicaKey) {
+        lock.locked {
+            current.replicas[replica] = nil
+            impassable.remove(replica)
+        }
+    }
+
+    /// Whether a leader has lost records that its followers still need, so that the partition
+    /// commits nothing while it leads.
+    subscript(blocksFollowers replica: ReplicaKey) -> Bool {
+        get { lock.locked { impassable.contains(replica) } }
+        set {
+            lock.locked {
+                if newValue { impassable.insert(replica) } else { impassable.remove(replica) }
+            }
+        }
+    }
 
     private static func set(
         _ reason: WithdrawalReason, _ isOn: Bool, _ reasons: inout Set<WithdrawalReason>?
