@@ -481,6 +481,7 @@ final class NodeProcess {
             where blockedTasks == nil && scrubber.waitMs(view, now: node.now) == 0 {
                 node.run(generation) { [self] in
                     let outcome = scrubber.step(view, now: node.now) { runController($0) }
+                    guard outcome.failures.isEmpty else { return carryOut(outcome) }
                     wake(outcome.wakes, except: nil)
                 }
             }

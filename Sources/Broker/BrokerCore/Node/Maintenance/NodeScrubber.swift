@@ -68,6 +68,7 @@ package final class NodeScrubber {
         if request(view) == status.request, let current = topicPass ?? pass {
             let before = current.counts
             outcome.wakes = current.step(view, onController)
+            outcome.failures = exchange(&current.failures, with: [])
             status.totals.add(current.counts, since: before)
             if status.isRequestPending {
                 status.requested = current.counts

@@ -17,6 +17,8 @@ final class ScrubPass {
     private(set) var counts = ScrubProgress.Counts()
     /// The bytes that are left, estimated from the sizes at the start.
     private(set) var remainingBytes: Int
+    /// The log directories that must fail, because a served partition's directory has vanished.
+    var failures: [(directory: String, error: FileError)] = []
     private let environment: NodeEnvironment
     private var logs: ArraySlice<(partition: TopicPartition, bytes: Int)>
     private var end: Offset?
@@ -61,6 +63,11 @@ final class ScrubPass {
         if let cell, end == nil { verifyStateFiles(of: cell) }
         let hasMore = cell?.locked { replica in
             guard replica.isServing else { return false }
+            if case .failure(let error) = result, hasVanished(replica.log, error) {
+                fail(error)
+                failures += cell.map { [($0.logDirectory, error)] } ?? []
+                return false
+            }
             return advance(replica.log, after: result) { finding, base in
                 count(finding.path, finding.reason)
                 // The repair may read an intact copy from the page cache, so it must rewrite.
@@ -72,6 +79,16 @@ final class ScrubPass {
         }
         if hasMore != true { nextLog() }
         return wakes
+    }
+
+    /// Returns whether the log's whole directory was removed. No repair can write there, and the
+    /// replica would acknowledge records that exist only in open files.
+    private func hasVanished(_ log: PartitionLog, _ error: FileError) -> Bool {
+        guard error.isNotFound, !log.isMoving else { return false }
+        let lookup = Result { () throws(FileError) in
+            try environment.fileSystem.status(log.directory)
+        }
+        return if case .success(nil) = lookup { true } else { false }
     }
 
     /// Rewrites the damaged ones from memory. A result counts only if the log has not changed them.
