@@ -43,10 +43,10 @@ let coldModules: Set<String> = [
 let coldModulesOfCI: Set<String> = [
     "AMQPWire", "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork",
     "ConsoleCore", "ElasticsearchConnector", "HTTPConnector", "JMSConnector", "MQTTConnector",
-    "MartletConnect", "MartletGateway", "MartletRegistry", "MartletStreams", "MySQLConnector",
-    "MySQLOffsets", "MySQLSchema", "MySQLWire", "PostgresConnector", "PostgresWire", "RESTCore",
-    "RecordDecoding", "RecordTools", "RegistryService", "S3Connector", "TopicTables", "client-load",
-    "imagescale", "streams-load",
+    "MartletConnect", "MartletGateway", "MartletRegistry", "MartletSchemas", "MartletStreams",
+    "MySQLConnector", "MySQLOffsets", "MySQLSchema", "MySQLWire", "PostgresConnector",
+    "PostgresWire", "RESTCore", "RecordDecoding", "RecordTools", "RegistryService", "S3Connector",
+    "TopicTables", "client-load", "imagescale", "streams-load",
 ]
 
 let swiftTargets: [Target] = [
@@ -224,12 +224,18 @@ let swiftTargets: [Target] = [
         ["KafkaProtocol", "KafkaText", "KafkaWire", "MartletClient", "TierStatus"]),
     shell("Streams/DiskStates", ["CMartletLMDB", "StreamsCore"]),
     shell(
+        "Streams/MartletSchemas",
+        [
+            "ClientCore", "KafkaSASL", "KafkaText", "Logging", "MartletClient", "MartletHTTPClient",
+            "MartletRegistryClient", "MartletTopology", "NIOCore", "SchemaLanguages", "StreamsCore",
+        ]),
+    shell(
         "Streams/MartletStreams",
         [
             "ClientCore", "CoreMetrics", "Hummingbird", "KafkaSASL", "KafkaTLS", "KafkaText",
             "KafkaWire", "Logging", "MartletClient", "MartletHTTPClient", "MartletHTTPServer",
-            "MartletRegistryClient", "MartletSignals", "MartletTopology", "NIOCore",
-            "SchemaLanguages", "ServiceLifecycle", "StreamsCore",
+            "MartletSchemas", "MartletSignals", "MartletTopology", "NIOCore", "ServiceLifecycle",
+            "StreamsCore",
         ]),
     shell(
         "Streams/MartletTopology",
@@ -524,7 +530,7 @@ let programs: [Target] = [
 
 let testTargets: [Target] = [
     support("TableTestSupport", ["Iceberg", "IcebergTables", "KafkaWire", "MartletParquet"]),
-    support("TestSupport", []),
+    support("TestSupport", ["Logging"]),
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
     tests("Base/KafkaText", data: ["Golden"]),
     tests("Base/KafkaWire"),
@@ -660,6 +666,8 @@ let package = Package(
         .library(name: "MartletTesting", targets: ["MartletTesting"]),
         .library(name: "MartletConnect", targets: ["MartletConnect"]),
         .library(name: "MartletStreams", targets: ["MartletStreams"]),
+        // The schema registry's formats, for a plain producer or consumer.
+        .library(name: "MartletSchemas", targets: ["MartletSchemas"]),
         // Topologies and the test driver, without networking.
         .library(name: "MartletTopology", targets: ["MartletTopology"]),
         // Requires liblmdb-dev; MartletStreams alone does not.

@@ -42,6 +42,11 @@ public enum ClientError: Error, Equatable, Sendable {
     /// records were lost (KIP-320).
     case logTruncated(String)
 
+    /// The error of a call whose task was cancelled, and whose result did not arrive within
+    /// `NetworkSettings.cancellationGrace`. The operation may still take effect.
+    public static let cancelled = ClientError.invalidState(
+        "the task was cancelled before the result arrived; the operation may still take effect")
+
     /// Whether the same call may succeed later.
     public var isRetriable: Bool {
         switch self {
@@ -58,12 +63,29 @@ public enum ClientError: Error, Equatable, Sendable {
         case .broker(let error, _):
             switch error {
             case .transactionalIDAuthorizationFailed, .unsupportedVersion, .producerFenced,
-                .fencedInstanceID:
+                .fencedInstanceID, .inconsistentGroupProtocol, .invalidSessionTimeout,
+                .groupMaxSizeReached, .unsupportedAssignor, .invalidRegularExpression:
                 true
             default: false
             }
         default: false
         }
+    }
+
+    /// Whether offsets were rejected because the group has rebalanced. No record is lost: the
+    /// partitions' next owners start at the last committed offsets.
+    public var isRebalance: Bool {
+        switch kafkaError {
+        case .illegalGeneration, .unknownMemberID, .rebalanceInProgress, .staleMemberEpoch,
+            .fencedMemberEpoch:
+            true
+        default: false
+        }
+    }
+
+    /// Whether an ACL denies a topic or a group, which an operator can correct at any time.
+    var isReadDenial: Bool {
+        kafkaError == .topicAuthorizationFailed || kafkaError == .groupAuthorizationFailed
     }
 
     /// The error code, if the error came from a broker.

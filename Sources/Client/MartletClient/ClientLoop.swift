@@ -20,11 +20,13 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     @exclusivity(unchecked) private var isPumpDue = false
 
     private let eventLoop: any EventLoop
-    private let log: Logger
+    let log: Logger
     private let network: NetworkSettings
     private let tls: ClientTLS?
     private let credentials: ClientCredentials?
+    private let prepare: (@Sendable (inout Machine) -> Void)?
     private let emit: @Sendable ([Machine.Output]) -> Void
+    private let hasBegunStop = Atomic(false)
     // Accessed only on the event loop.
     private var channels: [ConnectionID: any Channel] = [:]
     /// The host of each open connection, for which Kerberos requests a ticket.
@@ -38,20 +40,23 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private var isStopped = false
     private let metrics: ClientMetrics
     /// The tasks that are waiting for the client instance id.
-    private var instanceWaits:
-        [UInt64: CheckedContinuation<Result<KafkaUUID, ClientError>, Never>] = [:]
+    private var instanceWaits: [UInt64: PendingCall<KafkaUUID>] = [:]
     private var nextInstanceWait: UInt64 = 1
     /// The promise that `stop` awaits while the final metrics push is in flight.
     private var finalPush: EventLoopPromise<Void>?
     /// When the next metrics report is due.
     private var reportAt = ClientInstant(nanoseconds: 0)
+    private var obstacles = ObstacleLog()
 
-    /// - Parameter emit: receives the outputs in order, on the event loop.
+    /// - Parameters:
+    ///   - prepare: runs under the lock before the state machine handles events and advances.
+    ///   - emit: receives the outputs in order, on the event loop.
     /// - Throws: `invalidSetting` if a key, a certificate or the credentials cannot be read.
     package init(
         _ machine: sending Machine, kind: ClientKind, network: NetworkSettings, log: Logger,
         metrics: any MetricsFactory = MetricsSystem.factory,
         group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton,
+        prepare: (@Sendable (inout Machine) -> Void)? = nil,
         emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
         tls = if let settings = network.tls { try settings.makeContext() } else { nil }
@@ -62,6 +67,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         self.log = log
         self.network = network
         self.metrics = ClientMetrics(kind, clientID: network.clientID, factory: metrics)
+        self.prepare = prepare
         self.emit = emit
         for (name, reason) in network.unusedProperties.sorted(by: { $0.key < $1.key }) {
             log.warning(
@@ -73,6 +79,12 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     package static var now: ClientInstant {
         ClientInstant(nanoseconds: Int64(NIODeadline.now().uptimeNanoseconds))
     }
+
+    /// See `NetworkSettings.cancellationGrace`.
+    var cancellationGrace: Duration? { network.cancellationGrace }
+
+    /// Whether `stop` has been called.
+    var isStopping: Bool { hasBegunStop.load(ordering: .acquiring) }
 
     /// Runs `body` on the client's state machine under the lock. If `body` returns `wakes`, the
     /// event loop advances the state machine soon afterwards.
@@ -121,6 +133,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         queuedEvents = []
         let work = lock.withLock { _ in
             isPumpDue = false
+            prepare?(&machine)
             for event in queued { machine.handle(event, now: now) }
             for event in events { machine.handle(event, now: now) }
             return UncheckedBox(machine.takeWork(now: now))
@@ -134,10 +147,16 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
                     effects: machine.takeEffects(), outputs: machine.takeOutputs(),
                     instanceIDs: machine.telemetry.takeFinishedWaits(),
                     statistics: reports ? takeStatistics(now) : nil, wake: machine.nextWake,
-                    isFinishing: machine.telemetry.isFinishing))
+                    isFinishing: machine.telemetry.isFinishing, warnings: machine.takeWarnings(),
+                    obstacle: reports ? machine.obstacle : nil))
         }.value
+        for warning in done.warnings { log.warning("\(warning)") }
+        if reports { obstacles.update(done.obstacle, now: now, log) }
         for effect in done.effects { perform(effect) }
-        schedule(report(done.statistics, now, or: done.wake), now)
+        schedule(
+            report(
+                done.statistics, now,
+                or: earlier(done.wake, obstacles.warnAt.map { max($0, reportAt) })), now)
         if !done.outputs.isEmpty { emit(done.outputs) }
         endInstanceWaits(done.instanceIDs)
         if !done.isFinishing { finalPush.take()?.succeed() }
@@ -152,6 +171,9 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         var statistics: ClientStatistics?
         var wake: ClientInstant?
         var isFinishing: Bool
+        var warnings: [String]
+        /// Read only together with the statistics.
+        var obstacle: String?
     }
 
     private func takeStatistics(_ now: ClientInstant) -> ClientStatistics {
@@ -287,30 +309,25 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     /// Returns the client instance id that the cluster assigned (KIP-714).
     func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
-        let result: Result<KafkaUUID, ClientError> = await withCheckedContinuation {
-            continuation in
-            eventLoop.execute {
-                guard !self.isStopped else {
-                    return continuation.resume(returning: .failure(.closed))
-                }
-                let id = self.nextInstanceWait
-                self.nextInstanceWait += 1
-                self.instanceWaits[id] = continuation
-                let deadline = Self.now + timeout
-                self.lock.withLock { _ in
-                    self.machine.telemetry.waitForInstanceID(id, until: deadline)
-                }
-                self.pump()
+        let call = PendingCall<KafkaUUID>()
+        eventLoop.execute {
+            guard !self.isStopped else { return call.end(.failure(.closed)) }
+            let id = self.nextInstanceWait
+            self.nextInstanceWait += 1
+            self.instanceWaits[id] = call
+            let deadline = Self.now + timeout
+            self.lock.withLock { _ in self.machine.telemetry.waitForInstanceID(id, until: deadline)
             }
+            self.pump()
         }
-        return try result.get()
+        return try await call.value(on: self)
     }
 
     private func endInstanceWaits(
         _ ends: [(id: UInt64, result: Result<KafkaUUID, ClientError>)]
     ) {
         for (id, result) in ends {
-            instanceWaits.removeValue(forKey: id)?.resume(returning: result)
+            instanceWaits.removeValue(forKey: id)?.end(result)
         }
     }
 
@@ -318,9 +335,15 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
 
     /// Stops the client: pushes final metrics if the cluster has subscribed to them, applies `last`
     /// to the state machine, performs the resulting I/O and closes all connections.
-    package func stop(_ last: @escaping @Sendable (inout Machine, ClientInstant) -> Void) async {
+    ///
+    /// - Parameter deadline: shortens the wait for the final metrics.
+    package func stop(
+        by deadline: ClientInstant? = nil,
+        _ last: @escaping @Sendable (inout Machine, ClientInstant) -> Void
+    ) async {
+        hasBegunStop.store(true, ordering: .releasing)
         do {
-            try await eventLoop.flatSubmit { self.pushLast() }.get()
+            try await eventLoop.flatSubmit { self.pushLast(by: deadline) }.get()
             try await eventLoop.submit { self.end(last) }.get()
         } catch {
             log.debug(
@@ -329,7 +352,7 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         }
     }
 
-    private func pushLast() -> EventLoopFuture<Void> {
+    private func pushLast(by deadline: ClientInstant?) -> EventLoopFuture<Void> {
         guard !isStopped else { return eventLoop.makeSucceededVoidFuture() }
         let (statistics, mustWait) = lock.withLock { _ in
             UncheckedBox((takeStatistics(Self.now), machine.telemetry.finish(now: Self.now)))
@@ -339,7 +362,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         let promise = finalPush ?? eventLoop.makePromise()
         finalPush = promise
         // Bound the wait for the final push.
-        eventLoop.scheduleTask(in: .seconds(5)) { self.finalPush.take()?.succeed() }
+        let limit = Self.now + .seconds(5)
+        at(min(limit, deadline ?? limit)) { [weak self] in self?.finalPush.take()?.succeed() }
         pump()
         return promise.futureResult
     }

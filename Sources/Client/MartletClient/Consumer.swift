@@ -16,11 +16,15 @@ public import Tracing
 ///
 /// A partition's records are delivered in offset order. Buffered data is limited to `bufferBytes`,
 /// so fetching pauses while the application is busy. Only one task may read at a time; all other
-/// methods may be called from any task or thread.
+/// methods may be called from any task or thread. <doc:Deliveries> defines when a record counts as
+/// processed. A consumer that nothing references closes itself.
 public final class Consumer: Sendable {
-    let loop: ClientLoop<ConsumerCore>
-    let waiters: ConsumerWaiters
+    static let closeTimeout = Duration.seconds(30)
+    private static let cancelledCloseTimeout = Duration.seconds(5)
+
+    let link: ConsumerLink
     let reader: ConsumerReader
+    var loop: ClientLoop<ConsumerCore> { link.loop }
 
     /// Creates a consumer with Kafka's default settings, as modified by `configure`.
     ///
@@ -52,26 +56,9 @@ public final class Consumer: Sendable {
             interceptors,
             ClientTracing(
                 tracer, clientID: settings.network.clientID, groupID: settings.group?.id))
-        let waiters = ConsumerWaiters(interceptors)
-        self.waiters = waiters
-        loop = try ClientLoop(
-            ConsumerCore(settings, seed: .random(in: 0 ... .max)), kind: .consumer,
-            network: settings.network, log: logger, metrics: metrics, group: group
-        ) { outputs in
-            for output in outputs { waiters.emit(output) }
-        }
-        reader = ConsumerReader(loop, waiters, settings, hooks)
-        let loop = loop
-        let reader = reader
-        waiters.handleRevocations(
-            finish: { ticket in
-                loop.enter { core, now in (core.finishRebalance(ticket, now: now), true) }
-                reader.invalidateBatch()
-            },
-            before: {
-                reader.reportProgress()
-                reader.invalidateBatch()
-            })
+        link = try ConsumerLink(
+            settings, log: logger, metrics: metrics, interceptors: interceptors, group: group)
+        reader = ConsumerReader(link, settings, hooks)
     }
 
     // MARK: Subscription and assignment
@@ -82,8 +69,8 @@ public final class Consumer: Sendable {
     ///
     /// - Throws: `invalidState` if the consumer has a subscription.
     public func assign(_ partitions: [TopicPartition]) throws(ClientError) {
-        try move { core throws(ClientError) in
-            try core.assign(partitions, now: ClientLoop<ConsumerCore>.now)
+        try link.move { core, now throws(ClientError) in
+            try core.assign(partitions, now: now)
         }
     }
 
@@ -102,37 +89,40 @@ public final class Consumer: Sendable {
     ///
     /// - Throws: `invalidState` if the partition is not assigned.
     public func seek(_ partition: TopicPartition, to offset: Offset) throws(ClientError) {
-        try move { core throws(ClientError) in try core.seek(partition, to: offset) }
+        try link.move { core, _ throws(ClientError) in try core.seek(partition, to: offset) }
     }
 
     /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {
-        try move { core throws(ClientError) in
+        try link.move { core, _ throws(ClientError) in
             for id in partitions { try core.seek(id, toBeginning: true) }
         }
     }
 
     /// Seeks to the end of each partition.
     public func seekToEnd(_ partitions: [TopicPartition]) throws(ClientError) {
-        try move { core throws(ClientError) in
+        try link.move { core, _ throws(ClientError) in
             for id in partitions { try core.seek(id, toBeginning: false) }
         }
     }
 
-    /// Stops returning records from these partitions until `resume` is called. Their positions are
-    /// kept.
+    /// Stops returning records from these partitions, also those already fetched, until `resume` is
+    /// called. Their positions are kept.
     public func pause(_ partitions: [TopicPartition]) throws(ClientError) {
-        try change { core throws(ClientError) in
+        try link.move { core, _ throws(ClientError) in
             for id in partitions { try core.setPaused(true, id) }
         }
     }
 
     /// Resumes paused partitions.
     public func resume(_ partitions: [TopicPartition]) throws(ClientError) {
-        try change { core throws(ClientError) in
+        try link.change { core, _ throws(ClientError) in
             for id in partitions { try core.setPaused(false, id) }
         }
     }
+
+    /// The paused partitions.
+    public var paused: [TopicPartition] { link.read(\.paused) }
 
     /// Reads again from the partitions that an error has stopped, without moving their positions.
     package func retryFailedPartitions() {
@@ -142,35 +132,15 @@ public final class Consumer: Sendable {
     /// Returns the offset after the last processed record. A record counts as processed once the
     /// next one is requested. Returns `nil` while the initial position is being looked up.
     public func position(of partition: TopicPartition) throws(ClientError) -> Offset? {
-        reader.reportProgress()
-        return try change { core throws(ClientError) in try core.position(partition) }
+        try link.change { core, _ throws(ClientError) in try core.position(partition) }
     }
 
     /// Returns the number of records after the position, or `nil` before the broker's first
     /// response.
-    public func lag(of partition: TopicPartition) -> Int64? {
-        reader.reportProgress()
-        return loop.enter { core, _ in (core.lag(partition), false) }
-    }
+    public func lag(of partition: TopicPartition) -> Int64? { link.read { $0.lag(partition) } }
 
     /// The size in bytes of the fetched records that have not been fully consumed.
-    public var bufferedBytes: Int { loop.enter { core, _ in (core.bufferedBytes, false) } }
-
-    private func move(
-        _ body: (inout ConsumerCore) throws(ClientError) -> Void
-    ) throws(ClientError) {
-        try change(body)
-        reader.invalidateBatch()
-    }
-
-    func change<R>(
-        _ body: (inout ConsumerCore) throws(ClientError) -> R
-    ) throws(ClientError) -> R {
-        try loop.enter { core, _ in
-            let result = Result { () throws(ClientError) in try body(&core) }
-            return (result, true)
-        }.get()
-    }
+    public var bufferedBytes: Int { link.read(\.bufferedBytes) }
 
     // MARK: Queries
 
@@ -179,13 +149,10 @@ public final class Consumer: Sendable {
     /// - Throws: `broker` with `unknownTopicOrPartition`; `timedOut` if no broker responds within
     ///   `default.api.timeout.ms`.
     public func partitions(of topic: String) async throws(ClientError) -> [TopicPartition] {
-        let found = await withCheckedContinuation { continuation in
-            let id = waiters.add(.partitions(continuation))
-            loop.enter { core, now in
-                (core.findPartitions(of: topic, waiter: id, now: now), true)
-            }
+        let found = try await link.waiters.partitions.run(on: loop) { core, id, now in
+            core.findPartitions(of: topic, waiter: id, now: now)
         }
-        return try found.get().map { TopicPartition(topic: topic, partition: $0) }
+        return found.map { TopicPartition(topic: topic, partition: $0) }
     }
 
     /// Returns the first offset of each partition.
@@ -218,11 +185,9 @@ public final class Consumer: Sendable {
     public func offsets(
         for timestamps: [TopicPartition: Int64]
     ) async throws(ClientError) -> [TopicPartition: FoundOffset] {
-        let found = await withCheckedContinuation { continuation in
-            let id = waiters.add(.offsets(continuation))
-            loop.enter { core, now in (core.lookUp(timestamps, waiter: id, now: now), true) }
+        try await link.waiters.offsets.run(on: loop) { core, id, now in
+            core.lookUp(timestamps, waiter: id, now: now)
         }
-        return try found.get()
     }
 
     // MARK: Telemetry
@@ -245,36 +210,43 @@ public final class Consumer: Sendable {
     // MARK: Reading
 
     /// The records of all assigned partitions, one by one. The sequence ends when the consumer is
-    /// closed or the task is cancelled. A later iteration resumes where this one stopped.
+    /// closed, the task is cancelled or its service shuts down gracefully. A later iteration
+    /// continues after the last record that was handed out, unless `rewind` is called.
     public var records: ConsumerRecords { ConsumerRecords(reader: reader) }
 
     /// The records in the batches in which they were written.
     public var batches: ConsumerBatches { ConsumerBatches(reader: reader) }
 
-    /// Returns the next batch, or `nil` if none arrives within `timeout` or the consumer is closed.
+    /// Returns the next batch, or `nil` if none arrives within `timeout`, the task is cancelled or
+    /// the consumer `isClosed`.
     ///
     /// - Throws: an error that prevents consuming: `offsetOutOfRange`, `logTruncated`,
     ///   `corruptRecords` or `broker`. After `corruptRecords`, the partition returns no records
-    ///   until `seek` is called.
+    ///   until `seek` is called. `invalidState` if another task is reading.
     nonisolated(nonsending)
         public func poll(timeout: Duration) async throws(ClientError) -> ConsumerBatch?
     {
         try await reader.next(within: timeout)
     }
 
+    /// Whether `close` has been called.
+    public var isClosed: Bool { link.isClosed }
+
     /// Makes a waiting `poll` return `nil` immediately. If none is waiting, it applies to the next
     /// `poll` that would wait.
-    package func interrupt() { waiters.interrupt() }
+    package func interrupt() { link.waiters.interrupt() }
 
     /// Closes the consumer. It revokes the group's partitions (notifying the rebalance handler),
     /// commits if auto-commit is enabled, leaves the group, and closes the fetch sessions and
     /// connections. Any iteration over the records ends.
+    ///
+    /// It waits for at most 30 seconds, or 5 seconds in a task that is already cancelled.
     public func close() async {
-        reader.close()
-        waiters.close()
-        await waiters.waitLeft(loop, atMost: .seconds(30)) {
-            loop.enter { core, now in (core.leave(now: now), true) }
-        }
-        await loop.stop { core, now in core.shutDown(now: now) }
+        let isHurried = Task.isCancelled && loop.cancellationGrace != nil
+        await close(timeout: isHurried ? Self.cancelledCloseTimeout : Self.closeTimeout)
     }
+
+    /// Closes the consumer like `close()`, but waits for at most `timeout`, also in a cancelled
+    /// task. If that is too short for the commit, it logs a warning.
+    public func close(timeout: Duration) async { await link.close(timeout: timeout) }
 }

@@ -6,8 +6,8 @@ extension Consumer {
     /// Subscribes to topics as a member of the group. Each partition is assigned to one member.
     ///
     /// - Parameter onRebalance: called when partitions are assigned or revoked, one event at a
-    ///   time. Revoked partitions are released only after the handler returns, so it can commit
-    ///   their offsets first.
+    ///   time. No record of those partitions is handed out while it runs, so it can `seek` in new
+    ///   ones. Revoked partitions are released only after it returns, so it can commit them first.
     /// - Throws: `invalidState` if `group.id` is not set.
     public func subscribe(
         to topics: [String],
@@ -31,32 +31,83 @@ extension Consumer {
     private func subscribe(
         _ subscription: Subscription, _ handler: (@Sendable (RebalanceEvent) async -> Void)?
     ) throws(ClientError) {
-        waiters.setHandler(handler)
-        try change { core throws(ClientError) in
-            try core.subscribe(subscription, now: ClientLoop<ConsumerCore>.now)
+        link.setHandler(handler)
+        try link.change { core, now throws(ClientError) in
+            core.awaitsHandler = handler != nil
+            try core.subscribe(subscription, now: now)
         }
     }
 
+    /// The topics or the pattern of the last `subscribe`; `nil` without a subscription.
+    public var subscription: Subscription? { link.read(\.subscription) }
+
+    /// Gives up all partitions. A subscribed consumer notifies its rebalance handler, commits if
+    /// auto-commit is enabled, and leaves its group. It can then subscribe or be assigned
+    /// partitions again. A rebalance handler must not wait for this call.
+    ///
+    /// - Throws: `timedOut` after `default.api.timeout.ms`, in which case the consumer keeps trying
+    ///   to leave; `closed`.
+    public func unsubscribe() async throws(ClientError) {
+        var deadline = ClientLoop<ConsumerCore>.now
+        let (_, call) = link.waiters.commits.start(on: loop) { core, id, now in
+            deadline = now + core.settings.apiTimeout
+            core.unsubscribe(waiter: id)
+        }
+        link.progress.invalidate()
+        loop.at(deadline) { [weak call] in call?.end(.failure(.timedOut("leaving the group"))) }
+        try await call.value(on: loop)
+    }
+
     /// Commits `offsets`, or by default the positions of all assigned partitions, and waits for the
-    /// result.
+    /// result. **The positions exclude the record or batch that was handed out last**, because it
+    /// may still be in progress. To include it, use `commit(after:)`.
     ///
     /// - Throws: `broker` if the group has rebalanced without this member; `timedOut`;
-    ///   `invalidState` if `group.id` is not set.
+    ///   `invalidState` if `group.id` is not set; `cancelled`.
     public func commit(
         _ offsets: [TopicPartition: CommittedOffset]? = nil
     ) async throws(ClientError) {
-        reader.reportProgress()
-        let error: ClientError? = await withCheckedContinuation { continuation in
-            let id = waiters.add(.commit(continuation))
-            let refused = loop.enter { core, now -> (result: ClientError?, wakes: Bool) in
-                do throws(ClientError) {
-                    try core.commit(offsets, waiter: id, now: now)
-                    return (nil, true)
-                } catch { return (error, false) }
-            }
-            if let refused { waiters.emit(.committed(id, refused)) }
+        try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
+            link.progress.apply(to: &core)
+            try core.commit(offsets, waiter: id, now: now)
         }
-        if let error { throw error }
+    }
+
+    /// Commits this record and all earlier ones of its partition, and waits for the result.
+    ///
+    /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. No record is lost
+    ///   then, but this one may be delivered again, so a loop can continue.
+    /// - Throws: the other errors of `commit(_:)`.
+    @discardableResult
+    public func commit(after record: ConsumerRecord) async throws(ClientError) -> Bool {
+        try await commit(after: ConsumedInput(after: record))
+    }
+
+    /// Commits this batch and all earlier ones of its partition, like the overload for a record.
+    @discardableResult
+    public func commit(after batch: ConsumerBatch) async throws(ClientError) -> Bool {
+        try await commit(after: ConsumedInput(after: batch))
+    }
+
+    private func commit(after input: ConsumedInput) async throws(ClientError) -> Bool {
+        do throws(ClientError) {
+            try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
+                try core.commit(after: input, waiter: id, now: now)
+            }
+            return true
+        } catch {
+            guard error.isRebalance else { throw error }
+            return false
+        }
+    }
+
+    /// Delivers all records again that are not committed: each partition returns to the group's
+    /// committed offset, or to where reading started if nothing was committed since. Call it before
+    /// you iterate again after an error. It waits for no broker.
+    ///
+    /// - Throws: `invalidState` if `group.id` is not set.
+    public func rewind() throws(ClientError) {
+        try link.move { core, now throws(ClientError) in try core.rewind(nil, now: now) }
     }
 
     /// Returns the group's committed offsets. Partitions without one are omitted.
@@ -65,17 +116,9 @@ extension Consumer {
     public func committed(
         _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: CommittedOffset] {
-        let found = await withCheckedContinuation { continuation in
-            let id = waiters.add(.committed(continuation))
-            let refused = loop.enter { core, now -> (result: ClientError?, wakes: Bool) in
-                do throws(ClientError) {
-                    try core.fetchCommitted(partitions, waiter: id, now: now)
-                    return (nil, true)
-                } catch { return (error, false) }
-            }
-            if let refused { waiters.emit(.fetched(id, .failure(refused))) }
+        try await link.waiters.committed.run(on: loop) { core, id, now throws(ClientError) in
+            try core.fetchCommitted(partitions, waiter: id, now: now)
         }
-        return try found.get()
     }
 
     /// The consumer's group membership, for committing its offsets in a transaction; `nil` if
@@ -87,7 +130,6 @@ extension Consumer {
     /// The position of each assigned partition: the offset after the last record that the
     /// application has processed.
     public var positions: [TopicPartition: CommittedOffset] {
-        reader.reportProgress()
-        return loop.enter { core, _ in (core.positions, false) }
+        link.read(\.positions)
     }
 }

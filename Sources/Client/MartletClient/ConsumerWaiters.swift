@@ -4,17 +4,13 @@ import Synchronization
 
 /// Holds the tasks that await the outputs of `ConsumerCore`, and resumes them.
 final class ConsumerWaiters: Sendable {
-    enum Waiter: Sendable {
-        case offsets(CheckedContinuation<Result<[TopicPartition: FoundOffset], ClientError>, Never>)
-        case partitions(CheckedContinuation<Result<[Int32], ClientError>, Never>)
-        case commit(CheckedContinuation<ClientError?, Never>)
-        case committed(
-            CheckedContinuation<Result<[TopicPartition: CommittedOffset], ClientError>, Never>)
-    }
+    let offsets = PendingCalls<[TopicPartition: FoundOffset]>()
+    let partitions = PendingCalls<[Int32]>()
+    /// The commits, and the calls of `unsubscribe`.
+    let commits = PendingCalls<Void>()
+    let committed = PendingCalls<[TopicPartition: CommittedOffset]>()
 
     struct State {
-        var waiters: [UInt64: Waiter] = [:]
-        var next: UInt64 = 1
         /// The waiting reader. It is resumed with `true` if there may be records to read.
         var reader: CheckedContinuation<Bool, Never>?
         /// When the reader's wait times out.
@@ -27,56 +23,44 @@ final class ConsumerWaiters: Sendable {
         /// Whether the next `poll` that would wait must return immediately, because of `interrupt`.
         var isInterrupted = false
         var isClosed = false
-        /// The tasks that wait for the consumer to leave its group; `hasLeft` records that it has.
-        var leaving: [CheckedContinuation<Void, Never>] = []
-        var hasLeft = false
-        var handler: (@Sendable (RebalanceEvent) async -> Void)?
-        var finish: (@Sendable (UInt64) -> Void)?
-        var before: (@Sendable () -> Void)?
-        /// Rebalance events that are queued while the handler is running.
-        var events: [(RebalanceEvent, UInt64?)] = []
-        var isHandling = false
+        /// The calls that wait for the consumer to leave its group; `nil` once it has.
+        var leaving: [PendingCall<Void>]? = []
+        var rebalanced: (@Sendable (RebalanceEvent, UInt64?) -> Void)?
     }
     let state = Mutex(State())
     private let interceptors: [any ConsumerInterceptor]
 
     init(_ interceptors: [any ConsumerInterceptor]) { self.interceptors = interceptors }
 
-    func add(_ waiter: Waiter) -> UInt64 {
-        state.withLock { state in
-            let id = state.next
-            state.next += 1
-            state.waiters[id] = waiter
-            return id
-        }
-    }
-
-    private func take(_ id: UInt64) -> Waiter? {
-        state.withLock { $0.waiters.removeValue(forKey: id) }
+    /// Sets the receiver of rebalance events and their tickets.
+    func onRebalance(_ body: @escaping @Sendable (RebalanceEvent, UInt64?) -> Void) {
+        state.withLock { $0.rebalanced = body }
     }
 
     func emit(_ output: ConsumerCore.Output) {
         switch output {
         case .readable: wakeReader(true)
-        case .rebalance(let event, let ticket):
-            state.withLock { $0.before }?()
-            handle(event, ticket)
-        case .left: left()
-        case .committed(let id, let error):
-            if case .commit(let continuation) = take(id) { continuation.resume(returning: error) }
+        case .rebalance(let event, let ticket): state.withLock { $0.rebalanced }?(event, ticket)
+        case .left: endDepartureWaits()
+        case .committed(let id, let error): commits.end(id, with: error)
         case .hasCommitted(let offsets):
             for interceptor in interceptors { interceptor.didCommit(offsets) }
-        case .fetched(let id, let result):
-            if case .committed(let continuation) = take(id) {
-                continuation.resume(returning: result)
-            }
-        case .offsets(let id, let result):
-            if case .offsets(let continuation) = take(id) { continuation.resume(returning: result) }
-        case .partitions(let id, let result):
-            if case .partitions(let continuation) = take(id) {
-                continuation.resume(returning: result)
-            }
+        case .fetched(let id, let result): committed.end(id, result)
+        case .offsets(let id, let result): offsets.end(id, result)
+        case .partitions(let id, let result): partitions.end(id, result)
         }
+    }
+
+    /// Returns a call that ends once the closing consumer has left its group.
+    func awaitDeparture() -> PendingCall<Void> {
+        let call = PendingCall<Void>()
+        if state.withLock({ $0.leaving?.append(call) == nil }) { call.end(.success(())) }
+        return call
+    }
+
+    /// Ends the current and all later waits for the departure.
+    func endDepartureWaits() {
+        for call in state.withLock({ $0.leaving.take() }) ?? [] { call.end(.success(())) }
     }
 
     /// Waits until there may be records to read. Returns `false` on timeout, cancellation or
@@ -101,7 +85,7 @@ final class ConsumerWaiters: Sendable {
         _ continuation: CheckedContinuation<Bool, Never>, until deadline: ClientInstant?
     ) -> ClientInstant? {
         let (response, alarm) = state.withLock { state -> (Bool?, ClientInstant?) in
-            if state.isReadable {
+            if state.isReadable, !state.isClosed, !Task.isCancelled {
                 state.isReadable = false
                 return (true, nil)
             }

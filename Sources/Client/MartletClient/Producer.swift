@@ -15,11 +15,11 @@ public import Tracing
 ///
 /// The producer is idempotent by default: retries neither duplicate records nor reorder the records
 /// of a partition. All methods may be called from any task or thread. Records are buffered under a
-/// lock, with no intermediate task or actor.
+/// lock, with no intermediate task or actor. A producer that nothing references flushes and closes
+/// itself, but can then only log a failure.
 public final class Producer: Sendable {
     let loop: ClientLoop<ProducerCore>
-    let waiters: ProducerWaiters
-    private let log: Logger
+    let calls: ProducerCalls
     /// The interceptors and tracing; `nil` if there are none.
     private let hooks: ProducerHooks?
 
@@ -50,23 +50,46 @@ public final class Producer: Sendable {
     ) throws(ClientError) {
         hooks = ProducerHooks(
             interceptors, ClientTracing(tracer, clientID: settings.network.clientID))
-        let waiters = ProducerWaiters()
-        self.waiters = waiters
-        log = logger
+        let calls = ProducerCalls()
+        self.calls = calls
         loop = try ClientLoop(
             ProducerCore(settings, seed: .random(in: 0 ... .max)), kind: .producer,
             network: settings.network, log: logger, metrics: metrics, group: group
         ) { outputs in
-            for output in outputs {
-                if case .failed(let error, let id, let count, _) = output {
-                    logger.warning(
-                        "failed to deliver records",
-                        metadata: [
-                            "partition": "\(id)", "count": "\(count)", "error": "\(error)",
-                        ])
-                }
-                waiters.emit(output)
+            for output in outputs { Self.emit(output, to: calls, logger) }
+        }
+    }
+
+    /// Creates a second handle for the loop of a producer that is being deallocated.
+    private init(_ loop: ClientLoop<ProducerCore>, _ calls: ProducerCalls) {
+        self.loop = loop
+        self.calls = calls
+        hooks = nil
+    }
+
+    // The loop's timer and connections retain it, so it would stay connected.
+    deinit {
+        guard !loop.isStopping else { return }
+        Task { [last = Producer(loop, calls)] in
+            do throws(ClientError) { try await last.close() } catch {
+                last.loop.log.warning(
+                    "cannot flush a producer that was not closed", metadata: ["error": "\(error)"])
             }
+        }
+    }
+
+    private static func emit(_ output: ProducerCore.Output, to calls: ProducerCalls, _ log: Logger)
+    {
+        switch output {
+        case .delivered(let deliveries): deliveries.emit()
+        case .failed(let error, let id, let count, let handlers):
+            log.warning(
+                "failed to deliver records",
+                metadata: ["partition": "\(id)", "count": "\(count)", "error": "\(error)"])
+            for handler in handlers { handler.end(.failure(error)) }
+        case .resumed(let id, let error), .transaction(let id, let error):
+            calls.end(id, with: error)
+        case .flushed(let id): calls.end(id, with: nil)
         }
     }
 
@@ -75,7 +98,9 @@ public final class Producer: Sendable {
     /// Sends a record and waits until it is acknowledged according to `acks`.
     ///
     /// - Throws: `timedOut` if `delivery.timeout.ms` or `max.block.ms` expires; `recordTooLarge`;
-    ///   `broker` if the broker rejects the record; `closed`.
+    ///   `broker` if the broker rejects the record; `closed`; `cancelled`. After `timedOut` and
+    ///   `cancelled`, the record may still be written.
+    @discardableResult
     nonisolated(nonsending)
         public func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata
     {
@@ -97,21 +122,17 @@ public final class Producer: Sendable {
             _ record: ProducerRecord
         ) async throws(ClientError) -> RecordMetadata
     {
+        let call = PendingCall<RecordMetadata>()
+        let handler = RecordHandler { call.end($0) }
         while true {
-            let attempt: Attempt = await withCheckedContinuation { continuation in
-                let outcome = append(
-                    record, RecordHandler { continuation.resume(returning: .ended($0)) })
-                if case .appended = outcome { return }
-                continuation.resume(returning: .blocked(outcome))
-            }
-            switch attempt {
-            case .ended(let result): return try result.get()
-            case .blocked(let outcome): try await wait(outcome, record)
-            }
+            let outcome = append(record, handler, sender: nil)
+            if case .appended = outcome { return try await call.value(on: loop) }
+            try await wait(outcome, record)
         }
     }
 
     /// Sends a string value and waits until it is acknowledged.
+    @discardableResult
     nonisolated(nonsending)
         public func send(
             _ value: String, key: String? = nil, to topic: String
@@ -123,8 +144,8 @@ public final class Producer: Sendable {
     /// Buffers a record without waiting for its acknowledgement. Waits for space if `buffer.memory`
     /// is full.
     ///
-    /// A delivery failure is passed to `whenDone` or, without a callback, thrown by the next
-    /// `flush` or `close`.
+    /// A delivery failure is passed to `whenDone` or, without a callback, thrown by `flush` or
+    /// `close`.
     /// - Parameter whenDone: called once with the result, on an event loop. It must not block.
     /// - Throws: the same errors as `send`, for failures before the record is buffered.
     nonisolated(nonsending)
@@ -134,11 +155,12 @@ public final class Producer: Sendable {
         ) async throws(ClientError)
     {
         // Without hooks, avoid making a mutable copy of the record.
-        guard let hooks else { return try await enqueueWithoutHooks(record, whenDone) }
+        let sender = whenDone == nil ? SenderID.current : nil
+        guard let hooks else { return try await enqueueWithoutHooks(record, whenDone, sender) }
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            try await enqueueWithoutHooks(record, track(end, before: whenDone))
+            try await enqueueWithoutHooks(record, track(end, before: whenDone), sender)
         } catch {
             end(.failure(error))
             throw error
@@ -147,12 +169,12 @@ public final class Producer: Sendable {
 
     nonisolated(nonsending)
         private func enqueueWithoutHooks(
-            _ record: ProducerRecord, _ whenDone: SendCallback?
+            _ record: ProducerRecord, _ whenDone: SendCallback?, _ sender: SenderID?
         ) async throws(ClientError)
     {
         let handler: RecordHandler? = if let whenDone { RecordHandler(whenDone) } else { nil }
         while true {
-            let outcome = append(record, handler)
+            let outcome = append(record, handler, sender: sender)
             if case .appended = outcome { return }
             try await wait(outcome, record)
         }
@@ -165,13 +187,9 @@ public final class Producer: Sendable {
     private func track(
         _ end: @escaping ProducerHooks.End, before whenDone: SendCallback?
     ) -> SendCallback {
-        { [waiters] result in
+        { result in
             end(result)
-            if let whenDone {
-                whenDone(result)
-            } else if case .failure(let error) = result {
-                waiters.recordFailure(error)
-            }
+            whenDone?(result)
         }
     }
 
@@ -184,11 +202,13 @@ public final class Producer: Sendable {
         _ record: ProducerRecord,
         whenDone: (@Sendable (Result<RecordMetadata, ClientError>) -> Void)? = nil
     ) throws(ClientError) -> Bool {
-        guard let hooks else { return try tryEnqueueWithoutHooks(record, whenDone) }
+        let sender = whenDone == nil ? SenderID.current : nil
+        guard let hooks else { return try tryEnqueueWithoutHooks(record, whenDone, sender) }
         var record = record
         let end = hooks.begin(&record)
         do throws(ClientError) {
-            if try tryEnqueueWithoutHooks(record, track(end, before: whenDone)) { return true }
+            let tracked = track(end, before: whenDone)
+            if try tryEnqueueWithoutHooks(record, tracked, sender) { return true }
         } catch {
             end(.failure(error))
             throw error
@@ -198,28 +218,24 @@ public final class Producer: Sendable {
     }
 
     private func tryEnqueueWithoutHooks(
-        _ record: ProducerRecord, _ whenDone: SendCallback?
+        _ record: ProducerRecord, _ whenDone: SendCallback?, _ sender: SenderID?
     ) throws(ClientError) -> Bool {
         let handler: RecordHandler? = if let whenDone { RecordHandler(whenDone) } else { nil }
-        switch append(record, handler) {
+        switch append(record, handler, sender: sender) {
         case .appended: return true
         case .refused(let error): throw error
         case .full, .topicUnknown: return false
         }
     }
 
-    private enum Attempt: Sendable {
-        case ended(Result<RecordMetadata, ClientError>)
-        case blocked(ProducerCore.AppendOutcome)
-    }
-
     private func append(
-        _ record: ProducerRecord, _ handler: RecordHandler?
+        _ record: ProducerRecord, _ handler: RecordHandler?, sender: SenderID?
     ) -> ProducerCore.AppendOutcome {
         let timestamp = record.timestamp ?? WallClock.milliseconds
         return loop.enterUntimed { core in
             let outcome = core.append(
-                record, handler: handler, timestamp: timestamp, now: ClientLoop<ProducerCore>.now)
+                record, handler: handler, sender: sender, timestamp: timestamp,
+                now: ClientLoop<ProducerCore>.now)
             if case .appended(let wakes) = outcome { return (outcome, wakes) }
             return (outcome, false)
         }
@@ -231,17 +247,12 @@ public final class Producer: Sendable {
         ) async throws(ClientError)
     {
         if case .refused(let error) = outcome { throw error }
-        let error: ClientError? = await withCheckedContinuation { continuation in
-            let id = waiters.add(.resumption(continuation))
-            loop.enter { core, now in
-                switch outcome {
-                case .full: core.waitForRoom(record, waiter: id, now: now)
-                default: core.waitForTopic(record.topic, waiter: id, now: now)
-                }
-                return ((), true)
+        try await calls.run(on: loop) { core, id, now in
+            switch outcome {
+            case .full: core.waitForRoom(record, waiter: id, now: now)
+            default: core.waitForTopic(record.topic, waiter: id, now: now)
             }
         }
-        if let error { throw error }
     }
 
     // MARK: Telemetry
@@ -269,31 +280,60 @@ public final class Producer: Sendable {
 
     /// Sends all buffered records without lingering, and waits until each has succeeded or failed.
     ///
-    /// - Throws: the first error, since the last `flush`, of a record enqueued without `whenDone`.
+    /// - Throws: the error of a record that was enqueued without `whenDone`, if this task has
+    ///   enqueued it, it has failed during this call, or no other `flush` has thrown it. So success
+    ///   means that all of this task's records are written, and an error can concern another
+    ///   task's record. After `cancelled`, the records may still be written.
     public func flush() async throws(ClientError) {
-        await withCheckedContinuation { continuation in
-            let id = waiters.add(.flush(continuation))
-            loop.enter { core, _ in
-                core.flush(waiter: id)
-                return ((), true)
-            }
+        try await flush { call throws(ClientError) in try await call.value(on: loop) }
+    }
+
+    private func flush(
+        wait: (PendingCall<Void>) async throws(ClientError) -> Void
+    ) async throws(ClientError) {
+        var start = 0
+        let (_, call) = calls.start(on: loop) { core, id, _ in
+            start = core.failures.count
+            core.flush(waiter: id)
         }
-        if let error = waiters.takeFailure() { throw error }
+        try await wait(call)
+        let sender = SenderID.current
+        let failure = loop.enter { core, now in
+            (core.failures.take(for: sender, since: start, now: now), false)
+        }
+        if let failure { throw failure }
     }
 
     /// Flushes the buffered records, then closes the connections. An open transaction is aborted.
     /// The producer cannot be used afterwards.
     ///
+    /// It also flushes in a cancelled task, which takes up to `delivery.timeout.ms` in an outage.
     /// - Throws: the same errors as `flush`.
-    public func close() async throws(ClientError) {
-        do throws(ClientError) {
-            if isInTransaction { try await abortTransaction() }
-            try await flush()
-        } catch {
-            await abandon()
-            throw error
+    public func close() async throws(ClientError) { try await close(by: nil) }
+
+    /// Closes the producer like `close()`, but waits for at most `timeout`.
+    ///
+    /// - Throws: the same errors as `flush`; `timedOut` if records remain, which may or may not
+    ///   have been written.
+    public func close(timeout: Duration) async throws(ClientError) {
+        try await close(by: ClientLoop<ProducerCore>.now + timeout)
+    }
+
+    private func close(by deadline: ClientInstant?) async throws(ClientError) {
+        func wait(_ call: PendingCall<Void>) async throws(ClientError) {
+            if let deadline {
+                let error = ClientError.timedOut("closing the producer; records may be unwritten")
+                loop.at(deadline) { [weak call] in call?.end(.failure(error)) }
+            }
+            try await call.outcome().get()
         }
-        await abandon()
+        var failure: ClientError?
+        do throws(ClientError) {
+            if isInTransaction { try await abortTransaction(wait: wait) }
+            try await flush(wait: wait)
+        } catch { failure = error }
+        await loop.stop(by: deadline) { core, now in core.shutDown(now: now) }
+        if let failure { throw failure }
     }
 
     /// Closes the connections immediately. Incomplete sends fail with `closed`; their records may
@@ -308,5 +348,16 @@ public final class Producer: Sendable {
             if let known { return known }
             try await wait(.topicUnknown, ProducerRecord(topic: topic, value: nil))
         }
+    }
+}
+
+/// The calls that await an output of `ProducerCore`, except for those of single records.
+typealias ProducerCalls = PendingCalls<Void>
+
+extension SenderID {
+    /// The running task. All threads that run none share one value.
+    fileprivate static var current: SenderID {
+        // Safe: the task's address is only compared. `hashValue` is too slow for every record.
+        withUnsafeCurrentTask { SenderID(unsafeBitCast($0, to: Int.self)) }
     }
 }

@@ -4,10 +4,13 @@ public import KafkaWire
 /// The operations of an open transaction. It must not be used after the transaction ends.
 public struct Transaction: Sendable {
     let producer: Producer
+    /// `nil` unless `withTransaction` can continue after a rebalance.
+    var input: TransactionInput?
 
     /// Sends a record in the transaction and waits until it is acknowledged.
     ///
     /// - Throws: the same errors as `Producer.send`. The transaction must then be aborted.
+    @discardableResult
     nonisolated(nonsending)
         public func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata
     {
@@ -30,13 +33,15 @@ public struct Transaction: Sendable {
     public func sendOffsets(
         _ offsets: [TopicPartition: CommittedOffset], of group: ConsumerGroupMetadata
     ) async throws(ClientError) {
-        try await producer.transactionCall { core, waiter, now in
+        try await producer.calls.run(on: producer.loop) { core, waiter, now in
             core.sendOffsets(offsets, of: group, waiter: waiter, now: now)
         }
     }
 
     /// Adds the offsets after these batches to the transaction, for the consumer's group.
     ///
+    /// If a rebalance has taken one of the batches, the transaction cannot commit.
+    /// `Producer.withTransaction` describes how a loop then continues.
     /// - Throws: `invalidState` if the consumer has no `group.id`; otherwise the same errors as
     ///   `sendOffsets(_:of:)`.
     // A call without batches must resolve to `sendOffsets(of:)`.
@@ -44,25 +49,39 @@ public struct Transaction: Sendable {
     public func sendOffsets(
         after batches: ConsumerBatch..., of consumer: Consumer
     ) async throws(ClientError) {
-        guard let group = consumer.groupMetadata else {
-            throw .invalidState("committing offsets requires a group.id")
-        }
-        var offsets: [TopicPartition: CommittedOffset] = [:]
-        for batch in batches {
-            offsets[batch.partition] = CommittedOffset(
-                batch.nextOffset, leaderEpoch: batch.leaderEpoch)
-        }
-        try await sendOffsets(offsets, of: group)
+        try await sendOffsets(after: batches.map { ConsumedInput(after: $0) }, of: consumer.link)
     }
 
-    /// Adds the consumer's current positions to the transaction.
+    /// Adds the consumer's current positions to the transaction. **They exclude the record or batch
+    /// that was handed out last**, so a transaction that includes its output must use
+    /// `sendOffsets(after:of:)`.
     ///
     /// - Throws: the same errors as `sendOffsets(after:of:)`.
     public func sendOffsets(of consumer: Consumer) async throws(ClientError) {
-        guard let group = consumer.groupMetadata else {
-            throw .invalidState("committing offsets requires a group.id")
+        try await sendOffsets(after: nil, of: consumer.link)
+    }
+
+    private func sendOffsets(
+        after inputs: [ConsumedInput]?, of consumer: ConsumerLink
+    ) async throws(ClientError) {
+        let claim: ConsumerCore.Claim
+        do throws(ClientError) {
+            claim = try consumer.change { core, _ throws(ClientError) in try core.claim(inputs) }
+        } catch {
+            // The body continues, so that it names all of its input.
+            if error.isRebalance, let input {
+                return input.add(inputs, of: consumer, rebalance: error)
+            }
+            producer.loop.enter { core, _ in (core.failTransaction(error), true) }
+            throw error
         }
-        try await sendOffsets(consumer.positions, of: group)
+        input?.add(inputs, of: consumer)
+        guard input?.rebalance == nil else { return }
+        do throws(ClientError) { try await sendOffsets(claim.offsets, of: claim.group) } catch {
+            // The body ends here, so it may have further input.
+            if error.isRebalance { input?.add(nil, of: consumer, rebalance: error) }
+            throw error
+        }
     }
 }
 
@@ -78,21 +97,38 @@ extension Producer {
     /// If the commit gets no response within `max.block.ms`, this throws `timedOut`, although the
     /// transaction may still be committed. Once another producer with the same id has fenced this
     /// one, it always throws `fenced`.
+    ///
+    /// If a rebalance takes input that `body` has passed to `sendOffsets` with its consumer, the
+    /// transaction is aborted. If `body` has no result, this then **returns normally**, and all of
+    /// that input is delivered again, here or to its new owner. Otherwise it throws an error that
+    /// `isRebalance`, after which the caller must call `Consumer.rewind`.
     /// - Throws: any error of `body`; `ClientError` if the commit fails.
     nonisolated(nonsending)
         public func withTransaction<Result>(
             _ body: nonisolated(nonsending) (Transaction) async throws -> Result
         ) async throws -> Result
     {
-        let transaction = try await beginTransaction()
+        // Only a body without a result can end without one.
+        let nothing = Result.self == Void.self ? () as? Result : nil
+        var transaction = try await beginTransaction()
+        transaction.input = nothing == nil ? nil : TransactionInput()
         do {
             let result = try await body(transaction)
+            if let rebalance = transaction.input?.rebalance { throw rebalance }
             try await commitTransaction()
             return result
         } catch {
-            // The original error is more informative than a failure of the abort.
-            if isInTransaction { try? await abortTransaction() }
-            throw error
+            guard let nothing, let input = transaction.input, input.rebalance != nil,
+                (error as? ClientError)?.isRebalance == true
+            else {
+                // The original error is more informative than a failure of the abort.
+                if isInTransaction { try? await abortTransaction() }
+                throw error
+            }
+            try await abortTransaction()
+            try input.rewind()
+            loop.log.info("aborted a transaction, whose input is delivered again: \(error)")
+            return nothing
         }
     }
 
@@ -102,7 +138,7 @@ extension Producer {
     /// - Throws: `timedOut` after `max.block.ms`; `broker` if the coordinator rejects the request;
     ///   `invalidState` if `transactional.id` is not set.
     public func initTransactions() async throws(ClientError) {
-        try await transactionCall { core, waiter, now in
+        try await calls.run(on: loop) { core, waiter, now in
             core.prepareTransactions(waiter: waiter, now: now)
         }
     }
@@ -113,8 +149,15 @@ extension Producer {
     /// - Throws: the same errors as `initTransactions`; `invalidState` if a transaction is already
     ///   open.
     public func beginTransaction() async throws(ClientError) -> Transaction {
-        try await transactionCall { core, waiter, now in
-            core.beginTransaction(waiter: waiter, now: now)
+        let (id, call) = calls.start(on: loop) { core, id, now in
+            core.beginTransaction(waiter: id, now: now)
+        }
+        try await call.value(on: loop) { [loop, calls] in
+            guard loop.enter({ core, _ in (core.withdrawBeginning(waiter: id), false) }) else {
+                return false
+            }
+            calls.end(id, with: .cancelled)
+            return true
         }
         return Transaction(producer: self)
     }
@@ -122,9 +165,10 @@ extension Producer {
     /// Waits for all records and offsets of the transaction, then commits it.
     ///
     /// - Throws: the error that failed the transaction, which must then be aborted; `timedOut` if
-    ///   the outcome is still unknown after `max.block.ms`; `fenced`.
+    ///   the outcome is still unknown after `max.block.ms`; `cancelled`, after which it is unknown
+    ///   too; `fenced`.
     public func commitTransaction() async throws(ClientError) {
-        try await transactionCall { core, waiter, now in
+        try await calls.run(on: loop) { core, waiter, now in
             core.endTransaction(commits: true, waiter: waiter, now: now)
         }
     }
@@ -134,27 +178,21 @@ extension Producer {
     ///
     /// - Throws: the same errors as `commitTransaction`.
     public func abortTransaction() async throws(ClientError) {
-        try await transactionCall { core, waiter, now in
-            core.endTransaction(commits: false, waiter: waiter, now: now)
+        try await abortTransaction { call throws(ClientError) in try await call.value(on: loop) }
+    }
+
+    func abortTransaction(
+        wait: (PendingCall<Void>) async throws(ClientError) -> Void
+    ) async throws(ClientError) {
+        let (_, call) = calls.start(on: loop) { core, id, now in
+            core.endTransaction(commits: false, waiter: id, now: now)
         }
+        try await wait(call)
         // After an abort the caller expects enqueued records to have failed, so `flush` must not
         // throw for them.
-        _ = waiters.takeFailure()
+        loop.enter { core, _ in (core.failures.removeAll(), false) }
     }
 
     /// Whether a transaction is open.
     public var isInTransaction: Bool { loop.enter { core, _ in (core.isInTransaction, false) } }
-
-    func transactionCall(
-        _ call: (inout ProducerCore, UInt64, ClientInstant) -> Void
-    ) async throws(ClientError) {
-        let error: ClientError? = await withCheckedContinuation { continuation in
-            let id = waiters.add(.resumption(continuation))
-            loop.enter { core, now in
-                call(&core, id, now)
-                return ((), true)
-            }
-        }
-        if let error { throw error }
-    }
 }

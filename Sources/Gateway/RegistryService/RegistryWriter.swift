@@ -134,7 +134,7 @@ final class RegistryWriter: Sendable {
     // MARK: Write steps
 
     private func begin() async throws(RegistryFailure) -> Producer {
-        var writing = ProducerSettings(network: settings.network)
+        var writing = ProducerSettings(network: settings.network.ignoringCancellation)
         writing.transactionalID = settings.transactionalID
         writing.linger = .zero
         // `max.message.bytes` applies after compression, so schemas above 1 MiB fit the topic too.

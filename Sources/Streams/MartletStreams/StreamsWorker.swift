@@ -85,7 +85,7 @@ final class StreamsWorker {
         settings.consumer(&reading)
         if settings.guarantee == .exactlyOnce { reading.isolation = .readCommitted }
         consumer = try Consumer(reading, logger: log)
-        var writing = ProducerSettings(network: settings.network)
+        var writing = ProducerSettings(network: settings.network.ignoringCancellation)
         writing.linger = .milliseconds(100)
         writing.batchSize = 128 << 10
         settings.producer(&writing)

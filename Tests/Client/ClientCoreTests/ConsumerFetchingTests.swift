@@ -41,6 +41,39 @@ import Testing
         return driver
     }
 
+    @Test func aDeniedPartitionIsFetchedAgainEachSecond() throws {
+        cluster.read { part, _ in
+            .init(
+                partitionIndex: part.partition,
+                errorCode: KafkaError.topicAuthorizationFailed.rawValue)
+        }
+        let driver = try driver()
+        #expect(try driver.error().kafkaError == .topicAuthorizationFailed)
+        #expect(driver.core.obstacle?.contains("TOPIC_AUTHORIZATION_FAILED") == true)
+        try driver.run(for: .seconds(5)) { false }
+        #expect((4...7).contains(cluster.count(.fetch)))
+        serve([], to: 0)
+        try driver.run { driver.core.lag(id) == 0 }
+        #expect(driver.core.lag(id) == 0 && driver.core.takeError() == nil)
+    }
+
+    @Test func aFrozenLeaderIsLeftBeforeItsRequestTimesOut() throws {
+        cluster.add("t", leaders: [0, 1])
+        cluster.on(FetchRequest.self) { _, call in call.node == 0 ? nil : FetchResponse() }
+        let driver = try driver()
+        try driver.run { cluster.count(.fetch) == 1 }
+        cluster.add("t", leaders: [1, 1], epoch: 1)
+        try driver.run(for: .seconds(5)) { cluster.nodes(.fetch).contains(1) }
+        #expect(cluster.nodes(.fetch).contains(1))
+    }
+
+    @Test func aTopicThatCannotBeDescribedIsAnObstacle() throws {
+        cluster.topics = [.init(errorCode: KafkaError.topicAuthorizationFailed.rawValue, name: "t")]
+        let driver = try driver()
+        try driver.run { driver.core.obstacle != nil }
+        #expect(driver.core.obstacle == "the metadata of topic t has TOPIC_AUTHORIZATION_FAILED")
+    }
+
     @Test func waitingFetchesLeaveRoomForOtherBrokers() throws {
         cluster.on(FetchRequest.self) { _, _ in nil }
         let driver = try driver(leaders: (0..<120).map { $0 % 3 }, bufferBytes: 64 << 20)
@@ -209,9 +242,7 @@ import Testing
         #expect(driver.now - began > .milliseconds(200), "each retry follows a backoff")
     }
 
-    @Test(arguments: [
-        KafkaError.topicAuthorizationFailed, .invalidRequest, .invalidTopicException,
-    ])
+    @Test(arguments: [KafkaError.invalidRequest, .invalidTopicException])
     func reportsNonRetriableErrorOnce(error: KafkaError) throws {
         cluster.read { part, _ in
             .init(partitionIndex: part.partition, errorCode: error.code)

@@ -66,7 +66,7 @@ private let coordination: [KafkaError] = [
         let asked = cluster.calls.count { $0.key != .fetch }
         try driver.run(for: .seconds(5)) { false }
         #expect(cluster.calls.count { $0.key != .fetch } == asked)
-        #expect(driver.core.takeError() == nil)
+        #expect(driver.core.takeError()?.isFatal == true)
     }
 
     // MARK: Classic protocol
@@ -92,22 +92,35 @@ private let coordination: [KafkaError] = [
     }
 
     @Test(
-        arguments: GroupRefusal.each(
-            .findCoordinator, [.groupAuthorizationFailed, .invalidGroupID])
+        arguments: GroupRefusal.each(.findCoordinator, [.invalidGroupID])
             + GroupRefusal.each(
                 .joinGroup,
                 [
-                    .groupAuthorizationFailed, .inconsistentGroupProtocol, .invalidSessionTimeout,
-                    .groupMaxSizeReached, .invalidGroupID,
-                ])
-            + GroupRefusal.each(.syncGroup, [.groupAuthorizationFailed])
-            + GroupRefusal.each(.heartbeat, [.groupAuthorizationFailed])
-            + GroupRefusal.each(.offsetFetch, [.groupAuthorizationFailed]))
+                    .inconsistentGroupProtocol, .invalidSessionTimeout, .groupMaxSizeReached,
+                    .invalidGroupID,
+                ]))
     func classicMemberFailsOnFatalErrors(refusal: GroupRefusal) throws {
         cluster.securityFailures[refusal.key] = Array(repeating: refusal.error, count: 99)
         let driver = try member()
         #expect(try driver.error().kafkaError == refusal.error)
         try expectEnd(driver)
+    }
+
+    @Test(
+        arguments: [
+            APIKey.findCoordinator, .joinGroup, .syncGroup, .heartbeat, .offsetFetch, .listOffsets,
+            .consumerGroupHeartbeat,
+        ], [KafkaError.groupAuthorizationFailed, .topicAuthorizationFailed])
+    func reportsAndRetriesDenials(key: APIKey, error: KafkaError) throws {
+        cluster.securityFailures[key] = Array(repeating: error, count: 3)
+        let driver = try member(key == .consumerGroupHeartbeat ? .consumer : .classic)
+        let start = driver.now
+        #expect(try driver.error().kafkaError == error)
+        try driver.run {
+            while let next = driver.core.takeError() { #expect(!next.isFatal) }
+            return cluster.hasRefused && driver.now - start > .seconds(8)
+        }
+        try settle(driver)
     }
 
     /// Of two members with the same instance id, the earlier one is fenced (KIP-345).
@@ -270,7 +283,7 @@ private let coordination: [KafkaError] = [
     }
 
     @Test(arguments: [
-        KafkaError.groupAuthorizationFailed, .unsupportedAssignor, .groupMaxSizeReached,
+        KafkaError.unsupportedAssignor, .groupMaxSizeReached,
         .invalidRegularExpression, .unsupportedVersion,
     ])
     func memberFailsOnFatalErrors(error: KafkaError) throws {

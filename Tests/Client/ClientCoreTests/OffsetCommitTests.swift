@@ -209,7 +209,7 @@ import Testing
         #expect(driver.core.takeError() == nil)
     }
 
-    /// An unauthorized client gets the error and does not retry FindCoordinator forever.
+    /// An unauthorized client gets the error, and retries FindCoordinator only once a second.
     @Test func groupAuthorizationFailureFailsPendingCalls() throws {
         cluster.securityFailures[.findCoordinator] = Array(
             repeating: .groupAuthorizationFailed, count: 999)
@@ -225,7 +225,7 @@ import Testing
             return
         }
         #expect(error.kafkaError == .groupAuthorizationFailed)
-        #expect(cluster.count(.findCoordinator) == 1)
+        #expect((2...5).contains(cluster.count(.findCoordinator)))
     }
 
     /// A group member loses its partitions, but a manual assignment is kept.

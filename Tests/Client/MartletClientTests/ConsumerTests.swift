@@ -145,7 +145,7 @@ import Testing
             }
             return nil
         }
-        while consumer.waiters.state.withLock({ $0.deadline }) == nil { await Task.yield() }
+        while consumer.link.waiters.state.withLock({ $0.deadline }) == nil { await Task.yield() }
         first.cancel()
         #expect(try await first.value == nil)
         let begun = ContinuousClock.now
@@ -239,11 +239,11 @@ import Testing
         let consumer = try Consumer(bootstrap: cluster.bootstrap) {
             $0.group = GroupSettings(id: cluster.group())
         }
-        let waiters = consumer.waiters
+        let waiters = consumer.link.waiters
         // The handler keeps the consumer in its group until both calls are waiting.
         try consumer.subscribe(to: [topic]) { event in
             guard case .revoked = event else { return }
-            try? await eventually { waiters.state.withLock { $0.leaving.count == 2 } }
+            try? await eventually { waiters.state.withLock { $0.leaving?.count == 2 } }
         }
         try await eventually { !consumer.assignment.isEmpty }
         async let first: Void = consumer.close()

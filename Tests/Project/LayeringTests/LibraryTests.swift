@@ -20,7 +20,7 @@ import Testing
     /// The libraries, and all modules that they import directly or through targets of this package.
     private static let modules: Set<String> = {
         var found: Set<String> = []
-        var next: Set = ["MartletClient", "MartletTopology", "MartletStreams"]
+        var next: Set = ["MartletClient", "MartletSchemas", "MartletTopology", "MartletStreams"]
         while !next.isEmpty {
             found.formUnion(next)
             let files = SourceTree.sources.filter { next.contains($0.target) }

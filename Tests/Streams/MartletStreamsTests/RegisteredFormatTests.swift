@@ -144,14 +144,8 @@ import Testing
                 schema: #"{"type":"record","name":"A","fields":[{"name":"age","type":"double"}]}"#,
                 in: registry)
             #expect(throws: FormatPending.self) { try ages.value(bytes) }
-            let end = ContinuousClock.now + .seconds(20)
-            var found: Age?
-            while found == nil, ContinuousClock.now < end {
-                do { found = try ages.value(bytes) } catch is FormatPending {
-                    try await Task.sleep(for: .milliseconds(5))
-                }
-            }
-            #expect(found?.age == 41)
+            #expect(try await ages.decode(bytes).age == 41)
+            await #expect(throws: FormatError.self) { try await ages.decode([0, 0, 0, 9, 9, 0]) }
         }
     }
 

@@ -5,7 +5,7 @@ import KafkaWire
 /// The states are `unknown` (no position) → `requesting` (ListOffsets in flight) → `fetching`, and
 /// back to `unknown` if the offset is out of range. When the leader epoch changes, `fetching` →
 /// `validating` checks that the position is still in the log (KIP-320). `failed` lasts until a
-/// seek or a retry.
+/// seek or a retry; a denial is retried automatically.
 final class ConsumedPartition {
     enum State {
         /// The partition has no position. It must be looked up with ListOffsets, as the search
@@ -25,6 +25,19 @@ final class ConsumedPartition {
     /// A number that increases whenever the position is moved or reset. Data that was fetched under
     /// an earlier number is discarded.
     var generation: UInt64
+    /// The generation at which the partition was assigned, or last rewound. The offsets of data
+    /// from earlier generations must not be committed.
+    var ownedSince: UInt64
+    /// The ID of the topic that `fetchOffset` belongs to, once a fetch has succeeded.
+    var topicID: KafkaUUID?
+    /// The position after the last seek or lookup. No record before it was handed out since.
+    var startOffset: Offset?
+    /// During a rewind, the offsets that the committed one may have. The first applies otherwise.
+    var rewinding: ClosedRange<Offset>?
+    /// Why the position that is being looked up replaces an invalid one.
+    var resetReason: String?
+    /// The last offset that was added to a transaction since `startOffset`.
+    var sentOffset: Offset?
     /// The next offset to fetch.
     var fetchOffset = Offset.zero
     /// The leader epoch of the last batch before the fetch offset, for detecting log truncation;
@@ -38,6 +51,8 @@ final class ConsumedPartition {
     var isPaused = false
     /// Whether the partition is being revoked, so no more of its records are returned.
     var isRevoked = false
+    /// The ticket of the `assigned` event whose handler must return before any fetch.
+    var handlerTicket: UInt64?
     /// The last known committed offset.
     var committed: Offset?
     /// The bytes fetched but not yet consumed.
@@ -55,7 +70,25 @@ final class ConsumedPartition {
     init(_ id: TopicPartition, generation: UInt64, _ search: OffsetSearch) {
         self.id = id
         self.generation = generation
+        ownedSince = generation
         state = .unknown(search)
+    }
+
+    /// Whether records may be fetched and handed out.
+    var isOpen: Bool { !isPaused && !isRevoked && handlerTicket == nil }
+
+    /// Whether a request for its position is in progress.
+    var isStarting: Bool {
+        switch state {
+        case .awaitingCommitted, .requesting: failures == 0
+        default: false
+        }
+    }
+
+    /// Whether the application has processed records whose offsets are in no transaction.
+    var hasUnsentInput: Bool {
+        guard let position, let sent = sentOffset ?? startOffset else { return false }
+        return position > sent
     }
 
     /// Sets the position to `offset` and starts fetching.
@@ -65,6 +98,11 @@ final class ConsumedPartition {
         fetchEpoch = epoch
         position = offset
         positionEpoch = epoch
+        startOffset = offset
+        sentOffset = nil
+        resetReason = nil
+        rewinding = nil
+        topicID = nil
         validatedEpoch = .none
         bufferedBytes = 0
         failures = 0
@@ -77,6 +115,10 @@ final class ConsumedPartition {
     func lookUp(_ search: OffsetSearch, generation: UInt64) {
         self.generation = generation
         position = nil
+        startOffset = nil
+        resetReason = nil
+        rewinding = nil
+        topicID = nil
         bufferedBytes = 0
         preferredReplica = nil
         state = .unknown(search)

@@ -25,7 +25,7 @@ public struct ConsumerBatch: Sendable {
     /// Returns the batch without its first `count` records.
     public func dropFirst(_ count: Int) -> ConsumerBatch {
         var rest = self
-        rest.records.layouts.removeFirst(count)
+        rest.records.layouts.removeFirst(max(0, min(count, records.count)))
         return rest
     }
 }

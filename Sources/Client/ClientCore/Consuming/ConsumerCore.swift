@@ -17,9 +17,10 @@ public struct ConsumerCore: ClientMachine {
         /// The partitions of a topic (`findPartitions`), with the caller's waiter id.
         case partitions(UInt64, Result<[Int32], ClientError>)
         /// The assignment changes. A revocation carries a ticket number, and the consumer keeps the
-        /// partitions until `finishRebalance` is called with it.
+        /// partitions until `finishRebalance` is called with it. New partitions that have a ticket
+        /// are not fetched until then.
         case rebalance(RebalanceEvent, ticket: UInt64?)
-        /// The result of an offset commit (`commit`), with the caller's waiter id.
+        /// The result of `commit` or `unsubscribe`, with the caller's waiter id.
         case committed(UInt64, ClientError?)
         /// These offsets were committed, manually or automatically.
         case hasCommitted([TopicPartition: CommittedOffset])
@@ -44,6 +45,8 @@ public struct ConsumerCore: ClientMachine {
         var generations: [TopicPartition: UInt64]
         var bytes: Int
         var usesSession: Bool
+        /// When to check whether the partitions have another leader, if there is no response.
+        var overdueAt: ClientInstant
     }
 
     struct TopicWait {
@@ -71,15 +74,28 @@ public struct ConsumerCore: ClientMachine {
     var closingSessions: Set<BrokerID> = []
     /// The last known wall-clock time, in ms since the epoch, and the instant when it was read.
     var timeOfDay: (timestamp: Int64, at: ClientInstant)?
-    private var chunks: [FetchedChunk] = []
+    /// The fetched data that the reader has not taken, in order for each partition.
+    var chunks: [FetchedChunk] = []
     var idleness = ReaderIdleness()
-    private var errors: [ClientError] = []
+    /// Whether the reader has requested a record since the last `advance`.
+    var hasRead = false
+    /// Whether a partition was removed with records that were processed for no transaction.
+    var hasLostInput = false
+    /// Whether the I/O layer reports all of the reader's activity, so that `max.poll.interval.ms`
+    /// can apply.
+    package var supervisesReader = false
+    /// Whether `assigned` events carry a ticket, because the application has a rebalance handler.
+    package var awaitsHandler = false
+    var errors: [ClientError] = []
+    var warnings: [String] = []
     /// The size in bytes of the fetched data that the application has not fully consumed.
-    public private(set) var bufferedBytes = 0
+    public internal(set) var bufferedBytes = 0
     var offsetQueries: [UInt64: OffsetQuery] = [:]
     var topicWaits: [TopicWait] = []
     var group: ConsumerGroup?
     private var hasReportedLeft = false
+    /// The metadata with which the topic IDs of the partitions were last compared.
+    var checkedMetadata: (version: Int, clusterID: String?) = (0, nil)
     var nextGeneration: UInt64 = 1
     var outputs: [Output] = []
     /// The number of security failures that were already reported to the reader or need no report.
@@ -106,6 +122,11 @@ public struct ConsumerCore: ClientMachine {
         return outputs
     }
 
+    public mutating func takeWarnings() -> [String] {
+        defer { warnings = [] }
+        return warnings
+    }
+
     // MARK: Subscription and assignment
 
     /// Replaces the assignment. Previously assigned partitions keep their positions. New ones start
@@ -127,6 +148,10 @@ public struct ConsumerCore: ClientMachine {
 
     mutating func replaceAssignment(_ wanted: [TopicPartition]) {
         let wanted = Set(wanted)
+        if order.contains(where: { !wanted.contains($0) && partitions[$0]?.hasUnsentInput == true })
+        {
+            hasLostInput = true
+        }
         partitions = partitions.filter { wanted.contains($0.key) }
         for id in wanted.sorted() where partitions[id] == nil {
             partitions[id] = ConsumedPartition(
@@ -155,11 +180,14 @@ public struct ConsumerCore: ClientMachine {
         discard { $0.partition == id }
     }
 
-    /// Pauses or resumes a partition. Data that is already fetched is kept.
+    /// Pauses or resumes a partition. Its fetched data is kept until others need the room.
     public mutating func setPaused(_ isPaused: Bool, _ id: TopicPartition) throws(ClientError) {
         try assigned(id).isPaused = isPaused
         if !isPaused, chunks.contains(where: { $0.partition == id }) { outputs.append(.readable) }
     }
+
+    /// The paused partitions.
+    package var paused: [TopicPartition] { order.filter { partitions[$0]?.isPaused == true } }
 
     /// Returns the offset of the next record to deliver; `nil` while it is being looked up.
     public func position(_ id: TopicPartition) throws(ClientError) -> Offset? {
@@ -187,119 +215,12 @@ public struct ConsumerCore: ClientMachine {
         return nextGeneration
     }
 
-    // MARK: Record delivery
-
-    /// Removes and returns the oldest fetched data (chunk) of a partition that is neither paused
-    /// nor being revoked.
-    public mutating func takeChunk() -> FetchedChunk? {
-        let place = chunks.firstIndex { chunk in
-            partitions[chunk.partition].map { !$0.isPaused && !$0.isRevoked } ?? false
-        }
-        return place.map { chunks.remove(at: $0) }
-    }
-
-    /// Removes and returns the oldest error not yet reported to the reader.
-    public mutating func takeError() -> ClientError? {
-        errors.isEmpty ? nil : errors.removeFirst()
-    }
-
-    /// Releases the buffer space of fetched data that was fully consumed or dropped.
-    public mutating func release(_ chunk: FetchedChunk) {
-        bufferedBytes -= chunk.size
-        network.statistics.consumedBytes += chunk.size
-        if let partition = partitions[chunk.partition], partition.generation == chunk.generation {
-            partition.bufferedBytes -= chunk.size
-        }
-    }
-
-    /// Stops consuming the partition of a chunk that cannot be decoded, until a seek or retry. The
-    /// position stays before the corrupt batch, and the data fetched after it is dropped. The
-    /// caller must still `release` the chunk.
-    package mutating func failPartition(of chunk: FetchedChunk) {
-        guard let partition = partitions[chunk.partition], partition.generation == chunk.generation
-        else { return }
-        partition.generation = takeGeneration()
-        partition.bufferedBytes = 0
-        partition.fetchOffset = partition.position ?? chunk.fetchOffset
-        partition.fetchEpoch = partition.positionEpoch
-        partition.state = .failed()
-        discard { $0.partition == chunk.partition }
-    }
-
-    /// Stops fetching a partition, and reports why.
-    mutating func fail(
-        _ partition: ConsumedPartition, _ error: ClientError, search: OffsetSearch? = nil
-    ) {
-        partition.state = .failed(error, search: search)
-        emit(error)
-    }
-
-    /// Repeats the fetches and position lookups that failed, after a backoff. Unreported denials
-    /// are dropped, because each partition of a topic has one. Other errors must be taken first.
-    package mutating func retryFailedPartitions(now: ClientInstant) {
-        for id in order {
-            guard let partition = partitions[id],
-                case .failed(let error, let search) = partition.state,
-                search != nil || partition.position != nil
-            else { continue }
-            if let unreported = errors.firstIndex(where: { $0 == error }) {
-                guard error?.kafkaError == .topicAuthorizationFailed else { continue }
-                errors.remove(at: unreported)
-            }
-            partition.state = search.map { .unknown($0) } ?? .fetching
-            delay(partition, now)
-        }
-    }
-
-    /// Records that the reader has started waiting for records.
-    public mutating func readerWaits(_ now: ClientInstant) { idleness.beginWait(now) }
-
-    /// Records that the reader has stopped waiting.
-    public mutating func readerStoppedWaiting(_ now: ClientInstant) { idleness.endWait(now) }
-
-    /// Returns whether data that was fetched under this generation of the partition's position is
-    /// still valid: the partition is still assigned, and its position has not been moved since.
-    public func isCurrent(_ id: TopicPartition, generation: UInt64) -> Bool {
-        partitions[id]?.generation == generation
-    }
-
-    /// Records that the reader has processed all records before `offset`, `count` of them since the
-    /// last call.
-    public mutating func consumed(
-        _ id: TopicPartition, generation: UInt64, to offset: Offset, epoch: LeaderEpoch,
-        count: Int = 0
-    ) {
-        network.statistics.recordsConsumed += count
-        guard let partition = partitions[id], partition.generation == generation else { return }
-        partition.position = offset
-        partition.positionEpoch = epoch
-    }
-
     /// Emits the `left` output once, when a closing consumer has left its group and closed its
     /// fetch sessions.
     mutating func reportIfLeft() {
         guard sessionsEnd != nil, sessions.isEmpty, hasLeft, !hasReportedLeft else { return }
         hasReportedLeft = true
         outputs.append(.left)
-    }
-
-    mutating func keep(_ chunk: FetchedChunk) {
-        chunks.append(chunk)
-        bufferedBytes += chunk.size
-        partitions[chunk.partition]?.bufferedBytes += chunk.size
-        outputs.append(.readable)
-    }
-
-    mutating func emit(_ error: ClientError) {
-        // Do not queue an error again while an equal one is still waiting for the application.
-        guard !errors.contains(error) else { return }
-        errors.append(error)
-        outputs.append(.readable)
-    }
-
-    private mutating func discard(where isUnwanted: (FetchedChunk) -> Bool) {
-        for chunk in chunks where isUnwanted(chunk) { bufferedBytes -= chunk.size }
-        chunks.removeAll(where: isUnwanted)
     }
 
     // MARK: Queries
@@ -342,6 +263,8 @@ public struct ConsumerCore: ClientMachine {
         topicWaits = []
         dropCommits(.closed, all: true)
         dropOffsetFetches(.closed)
+        endDepartureWaits(.closed)
+        discard { _ in true }
         network.close(now: now)
         _ = network.takeCompletions()
         outputs.append(.readable)

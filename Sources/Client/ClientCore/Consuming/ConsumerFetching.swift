@@ -3,6 +3,12 @@ import KafkaRecords
 import KafkaWire
 
 extension ConsumerCore {
+    /// The longest `fetch.max.wait.ms` while a partition is about to get its position, because it
+    /// cannot join a fetch in flight.
+    private static let startingWait = Duration.milliseconds(50)
+    /// How much later than `fetch.max.wait.ms` a response must be to suggest a frozen leader.
+    private static let overdue = Duration.seconds(2)
+
     public mutating func handle(_ event: ConnectionEvent, now: ClientInstant) {
         network.handle(event, now: now)
     }
@@ -13,9 +19,12 @@ extension ConsumerCore {
             // Drop unused topics first, because requesting a deleted topic's metadata may recreate
             // it.
             if network.refresh.isDue(now) { followTopics() }
+            suspectSilentLeaders(now)
             network.advance(now: now)
             for completion in network.takeCompletions() { take(completion, now) }
             advanceGroup(now)
+            retryDenials(now)
+            checkTopicIDs()
             checkEpochs(now)
             requestOffsets(now)
             if sessionsEnd == nil { fetch(now) } else { closeSessions(now) }
@@ -34,6 +43,45 @@ extension ConsumerCore {
         case .group(let call): take(call, completion, now)
         case .closeSession(let broker): sessions[broker] = nil
         }
+    }
+
+    /// Refreshes the metadata while a fetch is overdue, so that a new leader is found long before
+    /// the request times out.
+    private mutating func suspectSilentLeaders(_ now: ClientInstant) {
+        for (broker, fetch) in fetches where fetch.overdueAt <= now {
+            fetches[broker]?.overdueAt = now + Self.overdue
+            network.refresh.request()
+        }
+    }
+
+    /// Resets the partitions whose topic was deleted and created again.
+    private mutating func checkTopicIDs() {
+        guard network.metadata.version != checkedMetadata.version else { return }
+        // After a migration, another cluster has the same offsets under other topic IDs.
+        let isSameCluster = network.metadata.clusterID == checkedMetadata.clusterID
+        checkedMetadata = (network.metadata.version, network.metadata.clusterID)
+        for id in order {
+            guard let partition = partitions[id], let known = partition.topicID else { continue }
+            if !isSameCluster { partition.topicID = nil }
+            guard isSameCluster, let topic = network.metadata.topics[id.topic], topic.error == nil,
+                topic.id != known, topic.id != .zero
+            else { continue }
+            let place = "offset \(partition.position ?? partition.fetchOffset) of \(id)"
+            partition.committed = nil
+            partition.lookUp(settings.positionSearch ?? .latest, generation: takeGeneration())
+            partition.ownedSince = partition.generation
+            discard { $0.partition == id }
+            reset(partition, because: "\(place) belongs to a deleted topic with the same name")
+        }
+    }
+
+    /// Applies `auto.offset.reset` to a partition whose position is invalid.
+    mutating func reset(_ partition: ConsumedPartition, because reason: String) {
+        guard let search = settings.positionSearch else {
+            return fail(partition, .offsetOutOfRange(reason))
+        }
+        partition.lookUp(search, generation: takeGeneration())
+        partition.resetReason = reason
     }
 
     // MARK: Requests
@@ -70,7 +118,7 @@ extension ConsumerCore {
     }
 
     private func canFetch(_ partition: ConsumedPartition, _ now: ClientInstant) -> Bool {
-        guard case .fetching = partition.state, !partition.isPaused, !partition.isRevoked,
+        guard case .fetching = partition.state, partition.isOpen,
             partition.retryAt.map({ $0 <= now }) ?? true
         else { return false }
         // Keep fetching while at most `max.partition.fetch.bytes` of the partition are buffered, so
@@ -93,10 +141,12 @@ extension ConsumerCore {
         _ ids: [TopicPartition], to broker: BrokerID, share: Int, _ now: ClientInstant
     ) {
         let asked = fetches.values.reduce(0) { $0 + $1.bytes }
-        let room = settings.bufferBytes - bufferedBytes - asked
         // Fetch only if the buffer has room for one partition's maximum. That much guarantees
         // progress, because the broker returns the first batch even if it exceeds the limit.
-        guard room >= min(settings.partitionMaxBytes, settings.bufferBytes) else { return }
+        let needed = min(settings.partitionMaxBytes, settings.bufferBytes)
+        if settings.bufferBytes - bufferedBytes - asked < needed { dropPausedData() }
+        let room = settings.bufferBytes - bufferedBytes - asked
+        guard room >= needed else { return }
         let ids = ids.sorted { $0.topic < $1.topic }
         let usesNames = ids.contains { network.metadata.topics[$0.topic]?.id ?? .zero == .zero }
         let key = NodeKey.broker(broker)
@@ -104,8 +154,11 @@ extension ConsumerCore {
             return emit(.unsupportedRequest(.fetch, broker: "\(key)"))
         }
         let bytes = min(settings.fetchMaxBytes, share, room)
+        let isStarting = partitions.values.contains(where: \.isStarting)
+        let maxWait = min(
+            settings.fetchMaxWait, isStarting ? Self.startingWait : .seconds(Int32.max))
         var request = FetchRequest(
-            maxWaitMs: settings.fetchMaxWait.wholeMilliseconds,
+            maxWaitMs: maxWait.wholeMilliseconds,
             minBytes: Int32(clamping: settings.fetchMinBytes), maxBytes: Int32(clamping: bytes),
             isolationLevel: settings.isolation.rawValue)
         if version >= 11 { request.rackID = settings.rack }
@@ -131,7 +184,7 @@ extension ConsumerCore {
         lastBroker = broker
         fetches[broker] = FetchInFlight(
             generations: generations, bytes: min(bytes, ids.count * settings.partitionMaxBytes),
-            usesSession: version >= 7)
+            usesSession: version >= 7, overdueAt: now + maxWait + Self.overdue)
         network.send(
             request, version: version, to: key, .fetch(broker), timeout: settings.fetchMaxWait,
             now: now)
@@ -172,6 +225,9 @@ extension ConsumerCore {
                 guard let partition = partitions[id],
                     partition.generation == asked.generations[id], case .fetching = partition.state
                 else { continue }
+                if part.errorCode == 0, completion.version >= 13 {
+                    partition.topicID = topic.topicID
+                }
                 take(part, of: partition, frame, answer, now)
             }
         }
@@ -223,8 +279,8 @@ extension ConsumerCore {
                 next = max(next, batch.header.nextOffset)
                 if batch.header.magic == 2 { epoch = batch.header.partitionLeaderEpoch }
             }
-            partition.fetchEpoch = epoch
             guard next > partition.fetchOffset else { return }
+            partition.fetchEpoch = epoch
             let aborted = (part.abortedTransactions ?? []).map {
                 (ProducerID($0.producerID), Offset($0.firstOffset))
             }
@@ -247,7 +303,8 @@ extension ConsumerCore {
         let error = KafkaError(code: part.errorCode)
         if error == .offsetOutOfRange {
             if partition.preferredReplica != nil { return delay(partition, now) }
-            return outOfRange(partition)
+            let place = "offset \(partition.fetchOffset) of \(partition.id)"
+            return reset(partition, because: place + " is not in the log")
         }
         // `UNKNOWN_SERVER_ERROR` may be transient too.
         guard error.isRetriable || error == .unknownServerError else {
@@ -267,14 +324,6 @@ extension ConsumerCore {
         delay(partition, now)
     }
 
-    private mutating func outOfRange(_ partition: ConsumedPartition) {
-        guard let search = settings.positionSearch else {
-            return fail(
-                partition, .offsetOutOfRange("offset \(partition.fetchOffset) of \(partition.id)"))
-        }
-        partition.lookUp(search, generation: takeGeneration())
-    }
-
     private mutating func scheduleWake(_ now: ClientInstant) {
         var wake = earlier(network.nextWake(now: now), groupWake(now))
         for id in order {
@@ -287,6 +336,7 @@ extension ConsumerCore {
                 wake = earlier(wake, notBefore)
             }
         }
+        for fetch in fetches.values { wake = earlier(wake, fetch.overdueAt) }
         for wait in topicWaits { wake = earlier(wake, wait.deadline) }
         if !sessions.isEmpty { wake = earlier(wake, sessionsEnd) }
         nextWake = wake

@@ -128,6 +128,9 @@ extension ConsumerCore {
                 partition.state = .unknown(search)
                 return delay(partition, now)
             }
+            if let reason = partition.resetReason {
+                warnings.append("\(reason); auto.offset.reset continues at offset \(part.offset)")
+            }
             partition.seek(
                 to: Offset(part.offset), epoch: LeaderEpoch(part.leaderEpoch),
                 generation: generation)
@@ -310,15 +313,14 @@ extension ConsumerCore {
         let place =
             "\(partition.id) now ends at offset \(part.endOffset), but the consumer's position "
             + "was \(partition.fetchOffset)"
-        guard let search = settings.positionSearch else {
-            return fail(partition, .logTruncated(place))
-        }
-        if isKnown {
-            partition.seek(
-                to: Offset(part.endOffset), epoch: LeaderEpoch(part.leaderEpoch),
-                generation: takeGeneration())
-        } else {
-            partition.lookUp(search, generation: takeGeneration())
-        }
+        guard settings.positionSearch != nil else { return fail(partition, .logTruncated(place)) }
+        guard isKnown else { return reset(partition, because: place) }
+        warnings.append("an election has removed records: \(place)")
+        // Buffered records before the new end are still to be delivered.
+        let end = Offset(part.endOffset)
+        let position = min(partition.position ?? end, end)
+        partition.seek(
+            to: position, epoch: position == end ? LeaderEpoch(part.leaderEpoch) : .none,
+            generation: takeGeneration())
     }
 }

@@ -86,11 +86,14 @@ extension ConsumerRecord: Hashable {
     @usableFromInline let leaderEpoch: Int32?
     @usableFromInline let timestampType: TimestampType
     @usableFromInline let bytes: [UInt8]
+    /// See `FetchedChunk.generation`.
+    let generation: UInt64
 
     init(
         _ partition: TopicPartition, leaderEpoch: Int32?, timestampType: TimestampType,
-        bytes: [UInt8]
+        bytes: [UInt8], generation: UInt64 = 0
     ) {
+        self.generation = generation
         self.partition = partition
         self.leaderEpoch = leaderEpoch
         self.timestampType = timestampType

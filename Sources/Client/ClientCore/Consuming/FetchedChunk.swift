@@ -13,8 +13,18 @@ public struct FetchedChunk: Sendable {
     var fetchOffset: Offset
     /// The aborted transactions, sorted by first offset.
     var aborted: [(producerID: ProducerID, firstOffset: Offset)]
+    /// Where decoding continues, if a reader has returned the chunk before its end.
+    var cursor: Cursor?
     /// The size of the fetched data in bytes, which counts against the consumer's buffer limit.
     var size: Int { range.count }
+
+    /// A position between two batches.
+    struct Cursor: Sendable {
+        var position: Int
+        /// The index of the next aborted transaction, and the producers of those that are open.
+        var nextAborted = 0
+        var abortedProducers: Set<ProducerID> = []
+    }
 }
 
 /// Decodes a chunk one batch at a time. It skips control batches, records before the fetch offset
@@ -22,20 +32,27 @@ public struct FetchedChunk: Sendable {
 public struct ChunkReader: Sendable {
     private let chunk: FetchedChunk
     private let settings: ConsumerSettings
-    private var position: Int
-    private var nextAborted = 0
-    private var abortedProducers: Set<ProducerID> = []
+    private var cursor: FetchedChunk.Cursor
     private var nextOffset: Offset
 
     public init(_ chunk: FetchedChunk, _ settings: ConsumerSettings) {
         self.chunk = chunk
         self.settings = settings
-        position = chunk.range.lowerBound
+        cursor = chunk.cursor ?? .init(position: chunk.range.lowerBound)
         nextOffset = chunk.fetchOffset
     }
 
     public var partition: TopicPartition { chunk.partition }
     public var generation: UInt64 { chunk.generation }
+
+    /// Returns the chunk without the batches that were read, and without the records before
+    /// `offset`.
+    package func remainder(from offset: Offset? = nil) -> FetchedChunk {
+        var rest = chunk
+        rest.cursor = cursor
+        rest.fetchOffset = offset ?? nextOffset
+        return rest
+    }
 
     /// Returns the next batch, or `nil` at the end. A batch may be empty and only advance the
     /// position.
@@ -46,7 +63,7 @@ public struct ChunkReader: Sendable {
         do throws(BatchError) {
             // Safe because `UInt8` has no padding.
             let bytes = unsafe chunk.frame.span.bytes.extracting(
-                position..<chunk.range.upperBound)
+                cursor.position..<chunk.range.upperBound)
             var batches = BatchIterator(bytes)
             guard let element = try batches.next() else { return nil }
             let header = element.header
@@ -60,7 +77,7 @@ public struct ChunkReader: Sendable {
                 nextOffset: max(nextOffset, header.nextOffset),
                 leaderEpoch: header.magic == 2 ? header.partitionLeaderEpoch : .none,
                 generation: chunk.generation)
-            position += element.range.count
+            cursor.position += element.range.count
             nextOffset = batch.nextOffset
             return batch
         } catch {
@@ -72,16 +89,16 @@ public struct ChunkReader: Sendable {
     /// transactions.
     private mutating func isVisible(_ header: RecordBatchHeader, _ bytes: RawSpan) -> Bool {
         if settings.isolation == .readCommitted, header.hasProducerID {
-            while nextAborted < chunk.aborted.count,
-                chunk.aborted[nextAborted].firstOffset <= header.lastOffset
+            while cursor.nextAborted < chunk.aborted.count,
+                chunk.aborted[cursor.nextAborted].firstOffset <= header.lastOffset
             {
-                abortedProducers.insert(chunk.aborted[nextAborted].producerID)
-                nextAborted += 1
+                cursor.abortedProducers.insert(chunk.aborted[cursor.nextAborted].producerID)
+                cursor.nextAborted += 1
             }
             if header.isControl {
                 // The marker ends the producer's aborted transaction.
-                abortedProducers.remove(header.producerID)
-            } else if header.isTransactional, abortedProducers.contains(header.producerID) {
+                cursor.abortedProducers.remove(header.producerID)
+            } else if header.isTransactional, cursor.abortedProducers.contains(header.producerID) {
                 return false
             }
         }
@@ -98,7 +115,7 @@ public struct ChunkReader: Sendable {
         guard header.magic == 2 else { return try legacyRecords(bytes, header, limit) }
         // Uncompressed records are read in place.
         let isPlain = header.compression == .none
-        let base = isPlain ? position + RecordBatchHeader.byteCount : 0
+        let base = isPlain ? cursor.position + RecordBatchHeader.byteCount : 0
         let first = chunk.fetchOffset
         var layouts: [RecordLayout] = []
         var inflated: [UInt8] = []
@@ -154,6 +171,6 @@ public struct ChunkReader: Sendable {
         RecordSource(
             chunk.partition,
             leaderEpoch: header.magic == 2 ? header.partitionLeaderEpoch.rawValue : nil,
-            timestampType: header.timestampType, bytes: bytes)
+            timestampType: header.timestampType, bytes: bytes, generation: chunk.generation)
     }
 }

@@ -6,6 +6,8 @@ struct ReaderIdleness {
     /// The start of the current measurement interval; `nil` before the first wait.
     private var began: ClientInstant?
 
+    var isWaiting: Bool { waitingSince != nil }
+
     mutating func beginWait(_ now: ClientInstant) {
         began = began ?? now
         waitingSince = now

@@ -37,7 +37,7 @@ extension ConsumerCore {
                 if group.member.mustRejoin || hasSubscriptionChanged(group) { rejoin() }
             case .joining, .syncing, .leaving, .left, .failed: break
             }
-        } catch { failGroup(error) }
+        } catch { failGroup(error, now) }
     }
 
     /// Returns whether a rebalance is needed: for the leader, if partition counts have changed; for
@@ -93,7 +93,7 @@ extension ConsumerCore {
 
     /// Starts a new group generation after JoinGroup. If this member is the leader, it decodes all
     /// members' subscriptions in order to compute the assignment.
-    mutating func begin(_ generation: Member.Generation) {
+    mutating func begin(_ generation: Member.Generation, _ now: ClientInstant) {
         guard let assignor = Assignor(rawValue: generation.protocolName) else { return }
         group?.shares.assignor = assignor
         group?.shares.keepsAssignment = generation.keepsAssignment
@@ -105,7 +105,8 @@ extension ConsumerCore {
                     for: assignor)
             }
         } catch {
-            failGroup(.malformedResponse("cannot decode a group member's subscription: \(error)"))
+            failGroup(
+                .malformedResponse("cannot decode a group member's subscription: \(error)"), now)
         }
     }
 
@@ -150,7 +151,7 @@ extension ConsumerCore {
     mutating func follow(_ assignment: [UInt8], _ now: ClientInstant) {
         let assigned: Set<TopicPartition>
         do throws(WireError) { assigned = Set(try MemberAssignment.decoded(assignment)) } catch {
-            return failGroup(.malformedResponse("cannot decode the assignment: \(error)"))
+            return failGroup(.malformedResponse("cannot decode the assignment: \(error)"), now)
         }
         if let began = group?.rebalancing.take() { network.statistics.recordRebalance(now - began) }
         let generation = group?.member.epoch ?? -1

@@ -20,6 +20,8 @@ public enum Subscription: Sendable {
     /// All matching topics. The string is the RE2J pattern that the coordinator evaluates with the
     /// `consumer` protocol.
     case pattern(String, matches: @Sendable (String) -> Bool)
+
+    var isPattern: Bool { if case .pattern = self { true } else { false } }
 }
 
 /// A consumer's group state: its subscription and assignment changes. `member` handles joining and
@@ -43,7 +45,21 @@ struct ConsumerGroup {
     var nextCommit: ClientInstant?
     /// When the rebalance in progress started for this member.
     var rebalancing: ClientInstant?
-    var isLeaving = false
+    /// Why the member is leaving the group, or has left it.
+    var departure: Departure?
+    /// The callers of `unsubscribe` that wait for the departure.
+    var departureWaiters: [UInt64] = []
+    /// When the reader was last seen requesting or awaiting a record.
+    var lastRead: ClientInstant?
+    /// The error that has ended the membership for good.
+    var failure: ClientError?
+    /// When a membership that an ACL has ended starts again.
+    var retryAt: ClientInstant?
+    /// Whether a pattern has replaced topic names, or the reverse.
+    var hasChangedKind = false
+    /// The revoked partitions that were not assigned again, with their `ownedSince` and the epoch
+    /// of the member at their release. No other member can own them while that epoch lasts.
+    var released: [TopicPartition: (since: UInt64, epoch: Int32)] = [:]
 
     init(_ settings: GroupSettings) {
         self.settings = settings
@@ -74,6 +90,7 @@ struct ConsumerGroup {
     mutating func step(out state: ConsumerCore.Member.State = .out) {
         member.step(out: state)
         target = ConsumerTarget()
+        released = [:]
         shares.members = []
         shares.counts = nil
     }
@@ -89,6 +106,11 @@ extension ConsumerCore {
         _ subscription: Subscription, now: ClientInstant
     ) throws(ClientError) {
         guard group != nil else { throw .invalidState("subscribing requires a group.id") }
+        if group?.subscription?.isPattern == !subscription.isPattern {
+            group?.hasChangedKind = true
+        }
+        if group?.departure == .unsubscribing { group?.departure = .rejoining }
+        group?.lastRead = now
         group?.subscription = subscription
         group?.member.mustRejoin = true
         if case .pattern = subscription {
@@ -100,35 +122,32 @@ extension ConsumerCore {
         }
     }
 
-    /// Completes the partition revocation with this ticket number, after the application has
-    /// handled it: commits if auto-commit is enabled, and removes the partitions from the
-    /// assignment.
+    /// The topics or the pattern that the consumer has subscribed to.
+    package var subscription: Subscription? {
+        group?.departure == .unsubscribing ? nil : group?.subscription
+    }
+
+    /// Completes the event with this ticket number, after the application has handled it. New
+    /// partitions are then fetched. Revoked ones are committed if auto-commit is enabled, and
+    /// removed from the assignment.
     public mutating func finishRebalance(_ ticket: UInt64, now: ClientInstant) {
+        for id in order {
+            guard let partition = partitions[id], partition.handlerTicket == ticket else {
+                continue
+            }
+            partition.handlerTicket = nil
+            if case .failed(let error?, _) = partition.state { emit(error) }
+        }
         guard let group, let revocation = group.revocation, revocation.ticket == ticket else {
             return
         }
         if group.settings.commitsAutomatically { commitPositions(now) }
         self.group?.revocation = nil
-        replaceAssignment(order.filter { !revocation.partitions.contains($0) })
-    }
-
-    /// Stops fetching, commits if auto-commit is enabled, revokes all partitions and leaves the
-    /// group. The I/O layer closes the connections after the `left` output.
-    public mutating func leave(now: ClientInstant) {
-        if sessionsEnd == nil { endFetching(now) }
-        guard let group, !group.isLeaving else { return }
-        self.group?.isLeaving = true
-        // A subscribed consumer commits in `finishRebalance`, after its rebalance handler has run.
-        if group.settings.commitsAutomatically, group.subscription == nil { commitPositions(now) }
-    }
-
-    /// Whether no more requests to the group coordinator are needed.
-    public var hasLeft: Bool {
-        guard let group, group.subscription != nil || !group.member.commits.isEmpty else {
-            return true
+        self.group?.released = group.released.filter { $0.value.epoch == group.member.epoch }
+        for id in revocation.partitions {
+            self.group?.released[id] = partitions[id].map { ($0.ownedSince, group.member.epoch) }
         }
-        guard group.member.commits.isEmpty else { return false }
-        return group.member.hasEnded || !group.member.mayBeKnown
+        replaceAssignment(order.filter { !revocation.partitions.contains($0) })
     }
 
     // MARK: Timers
@@ -137,15 +156,21 @@ extension ConsumerCore {
         guard let settings = group?.settings else { return }
         advanceOffsets(now)
         let mayCommit =
-            group?.subscription == nil ? group?.isLeaving == false : group?.member.isStable == true
+            group?.subscription == nil ? group?.departure == nil : group?.member.isStable == true
         if settings.commitsAutomatically, mayCommit {
             if let next = group?.nextCommit, next <= now { commitPositions(now) }
             if group?.nextCommit.map({ $0 <= now }) ?? true {
                 group?.nextCommit = now + settings.commitInterval
             }
         }
-        guard group?.subscription != nil, group?.member.hasEnded == false else { return }
-        if group?.isLeaving == true { return leaveGroup(now) }
+        if group?.retryAt.map({ $0 <= now }) == true {
+            group?.retryAt = nil
+            group?.step()
+        }
+        superviseReader(now)
+        advanceDeparture(now)
+        guard group?.subscription != nil, group?.departure == nil, group?.member.hasEnded == false
+        else { return }
         switch settings.groupProtocol {
         case .classic: advanceClassic(now)
         case .consumer: advanceConsumerProtocol(now)
@@ -171,20 +196,8 @@ extension ConsumerCore {
     /// deadlines.
     func groupWake(_ now: ClientInstant) -> ClientInstant? {
         guard let group else { return nil }
-        return earlier(
-            group.member.nextWake(after: now), group.nextCommit.flatMap { $0 > now ? $0 : nil })
-    }
-
-    /// Leaves the group once all partitions are revoked and all commits have completed.
-    private mutating func leaveGroup(_ now: ClientInstant) {
-        guard let group, group.revocation == nil else { return }
-        guard order.isEmpty else { return revoke(order) }
-        guard group.member.commits.isEmpty else { return }
-        switch group.settings.groupProtocol {
-        case .classic: self.group?.member.leave(&network, now)
-        case .consumer:
-            self.group?.member.leave(with: ConsumerGroupHeartbeatRequest(), &network, now)
-        }
+        let moments = [group.nextCommit, group.retryAt, pollDeadline].compactMap { $0 }
+        return earlier(group.member.nextWake(after: now), moments.filter { $0 > now }.min())
     }
 
     // MARK: Responses
@@ -200,17 +213,17 @@ extension ConsumerCore {
             switch error {
             case .retrying(let error): if let error { emit(error) }
             case .evicted: handleEviction()
-            case .fatal(let error): failGroup(error)
+            case .fatal(let error): failGroup(error, now)
             }
         }
     }
 
     mutating func take(_ event: Member.Event, _ now: ClientInstant) {
         switch event {
-        case .began(let generation): begin(generation)
+        case .began(let generation): begin(generation, now)
         case .assigned(let assignment): follow(assignment, now)
-        case .committed(let commit, let error): committed(commit, error)
-        case .fetched(let fetch, let result): fetched(fetch, result)
+        case .committed(let commit, let error): committed(commit, error, now)
+        case .fetched(let fetch, let result): fetched(fetch, result, now)
         }
     }
 
@@ -221,7 +234,12 @@ extension ConsumerCore {
         guard !ids.isEmpty else { return }
         replaceAssignment(order + ids)
         awaitCommitted(ids, now)
-        outputs.append(.rebalance(.assigned(ids.sorted()), ticket: nil))
+        let ticket = awaitsHandler ? takeGeneration() : nil
+        for id in ids {
+            partitions[id]?.handlerTicket = ticket
+            group?.released[id] = nil
+        }
+        outputs.append(.rebalance(.assigned(ids.sorted()), ticket: ticket))
     }
 
     /// Starts revoking partitions: stops fetching them and notifies the application.
@@ -235,7 +253,7 @@ extension ConsumerCore {
     }
 
     /// Removes partitions that were lost without a revocation.
-    private mutating func lose(_ ids: [TopicPartition]) {
+    mutating func lose(_ ids: [TopicPartition]) {
         guard !ids.isEmpty else { return }
         let gone = Set(ids)
         replaceAssignment(order.filter { !gone.contains($0) })
@@ -254,11 +272,13 @@ extension ConsumerCore {
 
     /// Ends the membership after a non-retriable error, which also fails pending commits and offset
     /// fetches. Manually assigned partitions are kept, but those that were waiting for a committed
-    /// offset need a seek.
-    mutating func failGroup(_ error: ClientError) {
+    /// offset need a seek. After a denial, the consumer tries again.
+    mutating func failGroup(_ error: ClientError, _ now: ClientInstant) {
         if group?.subscription != nil {
             lose(order)
-        } else {
+            group?.revocation = nil
+            if !error.isReadDenial { group?.failure = error }
+        } else if !error.isReadDenial {
             for id in order {
                 guard case .awaitingCommitted = partitions[id]?.state else { continue }
                 partitions[id]?.state = .failed()
@@ -268,5 +288,8 @@ extension ConsumerCore {
         dropCommits(error)
         dropOffsetFetches(error)
         emit(error)
+        guard error.isReadDenial else { return }
+        group?.retryAt = now + Self.denialPause
+        awaitCommitted(order.filter(isAwaitingCommitted), now, after: Self.denialPause)
     }
 }

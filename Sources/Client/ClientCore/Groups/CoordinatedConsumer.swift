@@ -23,7 +23,7 @@ extension ConsumerCore {
             let request = try heartbeat(group, version)
             if reportsOwnedPartitions(group) { self.group?.target.reported = order }
             self.group?.member.sendHeartbeat(request, version: version, at: node, &network, now)
-        } catch { failGroup(error) }
+        } catch { failGroup(error, now) }
     }
 
     /// Returns whether a heartbeat is needed immediately to report changed partition ownership,
@@ -52,8 +52,11 @@ extension ConsumerCore {
                             + "to topic names")
                 }
                 request.subscribedTopicRegex = text
+                // An omitted field keeps its earlier value.
+                if group.hasChangedKind { request.subscribedTopicNames = [] }
             } else {
                 request.subscribedTopicNames = group.topics(network.metadata)
+                if group.hasChangedKind, version >= 1 { request.subscribedTopicRegex = "" }
             }
         }
         if reportsOwnedPartitions(group) {

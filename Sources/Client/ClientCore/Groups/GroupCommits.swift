@@ -84,48 +84,68 @@ extension ConsumerCore {
     }
 
     /// Fetches the committed offsets of partitions, which are not consumed until then.
-    mutating func awaitCommitted(_ ids: [TopicPartition], _ now: ClientInstant) {
+    mutating func awaitCommitted(
+        _ ids: [TopicPartition], _ now: ClientInstant, after pause: Duration? = nil
+    ) {
         guard !ids.isEmpty else { return }
         for id in ids { partitions[id]?.state = .awaitingCommitted }
-        group?.member.fetchOffsets(of: ids, waiter: nil, deadline: now + .seconds(1 << 30))
+        let generation = takeGeneration()
+        group?.member.fetchOffsets(
+            of: ids, waiter: nil, deadline: now + .seconds(1 << 30),
+            notBefore: pause.map { now + $0 }, generation: generation)
+    }
+
+    func isAwaitingCommitted(_ id: TopicPartition) -> Bool {
+        if case .awaitingCommitted = partitions[id]?.state { true } else { false }
     }
 
     mutating func advanceOffsets(_ now: ClientInstant) {
         for event in group?.member.takeExpired(now) ?? [] { take(event, now) }
         do throws(ClientError) { try group?.member.sendOffsets(&network, now) } catch {
-            failGroup(error)
+            failGroup(error, now)
         }
     }
 
     /// Handles the result of a commit.
-    mutating func committed(_ commit: Member.Commit, _ error: ClientError?) {
+    mutating func committed(_ commit: Member.Commit, _ error: ClientError?, _ now: ClientInstant) {
         if error == nil {
             for (id, offset) in commit.offsets { partitions[id]?.committed = offset.offset }
             outputs.append(.hasCommitted(commit.offsets))
         }
-        if let waiter = commit.waiter { outputs.append(.committed(waiter, error)) }
-        if error?.kafkaError == .fencedInstanceID { failGroup(.fencedMember) }
+        if let waiter = commit.waiter {
+            outputs.append(.committed(waiter, error))
+        } else if let error {
+            warnings.append("an automatic commit has failed, so records may be repeated: \(error)")
+        }
+        if error?.kafkaError == .fencedInstanceID { failGroup(.fencedMember, now) }
     }
 
     /// Handles the result of an offset fetch. Partitions that were waiting for it start at their
     /// committed offsets.
     mutating func fetched(
         _ fetch: Member.OffsetFetch,
-        _ result: Result<[TopicPartition: CommittedOffset], ClientError>
+        _ result: Result<[TopicPartition: CommittedOffset], ClientError>, _ now: ClientInstant
     ) {
         if let waiter = fetch.waiter { return outputs.append(.fetched(waiter, result)) }
+        // A partition that was assigned again or rewound since may have a later commit.
+        let ids = fetch.partitions.filter { id in
+            isAwaitingCommitted(id) && partitions[id]?.generation ?? .max < fetch.generation
+        }
         switch result {
-        case .success(let found): for id in fetch.partitions { begin(id, at: found[id]) }
-        case .failure(let error): failGroup(error)
+        case .success(let found): for id in ids { begin(id, at: found[id]) }
+        case .failure(let error) where error.isReadDenial:
+            emit(error)
+            awaitCommitted(ids, now, after: Self.denialPause)
+        case .failure(let error): failGroup(error, now)
         }
     }
 
     /// Starts consuming a partition at its committed offset, or according to `auto.offset.reset`.
     private mutating func begin(_ id: TopicPartition, at committed: CommittedOffset?) {
-        guard let partition = partitions[id], case .awaitingCommitted = partition.state else {
-            return
-        }
-        if let committed {
+        guard let partition = partitions[id] else { return }
+        if let range = partition.rewinding, committed.map({ range.contains($0.offset) }) != true {
+            partition.seek(to: range.lowerBound, generation: takeGeneration())
+        } else if let committed {
             partition.seek(
                 to: committed.offset, epoch: committed.leaderEpoch, generation: takeGeneration())
             partition.committed = committed.offset

@@ -45,8 +45,14 @@ public struct GroupSettings: Sendable {
         set { givenHeartbeatInterval = newValue }
     }
     private var givenHeartbeatInterval: Duration?
-    /// `max.poll.interval.ms`: how long a rebalance waits for a member.
-    public var rebalanceTimeout = Duration.seconds(300)
+    /// `max.poll.interval.ms`: how long a rebalance waits for a member; 5 minutes by default. If it
+    /// is set, the consumer also leaves its group when the application requests no record for this
+    /// long, and joins again at the next request.
+    public var rebalanceTimeout: Duration {
+        get { maxPollInterval ?? .seconds(300) }
+        set { maxPollInterval = newValue }
+    }
+    private(set) var maxPollInterval: Duration?
     /// `enable.auto.commit`: commits positions periodically, before partitions are revoked, and
     /// when the consumer is closed.
     public var commitsAutomatically = true
@@ -92,7 +98,7 @@ public struct GroupSettings: Sendable {
         if let interval = try given.duration("heartbeat.interval.ms") {
             heartbeatInterval = interval
         }
-        try given.take("max.poll.interval.ms", into: &rebalanceTimeout)
+        if let interval = try given.duration("max.poll.interval.ms") { maxPollInterval = interval }
         try given.take("enable.auto.commit", into: &commitsAutomatically)
         try given.take("auto.commit.interval.ms", into: &commitInterval)
         try given.take("exclude.internal.topics", into: &excludesInternalTopics)

@@ -29,6 +29,8 @@ extension GroupMember {
         var isInFlight = false
         /// A serial number that matches the OffsetFetch response to this fetch.
         var number: UInt64 = 0
+        /// A value by which the owner recognizes a result that is outdated.
+        var generation: UInt64 = 0
     }
 
     /// Queues a commit. Commits are sent one at a time, in order, once the coordinator is ready.
@@ -40,10 +42,13 @@ extension GroupMember {
 
     /// Queues a fetch of the group's committed offsets.
     package mutating func fetchOffsets(
-        of partitions: [TopicPartition], waiter: UInt64?, deadline: ClientInstant
+        of partitions: [TopicPartition], waiter: UInt64?, deadline: ClientInstant,
+        notBefore: ClientInstant? = nil, generation: UInt64 = 0
     ) {
         offsetFetches.append(
-            OffsetFetch(waiter: waiter, partitions: partitions.sorted(), deadline: deadline))
+            OffsetFetch(
+                waiter: waiter, partitions: partitions.sorted(), deadline: deadline,
+                notBefore: notBefore, generation: generation))
     }
 
     /// Removes and returns the queued commits. A commit in flight is not retried.

@@ -90,8 +90,14 @@ public protocol ClientMachine: SendableMetatype {
     var telemetry: ClientTelemetry { get set }
     /// When `advance` must be called next, unless an event occurs first.
     var nextWake: ClientInstant? { get }
+    /// Returns the events since the last call that an operator must be able to see.
+    mutating func takeWarnings() -> [String]
+    /// Why the client makes no progress at the moment, if it knows a reason.
+    var obstacle: String? { get }
 }
 
 extension ClientMachine {
     public mutating func takeWork(now: ClientInstant) -> [any ClientWork] { [] }
+    public mutating func takeWarnings() -> [String] { [] }
+    public var obstacle: String? { nil }
 }

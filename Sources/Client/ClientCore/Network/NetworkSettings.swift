@@ -70,11 +70,23 @@ public struct NetworkSettings: Sendable {
     public var pushesMetrics = true
     /// The maximum response size in bytes. A larger response closes the connection.
     public var maxResponseBytes = 256 << 20
+    /// How long a call still waits for its result once its task is cancelled, before it throws
+    /// `ClientError.cancelled`. A final commit in a cancelled task needs that time. With `nil`,
+    /// calls ignore cancellation.
+    public var cancellationGrace: Duration? = .seconds(1)
     /// The Kafka properties that were set but have no effect, each with the reason. A client logs
     /// them as warnings when it is created.
     public internal(set) var unusedProperties: [String: String] = [:]
 
     public init(bootstrap: [BrokerAddress]) { self.bootstrap = bootstrap }
+
+    /// These settings for an owner that stops its work in steps, and must learn the outcome of each
+    /// write and commit although its task is cancelled.
+    package var ignoringCancellation: NetworkSettings {
+        var settings = self
+        settings.cancellationGrace = nil
+        return settings
+    }
 
     /// Returns the backoff after `failures` consecutive failures, which count as at least 1.
     static func backoff(

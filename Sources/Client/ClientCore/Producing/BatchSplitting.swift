@@ -29,6 +29,7 @@ extension ProducerCore {
         }
         for half in halves {
             half.place = batch.place
+            half.senders = batch.senders
             half.attempts = 1
             half.retryAt = now
         }

@@ -18,6 +18,8 @@ final class ProducerBatch: ClientWork {
     private(set) var count: Int32 = 0
     /// The callbacks of its records, in order.
     private(set) var waiters: [RecordWaiter] = []
+    /// The tasks that have appended records without a callback. A task can appear more than once.
+    var senders: [SenderID] = []
     private var builder: RecordBatchBuilder?
     private(set) var bytes: [UInt8] = []
     /// The error that occurred while encoding the batch.

@@ -81,6 +81,8 @@ public struct ProducerCore: ClientMachine {
     public internal(set) var bufferedBytes = 0
     /// The number of batches that have not completed.
     var incomplete = 0
+    /// The failures that flushes must still report.
+    package var failures = UnreportedFailures()
     /// The fatal error that prevents further sends.
     var fatal: ClientError?
     public internal(set) var nextWake: ClientInstant?
@@ -117,6 +119,14 @@ public struct ProducerCore: ClientMachine {
         _ record: ProducerRecord, handler: RecordHandler?, timestamp: Int64,
         now: @autoclosure () -> ClientInstant
     ) -> AppendOutcome {
+        append(record, handler: handler, sender: nil, timestamp: timestamp, now: now())
+    }
+
+    /// Appends a record, whose failure is kept in `failures` if it has a `sender`.
+    package mutating func append(
+        _ record: ProducerRecord, handler: RecordHandler?, sender: SenderID?, timestamp: Int64,
+        now: @autoclosure () -> ClientInstant
+    ) -> AppendOutcome {
         if let fatal { return .refused(fatal) }
         if let rejection = transaction?.rejection { return .refused(rejection) }
         guard let topic = queues(of: record.topic) else { return .topicUnknown }
@@ -129,18 +139,19 @@ public struct ProducerCore: ClientMachine {
             return .full
         }
         topic.follow(network.metadata)
-        guard
-            let queue = topic.queue(for: record, settings, using: &network.random)
+        let wanted = record.partition ?? settings.partitioner?(record, topic.partitions.count)
+        guard let queue = topic.queue(for: record, wanted: wanted, settings, using: &network.random)
         else {
             return .refused(
-                .invalidRecord("topic \(record.topic) has no partition \(record.partition ?? -1)"))
+                .invalidRecord("topic \(record.topic) has no partition \(wanted ?? -1)"))
         }
-        return add(record, size, to: queue, of: topic, handler, timestamp, now)
+        return add(record, size, to: queue, of: topic, handler, sender, timestamp, now)
     }
 
     private mutating func add(
         _ record: ProducerRecord, _ size: Int, to queue: PartitionQueue, of topic: TopicQueues,
-        _ handler: RecordHandler?, _ timestamp: Int64, _ now: () -> ClientInstant
+        _ handler: RecordHandler?, _ sender: SenderID?, _ timestamp: Int64,
+        _ now: () -> ClientInstant
     ) -> AppendOutcome {
         var wakes = false
         transaction?.enlist(queue)
@@ -156,6 +167,7 @@ public struct ProducerCore: ClientMachine {
         }
         let added = batch.append(
             record, timestamp: record.timestamp ?? timestamp, handler: handler)
+        if let sender, batch.senders.last != sender { batch.senders.append(sender) }
         bufferedBytes += added
         if batch.reserved >= settings.batchSize {
             queue.close(batch)
@@ -222,6 +234,12 @@ public struct ProducerCore: ClientMachine {
 
     /// The fatal error that prevents further sends; `nil` while the producer is usable.
     public var failure: ClientError? { fatal }
+
+    /// Why buffered records cannot be sent, if no broker is reachable.
+    public var obstacle: String? {
+        guard incomplete > 0 || !waits.topics.isEmpty else { return nil }
+        return network.lastProblem.map { "no broker is reachable; \($0)" }
+    }
 
     /// Shuts down immediately. Incomplete records and calls fail with `closed`.
     public mutating func shutDown(now: ClientInstant) { fail(.closed, now: now) }

@@ -165,6 +165,7 @@ extension ProducerCore {
                         appendTime: stamp, waiters: batch.waiters)))
         case .failure(let error):
             network.statistics.recordsFailed += Int(batch.count)
+            failures.record(error, of: batch.senders)
             if let transaction { markAbortable(transaction, error) }
             outputs.append(
                 .failed(

@@ -61,6 +61,10 @@ public struct ProducerSettings: Sendable {
     /// `compression.TYPE.level`; `nil` for the codec's default.
     public var compressionLevel: Int?
     public var partitioning = Partitioning.murmur2
+    /// Chooses the partition of a record that names none, from the record and its topic's number of
+    /// partitions. If it returns `nil`, `partitioning` applies. It runs under the producer's lock,
+    /// so it must be quick and must not call the producer.
+    public var partitioner: (@Sendable (ProducerRecord, _ partitionCount: Int) -> Int32?)?
     /// `partitioner.ignore.keys`: whether records with a key are partitioned like those without
     /// one.
     public var ignoresKeys = false

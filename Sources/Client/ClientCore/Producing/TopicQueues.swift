@@ -56,13 +56,12 @@ final class TopicQueues {
     /// Whether all appended records have completed.
     var isEmpty: Bool { partitions.allSatisfy(\.isEmpty) }
 
-    /// Returns the queue for a record, or `nil` if the record names a partition that does not
-    /// exist.
+    /// Returns the queue for a record, or `nil` if the `wanted` partition does not exist.
     func queue(
-        for record: ProducerRecord, _ settings: ProducerSettings,
+        for record: ProducerRecord, wanted: Int32?, _ settings: ProducerSettings,
         using random: inout SplitMix64
     ) -> PartitionQueue? {
-        if let wanted = record.partition {
+        if let wanted {
             return partitions.indices.contains(Int(wanted)) ? partitions[Int(wanted)] : nil
         }
         let number =

@@ -33,6 +33,21 @@ extension ProducerCore {
                 securityFailures: network.securityFailures))
     }
 
+    /// Ends a wait of `beginTransaction` without an output, so that it opens no transaction.
+    /// Returns `false` if the wait has already ended.
+    package mutating func withdrawBeginning(waiter: UInt64) -> Bool {
+        guard let index = transaction?.beginnings.firstIndex(where: { $0.waiter == waiter }) else {
+            return false
+        }
+        transaction?.beginnings.remove(at: index)
+        return true
+    }
+
+    /// Makes the open transaction fail, so that it can only be aborted.
+    package mutating func failTransaction(_ error: ClientError) {
+        if let transaction, transaction.isOpen { markAbortable(transaction, error) }
+    }
+
     /// Adds a group's offsets to the open transaction, so that they are committed only if it
     /// commits.
     public mutating func sendOffsets(

@@ -5,7 +5,6 @@ public import KafkaWire
 public import Logging
 public import NIOCore
 import NIOPosix
-import Synchronization
 
 /// Administers a Kafka cluster.
 ///
@@ -22,7 +21,7 @@ public final class Admin: Sendable {
     let settings: AdminSettings
     let log: Logger
     private let loop: ClientLoop<AdminCore>
-    private let waiters: AdminWaiters
+    private let calls: PendingCalls<any Sendable>
 
     /// Creates an admin client with Kafka's default settings, as modified by `configure`.
     ///
@@ -45,16 +44,22 @@ public final class Admin: Sendable {
         metrics: any MetricsFactory = MetricsSystem.factory,
         group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(ClientError) {
-        let waiters = AdminWaiters()
-        self.waiters = waiters
+        let calls = PendingCalls<any Sendable>()
+        self.calls = calls
         self.settings = settings
         log = logger
         loop = try ClientLoop(
             AdminCore(settings, seed: .random(in: 0 ... .max)), kind: .admin,
             network: settings.network, log: logger, metrics: metrics, group: group
         ) { outputs in
-            for case .ended(let waiter, let result) in outputs { waiters.end(waiter, result) }
+            for case .ended(let waiter, let result) in outputs { calls.end(waiter, result) }
         }
+    }
+
+    // The loop's timer and connections retain it, so it would stay connected.
+    deinit {
+        guard !loop.isStopping else { return }
+        Task { [loop] in await loop.stop { core, now in core.shutDown(now: now) } }
     }
 
     /// Closes the connections. Pending calls fail with `closed`.
@@ -102,17 +107,12 @@ public final class Admin: Sendable {
         wait: Duration = .zero, _ build: @escaping @Sendable (Int16) -> R,
         read: @escaping @Sendable (AdminResponse<R.Response>) throws(ClientError) -> Value
     ) async throws(ClientError) -> Value {
-        let result: Result<any Sendable, ClientError> = await withCheckedContinuation {
-            continuation in
-            let waiter = waiters.add(continuation)
-            loop.enter { core, now in
-                core.call(
-                    target, versions: versions, wait: wait, waiter: waiter, now: now,
-                    build: build, read: read)
-                return ((), true)
-            }
+        let result = try await calls.run(on: loop) { core, waiter, now in
+            core.call(
+                target, versions: versions, wait: wait, waiter: waiter, now: now, build: build,
+                read: read)
         }
-        guard let value = try result.get() as? Value else {
+        guard let value = result as? Value else {
             preconditionFailure("an admin call's result has an unexpected type")
         }
         return value
@@ -151,24 +151,6 @@ public final class Admin: Sendable {
             }
         }
         return Dictionary(uniqueKeysWithValues: zip(keys, results))
-    }
-}
-
-/// Holds the continuations of the pending admin calls.
-private final class AdminWaiters: Sendable {
-    typealias Waiter = CheckedContinuation<Result<any Sendable, ClientError>, Never>
-    private let state = Mutex<(waiters: [UInt64: Waiter], next: UInt64)>(([:], 1))
-
-    func add(_ waiter: Waiter) -> UInt64 {
-        state.withLock { state in
-            defer { state.next += 1 }
-            state.waiters[state.next] = waiter
-            return state.next
-        }
-    }
-
-    func end(_ id: UInt64, _ result: Result<any Sendable, ClientError>) {
-        state.withLock { $0.waiters.removeValue(forKey: id) }?.resume(returning: result)
     }
 }
 

@@ -5,6 +5,9 @@ public import ServiceLifecycle
 ///
 ///     let group = ServiceGroup(services: [producer, consumer, birds], logger: logger)
 ///     try await group.run()
+///
+/// The group stops its services in reverse order. A loop over `consumer.records` in `birds` ends
+/// first, then the consumer commits, and then the producer flushes.
 extension Producer: Service {
     /// Waits for shutdown, then flushes the buffered records and closes the connections.
     ///

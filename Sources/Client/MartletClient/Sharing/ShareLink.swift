@@ -70,7 +70,7 @@ final class ShareLink: Sendable {
     func call(
         _ start: (inout ShareConsumerCore, UInt64, ClientInstant) -> Void
     ) async throws(ClientError) {
-        try await loop.call(waiters, start)
+        try await waiters.calls.run(on: loop) { core, id, now in start(&core, id, now) }
     }
 
     /// Remembers deliveries for `acceptPolled`, in the implicit mode.
@@ -94,25 +94,14 @@ final class ShareLink: Sendable {
 }
 
 extension ClientLoop<ShareConsumerCore> {
-    fileprivate func call(
-        _ waiters: ShareWaiters, _ start: (inout ShareConsumerCore, UInt64, ClientInstant) -> Void
-    ) async throws(ClientError) {
-        let id = waiters.nextID()
-        let result = await withCheckedContinuation { continuation in
-            waiters.add(continuation, id: id)
-            enter { core, now in (start(&core, id, now), true) }
-        }
-        _ = try result.get()
-    }
-
     /// Leaves the group and stops the loop, as described at `ShareConsumer.close`.
     func close(_ waiters: ShareWaiters) async throws(ClientError) {
-        var failure: ClientError?
-        do { try await call(waiters) { core, id, now in core.close(id: id, now: now) } } catch {
-            failure = error
+        let (_, call) = waiters.calls.start(on: self) { core, id, now in
+            core.close(id: id, now: now)
         }
+        let outcome = await call.outcome()
         await stop { core, now in core.shutDown(now: now) }
-        if let failure { throw failure }
+        try outcome.get()
     }
 }
 
@@ -121,6 +110,8 @@ final class ShareWaiters: Sendable {
     typealias Continuation = CheckedContinuation<Result<[AcquiredRecord], ClientError>, Never>
 
     let log: Logger
+    /// The operations that end with a `finished` output.
+    let calls = PendingCalls<Void>()
     private let lastID = Atomic<UInt64>(0)
     private let waiting = Mutex<[UInt64: Continuation]>([:])
     private let handler = Mutex(Handler())
@@ -144,7 +135,7 @@ final class ShareWaiters: Sendable {
     func emit(_ output: ShareConsumerCore.Output) {
         switch output {
         case .records(let id, let result): resume(id, result)
-        case .finished(let id, let error): resume(id, error.map { .failure($0) } ?? .success([]))
+        case .finished(let id, let error): calls.end(id, with: error)
         case .acknowledged(let result):
             if let call = handler.withLock({ $0 }).call { return call(result) }
             guard let error = result.error else { return }

@@ -11,7 +11,7 @@ final class LeaderWriter: Sendable {
 
     init(_ clients: ClientConfigs, groupID: String) throws {
         self.clients = clients
-        var settings = ProducerSettings(network: NetworkSettings(bootstrap: []))
+        var settings = ProducerSettings(network: .init(bootstrap: []).ignoringCancellation)
         try settings.apply(clients.shared(["client.id": "connect-\(groupID)-configs-leader"]))
         // Kafka's Java workers use the same transactional id.
         settings.transactionalID = "connect-cluster-\(groupID)"

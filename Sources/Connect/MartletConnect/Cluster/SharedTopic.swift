@@ -53,7 +53,7 @@ final class SharedTopic: Sendable {
         self.topic = topic
         self.read = read
         log = clients.log
-        var producing = ProducerSettings(network: NetworkSettings(bootstrap: []))
+        var producing = ProducerSettings(network: .init(bootstrap: []).ignoringCancellation)
         try producing.apply(
             clients.shared(["client.id": clientID, "delivery.timeout.ms": "2147483647"]))
         producer = try Producer(producing, logger: log)

@@ -24,7 +24,7 @@ struct ClientConfigs: Sendable {
         let given = properties(
             "producer",
             ["client.id": "connector-producer-\(id)", "delivery.timeout.ms": "2147483647"])
-        var settings = ProducerSettings(network: NetworkSettings(bootstrap: []))
+        var settings = ProducerSettings(network: .init(bootstrap: []).ignoringCancellation)
         try settings.apply(given)
         warnOnFailure { () throws(ClientError) in _ = try ProducerSettings(properties: given) }
         return settings
@@ -55,7 +55,7 @@ struct ClientConfigs: Sendable {
                 "client.id": "connector-consumer-\(id)", "group.id": "connect-\(id.connector)",
                 "auto.offset.reset": "earliest", "enable.auto.commit": "false",
             ])
-        var settings = ConsumerSettings(network: NetworkSettings(bootstrap: []))
+        var settings = ConsumerSettings(network: .init(bootstrap: []).ignoringCancellation)
         try settings.apply(given)
         warnOnFailure { () throws(ClientError) in _ = try ConsumerSettings(properties: given) }
         return settings

@@ -59,7 +59,7 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
                     .merging(config.under(SchemaHistory.olderPrefix + client)) { $1 }
                     .merging(config.under(SchemaHistory.prefix + client)) { $1 }
             }
-            var producer = ProducerSettings(network: NetworkSettings(bootstrap: []))
+            var producer = ProducerSettings(network: .init(bootstrap: []).ignoringCancellation)
             var consumer = ConsumerSettings(network: NetworkSettings(bootstrap: []))
             var reading = properties("consumer.")
             reading["group.id"] = nil

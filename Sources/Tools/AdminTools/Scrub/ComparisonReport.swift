@@ -93,8 +93,8 @@ struct ComparisonReport {
             return lines + [
                 "  A reassignment has removed broker \(stray.broker), whose side may be the right "
                     + "one. It is kept in \(stray.path).",
-                "  Compare it with a replica with martlet dump-log, save any records that you need, "
-                    + "and then delete it.",
+                "  Compare it with a replica with martlet dump-log, save any records that you "
+                    + "need, and then delete it.",
             ]
         }
         if verdict.awaitsStore {

@@ -161,7 +161,7 @@ extension ClientKeys {
         implemented(
             "max.poll.interval.ms", .int, "300000", .atLeast(1), .medium, .readOnly,
             "Milliseconds that a rebalance waits for the member. Unlike in Java, a stalled "
-                + "consumer does not leave its group between rebalances."),
+                + "consumer leaves its group after this time only if the key is set."),
         irrelevant(
             "max.poll.records", .int, "500", .atLeast(1), .medium, .readOnly,
             "Maximum number of records per poll. The client delivers single records or whole "

@@ -114,7 +114,8 @@ final class KnownSchemas<Schema: Sendable>: Sendable {
         case known(Schema)
         /// The registry does not have the schema, or it is in another language.
         case refused(String)
-        case asking
+        /// The calls of `Format.decode` that wait for the lookup.
+        case asking([AsyncStream<Never>.Continuation])
         /// No registry responded. The lookup is retried after `retry`.
         case away(String, retry: ContinuousClock.Instant)
     }
@@ -146,10 +147,14 @@ final class KnownSchemas<Schema: Sendable>: Sendable {
             switch entries[id] {
             case nil: mustFetch = true
             case .away(_, let retry)?: mustFetch = retry <= .now
+            case .asking?: break
             case let entry?: return entry
             }
-            if mustFetch { entries[id] = .asking }
-            return entries[id] ?? .asking
+            if mustFetch { entries[id] = .asking([]) }
+            if case .asking(let waits)? = entries[id], let wait = SchemaWait.current {
+                entries[id] = .asking(waits + [wait.expectLookup()])
+            }
+            return entries[id] ?? .asking([])
         }
         if mustFetch { Task { await ask(id) } }
         switch entry {
@@ -169,6 +174,8 @@ final class KnownSchemas<Schema: Sendable>: Sendable {
             Self.log.warning("cannot fetch schema \(id); its records wait for a retry: \(error)")
             entry = .away("\(error)", retry: .now + Self.pause)
         } catch { entry = .refused("\(error)") }
-        entries.withLock { $0[id] = entry }
+        guard case .asking(let waits)? = entries.withLock({ $0.updateValue(entry, forKey: id) })
+        else { preconditionFailure("only the lookup of a schema ends its pending state") }
+        for wait in waits { wait.finish() }
     }
 }

@@ -1,13 +1,20 @@
-import Logging
+public import Logging
 import Synchronization
 
 /// The lines that an application has logged.
-final class LogLines: Sendable {
+public final class LogLines: Sendable {
     private let lines = Mutex<[String]>([])
 
-    var logger: Logger { Logger(label: "test") { _ in Handler(owner: self) } }
+    /// Creates an empty log.
+    public init() {}
 
-    func contain(_ text: String) -> Bool { lines.withLock { $0.contains { $0.contains(text) } } }
+    /// A logger that appends to these lines.
+    public var logger: Logger { Logger(label: "test") { _ in Handler(owner: self) } }
+
+    /// Returns whether a line contains `text`.
+    public func contain(_ text: String) -> Bool {
+        lines.withLock { $0.contains { $0.contains(text) } }
+    }
 
     private struct Handler: LogHandler {
         let owner: LogLines
