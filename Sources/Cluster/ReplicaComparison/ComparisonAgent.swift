@@ -74,6 +74,7 @@ package final class ComparisonAgent {
         for verdict in findings.sorted {
             protectRecords(of: verdict.partition)
             add(verdict.partition, .change)
+            scheduleReview()
         }
         advance()
     }
@@ -231,25 +232,26 @@ package final class ComparisonAgent {
         }
         if isComplete { reviews[partition] = nil }
         if !result.differences.isEmpty { host.log(of: partition)?.distrustUploads() }
-        var verdict = result
         let previous = findings.verdicts[partition] ?? ComparisonVerdict(partition: partition)
+        var result = result
+        // A later majority may consist of one side and its copies.
+        if previous.isUndecided { result.outvoted = [] }
+        let obstacle = repair(after: result)
+        // The other replicas report the result, and no other broker knows of the stray.
+        guard previous.stray == nil else { return }
+        var verdict = result
+        verdict.obstacle = obstacle
         // A difference stands until the replicas on both sides have been compared again.
         let absent = result.skipped.map(\.broker)
-        if verdict.differences.isEmpty {
-            verdict.differences = previous.differences.filter {
-                $0.groups.joined().contains(where: absent.contains)
-            }
-            if !verdict.differences.isEmpty { verdict.outvoted = previous.outvoted }
+        let standing = previous.differences.filter {
+            $0.groups.joined().contains(where: absent.contains)
         }
-        if !verdict.differences.isEmpty {
-            let replicas = host.replicas(of: partition)?.map(\.broker) ?? []
-            verdict.voters = previous.voters.isEmpty ? replicas : previous.voters
-            if verdict.restsOnLaterCopy { verdict.outvoted = [] }
-        }
-        // Only a new comparison starts a repair.
-        verdict.obstacle = repair(after: result.differences.isEmpty ? result : verdict)
+        if verdict.differences.isEmpty { verdict.differences = standing }
+        if !standing.isEmpty, verdict.outvoted.isEmpty { verdict.outvoted = previous.outvoted }
         if verdict != previous { host.report(verdict, after: previous) }
         setVerdict(verdict.isClean ? nil : verdict, of: partition)
+        // The partition may have left and returned between two reviews.
+        if verdict.differences.isEmpty { reviewStray(of: previous) }
     }
 
     private func setVerdict(_ verdict: ComparisonVerdict?, of partition: ComparedPartition) {
@@ -293,7 +295,9 @@ package final class ComparisonAgent {
     /// Makes a partition due if a replica that its verdict names has left or may have returned.
     private func review(_ verdict: ComparisonVerdict) {
         let partition = verdict.partition
-        guard let replicas = host.replicas(of: partition) else { return reviewRemoved(partition) }
+        guard let replicas = host.replicas(of: partition), verdict.stray == nil else {
+            return reviewRemoved(partition)
+        }
         let named =
             verdict.skipped.map(\.broker) + verdict.differences.flatMap { $0.groups.joined() }
         guard named.allSatisfy(replicas.map(\.broker).contains) else {
@@ -311,24 +315,36 @@ package final class ComparisonAgent {
         add(partition, .review)
     }
 
-    /// Ends the verdict of a partition that has left this broker, unless its stray may be the right
-    /// side of a difference. The remaining replicas agree, so no other broker would report it.
+    /// Ends the verdict of a partition that has left this broker, unless it has a stray.
     private func reviewRemoved(_ partition: ComparedPartition) {
-        guard let verdict = findings.verdicts[partition], !verdict.differences.isEmpty,
-            !verdict.outvoted.contains(host.nodeID)
-        else { return setVerdict(nil, of: partition) }
+        guard let verdict = findings.verdicts[partition] else { return }
+        if !reviewStray(of: verdict) { setVerdict(nil, of: partition) }
+    }
+
+    /// Keeps a difference for as long as a stray here may be its right side. The current replicas
+    /// can agree, so that no other broker reports it. Returns whether such a stray is possible.
+    @discardableResult
+    private func reviewStray(of verdict: ComparisonVerdict) -> Bool {
+        guard !verdict.differences.isEmpty, !verdict.outvoted.contains(host.nodeID) else {
+            return false
+        }
+        let partition = verdict.partition
         scheduleReview()
         host.findStray(of: partition) { [self] path in
-            guard host.replicas(of: partition) == nil, findings.verdicts[partition] != nil else {
-                return
+            let isAssigned = host.replicas(of: partition) != nil
+            let current = findings.verdicts[partition]
+            guard !isAssigned || current?.firstDifference == nil else { return }
+            if let path {
+                var kept = ComparisonVerdict(partition: partition)
+                kept.differences = verdict.differences
+                kept.stray = .init(broker: host.nodeID, path: path)
+                setVerdict(kept, of: partition)
+            } else if !isAssigned || current?.stray != nil {
+                setVerdict(nil, of: partition)
             }
-            var kept = ComparisonVerdict(partition: partition)
-            kept.differences = verdict.differences
-            kept.voters = verdict.voters
-            kept.stray = path.map { .init(broker: host.nodeID, path: $0) }
-            setVerdict(path == nil ? nil : kept, of: partition)
             publish()
         }
+        return true
     }
 
     // MARK: Repairs

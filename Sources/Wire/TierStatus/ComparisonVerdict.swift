@@ -102,8 +102,6 @@ package struct ComparisonVerdict: Equatable, Sendable {
     package var obstacle: String?
     /// Whether the replicas agree again, and only the remote store's copy may still be wrong.
     package var awaitsStore = false
-    /// The replicas that the partition had when the reporting broker learned of the differences.
-    package var voters: [BrokerID] = []
     /// Where the reporting broker, from which the partition was reassigned, keeps its side.
     package var stray: Stray?
 
@@ -113,18 +111,13 @@ package struct ComparisonVerdict: Equatable, Sendable {
     /// Whether all replicas were compared, and are equal.
     package var isClean: Bool { differences.isEmpty && skipped.isEmpty }
 
-    /// The first offset of the differences; `nil` if there are none.
-    package var firstDifference: Offset? { differences.flatMap(\.offsets).map(\.lowerBound).min() }
-
-    /// Whether the majority depends on a replica that is not one of the `voters`. Such a replica
-    /// has copied one side, and is no evidence for it.
-    package var restsOnLaterCopy: Bool {
-        differences.contains { difference in
-            let majority = difference.groups[0]
-            let votes = majority.count(where: voters.contains)
-            return votes < majority.count && 2 * votes <= voters.count
-        }
+    /// The first offset at which the partition's current replicas differ; `nil` if they do not.
+    package var firstDifference: Offset? {
+        stray == nil ? differences.flatMap(\.offsets).map(\.lowerBound).min() : nil
     }
+
+    /// Whether the current replicas differ, and only an operator can know the right side.
+    package var isUndecided: Bool { firstDifference != nil && outvoted.isEmpty }
 
     /// The verdict as a JSON object.
     package var json: JSONValue {
@@ -145,7 +138,6 @@ package struct ComparisonVerdict: Equatable, Sendable {
             ("outvoted", list(outvoted)), ("obstacle", obstacle.map(JSONValue.string) ?? .null),
         ]
         if awaitsStore { members.append(("awaitsStore", true)) }
-        if !voters.isEmpty { members.append(("voters", list(voters))) }
         if let stray {
             members.append(
                 ("stray", ["broker": .integer(stray.broker.rawValue), "path": .string(stray.path)]))
@@ -166,7 +158,6 @@ package struct ComparisonVerdict: Equatable, Sendable {
         self.outvoted = outvoted
         obstacle = json["obstacle"]?.string
         awaitsStore = json["awaitsStore"] == true
-        voters = Self.brokers(json["voters"]) ?? []
         if let broker = json["stray"]?["broker"]?.int32, let path = json["stray"]?["path"]?.string {
             stray = Stray(broker: BrokerID(broker), path: path)
         }

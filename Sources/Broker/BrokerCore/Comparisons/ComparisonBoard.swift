@@ -165,17 +165,18 @@ final class ComparisonBoard: @unchecked Sendable {
         }
     }
 
-    /// Returns the path of a partition's stray, or of the log that is about to become one. Blocks.
-    func findStray(of partition: TopicPartition, in directories: any DirectoryAccess)
-        -> Result<String?, FileError>
-    {
+    /// Returns the path of a partition's stray or, unless the partition `isAssigned` to this
+    /// broker, of the log that is about to become one. Blocks.
+    func findStray(
+        of partition: TopicPartition, in directories: any DirectoryAccess, isAssigned: Bool
+    ) -> Result<String?, FileError> {
         // A long topic name is shortened in the name of a stray.
         let strayName = PartitionDirectoryName(partition, role: .stray, uniqueID: .zero)
         return Result { () throws(FileError) in
             for directory in directories.statuses() where directory.error == .none {
                 // A listing can miss a directory that is being renamed.
                 let current = "\(directory.path)/\(partition)"
-                if try environment.fileSystem.status(current) != nil { return current }
+                if !isAssigned, try environment.fileSystem.status(current) != nil { return current }
                 let stray = try environment.fileSystem.list(directory.path)
                     .compactMap { PartitionDirectoryName(parsing: $0) }
                     .filter { $0.role == .stray && $0.topicPartition == strayName.topicPartition }

@@ -87,8 +87,10 @@ final class LoopComparisonHost: ComparisonHost {
         guard loop.view.image.topics[partition.topicID] != nil else {
             return inBackground({}) { then(nil) }
         }
-        let directories = loop.view.directories
-        inBackground({ [board] in board.findStray(of: partition.name, in: directories) }) {
+        let (directories, isAssigned) = (loop.view.directories, replicas(of: partition) != nil)
+        inBackground({ [board] in
+            board.findStray(of: partition.name, in: directories, isAssigned: isAssigned)
+        }) {
             if case .success(let path) = $0 { then(path) }
         }
     }

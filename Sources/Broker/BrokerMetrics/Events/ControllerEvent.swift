@@ -85,7 +85,8 @@ public enum ControllerEvent: Sendable {
         let remedy =
             replicas.isEmpty
             ? "All replicas are online. Restore the lost files"
-            : "Bring the replicas on brokers \(brokers) online"
+            : "Bring the replicas on brokers \(brokers) online (martlet scrub status names any log "
+                + "that a running broker withholds)"
         return EventMessage(
             "election-waiting", .controller, .warn,
             "cannot elect a leader for \(partitions): no online replica is proven to have all "

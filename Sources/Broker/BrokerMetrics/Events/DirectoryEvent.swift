@@ -43,7 +43,8 @@ public enum DirectoryEvent: Sendable {
                 "replica-incomplete", .storage, .warn,
                 "\(path) \(end.map { "ends at offset \($0)" } ?? "is missing"), but its "
                     + "checkpointed high watermark is \(highWatermark). Start the brokers with the "
-                    + "other replicas, from which the lost records are copied, and check the disk",
+                    + "other replicas, from which the lost records are copied, and check the disk. "
+                    + "Without another replica, new records reuse the lost offsets",
                 [("path", path), ("highWatermark", "\(highWatermark)")]
             ).unlimited
         case .dropped(let path):

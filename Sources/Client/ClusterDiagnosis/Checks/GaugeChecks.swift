@@ -93,8 +93,9 @@ extension GaugeCheck {
             metric: "martlet_blocked_repairs",
             cause: { count, _ in "\(Formatting.count(count, "segment")) cannot be repaired" },
             effect: "consumers cannot read past the damaged records",
-            remedy: "start the brokers with the other replicas; if no intact copy exists, restore "
-                + "the files from a backup or accept the loss",
+            remedy: "remove the cause that martlet scrub status names, such as a stopped broker or "
+                + "an omitted log directory; only if no intact copy exists, restore the files from "
+                + "a backup or accept the loss",
             command: "martlet scrub status"),
         GaugeCheck(
             name: "stray-replicas", summary: "replicas that a broker keeps, but no longer serves",

@@ -23,10 +23,10 @@ extension ClusterSnapshot {
                     + "\(partitions.count), starting with partition \(first.number)",
                 effect: "clients cannot produce to or consume from them",
                 remedy: allRun
-                    ? "all their brokers are running, so fix any failed log directory. If the "
-                        + "controller logs that no replica is provably complete, elect the most "
-                        + "complete one, which may lose records (martlet leader-election "
-                        + "--election-type UNCLEAN)"
+                    ? "all their brokers are running, so fix any failed log directory, and any log "
+                        + "that martlet scrub status shows as offline. Only if the controller then "
+                        + "still logs election-waiting, elect the most complete replica, which may "
+                        + "lose records (martlet leader-election --election-type UNCLEAN)"
                     : "start the brokers that hold their replicas: \(Formatting.list(holders))",
                 command: "martlet topics --describe --unavailable-partitions \(connection)")
         }

@@ -27,8 +27,8 @@ struct ComparisonReport {
         for (_, copies) in Dictionary(grouping: verdicts, by: \.partition).sorted(by: {
             $0.key < $1.key
         }) {
-            // Only an outvoted broker knows why its repair cannot start, and a new replica does not
-            // know that it has no vote.
+            // Only an outvoted broker knows why its repair cannot start, and a replica that missed
+            // the first comparison does not know that a later majority decides nothing.
             let found = copies.filter { !$0.differences.isEmpty && $0.stray == nil }
             let best = found.first { $0.obstacle != nil } ?? found.first { $0.outvoted.isEmpty }
             if let verdict = best ?? found.first { differing.append(verdict) }
@@ -91,8 +91,8 @@ struct ComparisonReport {
         let lines = verdict.differences.map { "\(verdict.partition.name): \($0.text)" }
         if let stray = verdict.stray {
             return lines + [
-                "  A reassignment has removed broker \(stray.broker), whose side may be the right "
-                    + "one. It is kept in \(stray.path).",
+                "  A reassignment has removed the side of broker \(stray.broker), which may be the "
+                    + "right one. It is kept in \(stray.path).",
                 "  Compare it with a replica with martlet dump-log, save any records that you "
                     + "need, and then delete it.",
             ]

@@ -112,7 +112,7 @@ struct ScrubReport {
             lines.append("Broker \(broker) could not check \(files); see scrub-failed in its log.")
         }
         lines += comparisons.lines + damage.flatMap { describe($1, $0, options) }
-        if damage.isEmpty, comparisons.isClean {
+        if damage.isEmpty, comparisons.isClean, errors.isEmpty {
             lines.append("No damage is known.")
         } else if damage.isEmpty, !comparisons.hasDifferences {
             lines.append("The other replicas have no known damage or differences.")

@@ -285,34 +285,47 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         try test.run { test.cluster[1].view.image.topics["t"]?[0]?.replicas == [3] }
     }
 
-    @Test func aReassignedSideIsReportedUntilItsStrayIsDeleted() throws {
+    @Test(arguments: [false, true]) func aRemovedSideIsReportedUntilItIsDeleted(returns: Bool)
+        throws
+    {
         let test = try ComparedTopic(on: [3, 2])
         try test.plant([2: denseLog(), 3: denseLog(changing: 7)])
         try test.scrub()
         try test.topic.reassign(to: [3, 1])
         try test.run { test.verdict(2)?.stray?.path.hasSuffix("-stray") == true }
         let path = try #require(test.verdict(2)?.stray?.path)
+        if returns {
+            try test.topic.reassign(to: [3, 2])
+            try test.topic.awaitSync(of: [2, 3])
+        }
         try test.scrub()
         test.cluster.kill(2)
         try test.cluster.start(2)
         try test.scrub()
         #expect(test.verdict(3) == nil && test.verdict(2)?.stray?.path == path)
-        #expect(test.verdict(2)?.firstDifference == Offset(7))
+        #expect(test.verdict(2)?.differences.first?.offsets == [Offset(7)..<Offset(8)])
         try test.cluster[2].fileSystem.removeTree(path)
         try test.run { test.isClean }
     }
 
-    @Test func aCopyOfOneSideDoesNotOutvoteTheOther() throws {
-        let test = try ComparedTopic(on: [3, 2])
-        try test.plant([2: denseLog(), 3: denseLog(changing: 7)])
-        let right = try test.contents(2)
+    /// Broker 2 is added, or has lost its log while it was absent.
+    @Test(arguments: [true, false]) func aCopyOfOneSideDoesNotOutvoteTheOther(isAdded: Bool) throws
+    {
+        let test = try ComparedTopic(on: isAdded ? [3, 1] : [3, 1, 2])
+        if !isAdded {
+            test.cluster.kill(2)
+            try test.topic.awaitSync(of: [1, 3])
+            try test.cluster.disks[2]?.removeTree("/data/t-0")
+        }
+        try test.plant([1: denseLog(), 3: denseLog(changing: 7)])
+        let right = try test.contents(1)
         try test.scrub()
-        try test.topic.reassign(to: [3, 2, 1])
+        if isAdded { try test.topic.reassign(to: [3, 1, 2]) } else { try test.cluster.start(2) }
         try test.topic.awaitSync(of: [1, 2, 3])
         for _ in 0..<2 { try test.scrub() }
-        let expected = ["offsets 7-7 differ between brokers 1, 3 and broker 2"]
-        #expect(test.verdict(2)?.differences.map(\.text) == expected)
-        #expect(try test.verdict(2)?.outvoted == [] && test.contents(2) == right)
+        let expected = ["offsets 7-7 differ between brokers 2, 3 and broker 1"]
+        #expect(test.verdict(1)?.differences.map(\.text) == expected)
+        #expect(try test.verdict(1)?.outvoted == [] && test.contents(1) == right)
     }
 
     @Test func aDifferenceWithoutAMajoritySurvivesARestartUntilAReplicaIsReplaced() throws {

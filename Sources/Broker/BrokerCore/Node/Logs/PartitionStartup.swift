@@ -228,7 +228,8 @@ final class PartitionStartup {
             chosen[name] = isNamed ? open : other
             let double = isNamed ? other : open
             removals.setAsideStray(
-                double.load, in: double.directory, "also exists in another log directory")
+                double.load, in: double.directory,
+                "also exists in another log directory, whose log may lack some of its records")
         }
         opens.removeAll { chosen[$0.load.name.topicPartition]?.directory != $0.directory }
     }
