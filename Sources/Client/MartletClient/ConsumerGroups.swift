@@ -43,11 +43,14 @@ extension Consumer {
 
     /// Gives up all partitions. A subscribed consumer notifies its rebalance handler, commits if
     /// auto-commit is enabled, and leaves its group. It can then subscribe or be assigned
-    /// partitions again. A rebalance handler must not wait for this call.
+    /// partitions again.
     ///
     /// - Throws: `timedOut` after `default.api.timeout.ms`, in which case the consumer keeps trying
-    ///   to leave; `closed`.
+    ///   to leave; `closed`; `invalidState` in the rebalance handler.
     public func unsubscribe() async throws(ClientError) {
+        guard !link.isInHandler else {
+            throw .invalidState("a rebalance handler cannot unsubscribe; use a task of its own")
+        }
         var deadline = ClientLoop<ConsumerCore>.now
         let (_, call) = link.waiters.commits.start(on: loop) { core, id, now in
             deadline = now + core.settings.apiTimeout

@@ -19,6 +19,8 @@ final class ConsumerLink: Sendable {
         /// The events that wait for the handler, with their tickets.
         var queue: [(RebalanceEvent, UInt64?)] = []
         var isHandling = false
+        /// The task that runs the handler, and the ticket of its event.
+        var running: (task: SenderID, ticket: UInt64?)?
     }
     private let events = Mutex(Events())
 
@@ -92,10 +94,25 @@ final class ConsumerLink: Sendable {
         }
         Task {
             while let (event, ticket) = nextEvent() {
-                await events.withLock { $0.handler }?(event)
+                let handler = events.withLock { events in
+                    events.running = (.current, ticket)
+                    return events.handler
+                }
+                await handler?(event)
+                events.withLock { $0.running = nil }
                 finish(ticket)
             }
         }
+    }
+
+    /// Whether the calling task is the rebalance handler, which no departure can wait for.
+    var isInHandler: Bool { events.withLock { $0.running?.task == .current } }
+
+    /// Completes the running event and all later ones without the handler.
+    private func bypassHandler() {
+        setHandler(nil)
+        finish(events.withLock { $0.running?.ticket })
+        while let (_, ticket) = nextEvent() { finish(ticket) }
     }
 
     private func nextEvent() -> (RebalanceEvent, UInt64?)? {
@@ -125,6 +142,7 @@ final class ConsumerLink: Sendable {
             progress.apply(to: &core)
             return (core.leave(now: now), true)
         }
+        if isInHandler { bypassHandler() }
         let deadline = ClientLoop<ConsumerCore>.now + timeout
         loop.at(deadline) { [weak left] in left?.end(.failure(.timedOut("leaving the group"))) }
         if case .failure = await left.outcome(), !read(\.hasLeft) {

@@ -282,7 +282,7 @@ public final class Producer: Sendable {
     ///
     /// - Throws: the error of a record that was enqueued without `whenDone`, if this task has
     ///   enqueued it, it has failed during this call, or no other `flush` has thrown it. So success
-    ///   means that all of this task's records are written, and an error can concern another
+    ///   means that all such records of this task are written, and an error can concern another
     ///   task's record. After `cancelled`, the records may still be written.
     public func flush() async throws(ClientError) {
         try await flush { call throws(ClientError) in try await call.value(on: loop) }
@@ -356,7 +356,7 @@ typealias ProducerCalls = PendingCalls<Void>
 
 extension SenderID {
     /// The running task. All threads that run none share one value.
-    fileprivate static var current: SenderID {
+    static var current: SenderID {
         // Safe: the task's address is only compared. `hashValue` is too slow for every record.
         withUnsafeCurrentTask { SenderID(unsafeBitCast($0, to: Int.self)) }
     }

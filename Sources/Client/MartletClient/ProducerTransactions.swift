@@ -17,8 +17,8 @@ public struct Transaction: Sendable {
         try await producer.send(record)
     }
 
-    /// Sends a record in the transaction without waiting for its acknowledgement. If it fails, so
-    /// does the commit.
+    /// Sends a record in the transaction without waiting for its acknowledgement. If it fails after
+    /// this call has returned, so does the commit.
     nonisolated(nonsending)
         public func enqueue(_ record: ProducerRecord) async throws(ClientError)
     {

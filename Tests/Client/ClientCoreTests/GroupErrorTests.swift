@@ -293,6 +293,22 @@ private let coordination: [KafkaError] = [
         try expectEnd(driver)
     }
 
+    /// The topic was deleted before the member learned its name.
+    @Test func acknowledgesTheRevocationOfAPartitionThatItNeverHad() throws {
+        var owned: [Bool] = []
+        cluster.on(ConsumerGroupHeartbeatRequest.self) { request, _ in
+            owned.append(request.topicPartitions != nil)
+            let unknown = ConsumerGroupHeartbeatResponse.TopicPartitions(
+                topicID: KafkaUUID(high: 9, low: 9), partitions: [0])
+            return ConsumerGroupHeartbeatResponse(
+                memberID: request.memberID, memberEpoch: 1, heartbeatIntervalMs: 1_000,
+                assignment: .init(topicPartitions: owned.count < 4 ? [unknown] : []))
+        }
+        let driver = try member(.consumer)
+        try driver.run { owned.count == 6 }
+        #expect(owned.suffix(3) == [false, true, false])
+    }
+
     @Test func duplicateInstanceIDFencesMember() throws {
         cluster.securityFailures[.consumerGroupHeartbeat] = [.fencedInstanceID]
         let driver = try member(.consumer) { $0.group?.instanceID = "i" }

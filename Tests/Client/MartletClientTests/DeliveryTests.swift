@@ -45,6 +45,63 @@ import Testing
         #expect(try await consumer.numbers(140) == Array(60..<200))
     }
 
+    @Test func rewindKeepsASeekBehindTheCommittedOffset() async throws {
+        let topic = try await NumberedTopic(count: 30)
+        let consumer = try topic.reader { $0.group?.commitsAutomatically = false }
+        try await consumer.commit([topic.partitions[0]: CommittedOffset(Offset(20))])
+        try consumer.seek(topic.partitions[0], to: Offset(5))
+        for _ in 0..<3 {
+            #expect(try await consumer.numbers(2) == [5, 6])
+            try consumer.rewind()
+        }
+    }
+
+    @Test func closeDuringARewindCommitsTheStartOfANewGroup() async throws {
+        let topic = try await NumberedTopic(count: 5)
+        let consumer = try topic.reader {
+            $0.offsetReset = .latest
+            $0.group?.commitInterval = .seconds(3600)
+        }
+        try await eventually { try consumer.position(of: topic.partitions[0]) == Offset(5) }
+        try await topic.fill(5..<10)
+        #expect(try await consumer.numbers(1) == [5])
+        try consumer.rewind()
+        await consumer.close()
+        #expect(try await topic.committed() == 5)
+    }
+
+    @Test(arguments: [GroupProtocol.classic, .consumer])
+    func noOffsetIsCommittedToARecreatedTopic(kind: GroupProtocol) async throws {
+        let topic = try await NumberedTopic(count: 8)
+        let consumer = try topic.member(kind) { $0.group?.commitInterval = .seconds(3600) }
+        try consumer.subscribe(to: [topic.name])
+        _ = try await consumer.numbers(8)
+        try consumer.pause(topic.partitions)
+        let admin = try Admin(bootstrap: topic.cluster.bootstrap)
+        try await admin.deleteTopic(topic.name)
+        try await eventually { try await !admin.listTopics().contains { $0.name == topic.name } }
+        try await topic.fill(100..<115)
+        await consumer.close()
+        #expect(try await topic.committed() == 0)
+    }
+
+    @Test func aHandlerMayCloseButNotUnsubscribe() async throws {
+        let topic = try await NumberedTopic(count: 30)
+        let consumer = try topic.member()
+        let isClosed = Shared(false)
+        try consumer.subscribe(to: [topic.name]) { event in
+            guard case .revoked = event else { return }
+            await #expect(throws: ClientError.self) { try await consumer.unsubscribe() }
+            await consumer.close(timeout: .seconds(3600))
+            isClosed.update { $0 = true }
+        }
+        _ = try await consumer.numbers(11)
+        let other = try topic.member()
+        try other.subscribe(to: [topic.name])
+        try await eventually { isClosed.value }
+        #expect(try await other.numbers(20) == Array(10..<30))
+    }
+
     @Test(arguments: [1, 37, 100]) func pauseStopsAtOnceAndLosesNothing(first: Int) async throws {
         let topic = try await NumberedTopic(count: 1000)
         let consumer = try topic.reader()

@@ -34,6 +34,10 @@ final class ConsumedPartition {
     var startOffset: Offset?
     /// During a rewind, the offsets that the committed one may have. The first applies otherwise.
     var rewinding: ClosedRange<Offset>?
+    /// Whether the application has chosen a position, so that the group's offset may be unrelated.
+    private var isSought = false
+    /// The highest offset that was passed to a commit or a transaction since that choice.
+    private var highestClaim: Offset?
     /// Why the position that is being looked up replaces an invalid one.
     var resetReason: String?
     /// The last offset that was added to a transaction since `startOffset`.
@@ -90,6 +94,20 @@ final class ConsumedPartition {
         guard let position, let sent = sentOffset ?? startOffset else { return false }
         return position > sent
     }
+
+    /// The offsets that the group can have committed for the records since `startOffset`.
+    var committable: ClosedRange<Offset>? {
+        startOffset.map { $0...max($0, isSought ? highestClaim ?? $0 : fetchOffset) }
+    }
+
+    /// Records that the application has moved the position.
+    func recordSeek() {
+        isSought = true
+        highestClaim = nil
+    }
+
+    /// Records an offset that may become the group's.
+    func recordClaim(_ offset: Offset) { highestClaim = max(highestClaim ?? offset, offset) }
 
     /// Sets the position to `offset` and starts fetching.
     func seek(to offset: Offset, epoch: LeaderEpoch = .none, generation: UInt64) {

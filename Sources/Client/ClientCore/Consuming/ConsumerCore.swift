@@ -171,12 +171,14 @@ public struct ConsumerCore: ClientMachine {
         _ id: TopicPartition, to offset: Offset, epoch: LeaderEpoch = .none
     ) throws(ClientError) {
         try assigned(id).seek(to: offset, epoch: epoch, generation: takeGeneration())
+        partitions[id]?.recordSeek()
         discard { $0.partition == id }
     }
 
     /// Seeks to the beginning (`true`) or the end of the partition.
     public mutating func seek(_ id: TopicPartition, toBeginning: Bool) throws(ClientError) {
         try assigned(id).lookUp(toBeginning ? .earliest : .latest, generation: takeGeneration())
+        partitions[id]?.recordSeek()
         discard { $0.partition == id }
     }
 

@@ -69,7 +69,10 @@ extension ConsumerCore {
         }
         var offsets = inputs == nil ? positions : [:]
         for input in inputs ?? [] { offsets[input.partition] = input.next }
-        for (id, offset) in offsets { partitions[id]?.sentOffset = offset.offset }
+        for (id, offset) in offsets {
+            partitions[id]?.sentOffset = offset.offset
+            partitions[id]?.recordClaim(offset.offset)
+        }
         return (offsets, metadata)
     }
 
@@ -77,19 +80,19 @@ extension ConsumerCore {
     /// was committed since. The records that were delivered can no longer be committed.
     ///
     /// - Parameter inputs: selects the partitions that are still owned; `nil` for all.
-    /// - Throws: `invalidState` if `group.id` is not set.
+    /// - Throws: `invalidState` if `group.id` is not set; `closed`.
     package mutating func rewind(_ inputs: [ConsumedInput]?, now: ClientInstant)
         throws(ClientError)
     {
+        guard !isClosed else { throw .closed }
         guard group != nil else { throw .invalidState("rewinding requires a group.id") }
         if inputs == nil { hasLostInput = false }
         let selected = inputs.map { Set($0.filter(owns).map(\.partition)).sorted() } ?? order
         var rewound: [TopicPartition] = []
         for id in selected {
-            guard let partition = partitions[id], let start = partition.startOffset else {
+            guard let partition = partitions[id], let range = partition.committable else {
                 continue
             }
-            let range = start...max(start, partition.fetchOffset)
             partition.lookUp(.earliest, generation: takeGeneration())
             partition.ownedSince = partition.generation
             partition.rewinding = range

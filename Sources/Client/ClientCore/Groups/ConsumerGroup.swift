@@ -105,6 +105,7 @@ extension ConsumerCore {
     public mutating func subscribe(
         _ subscription: Subscription, now: ClientInstant
     ) throws(ClientError) {
+        guard !isClosed else { throw .closed }
         guard group != nil else { throw .invalidState("subscribing requires a group.id") }
         if group?.subscription?.isPattern == !subscription.isPattern {
             group?.hasChangedKind = true

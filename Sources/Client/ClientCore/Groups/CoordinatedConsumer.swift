@@ -76,6 +76,8 @@ extension ConsumerCore {
             let response = try group?.member.takeHeartbeat(
                 of: ConsumerGroupHeartbeatRequest.self, completion, &network, now)
             guard let assignment = response?.assignment else { return }
+            // The coordinator waits for the revocation even of a partition that was never added.
+            if group?.target.wanted != assignment.topicPartitions { group?.target.reported = nil }
             group?.target.wanted = assignment.topicPartitions
             if group?.rebalancing == nil { group?.rebalancing = now }
         } catch {

@@ -39,7 +39,21 @@ extension ConsumerCore {
             if let waiter { outputs.append(.committed(waiter, nil)) }
             return
         }
-        self.group?.member.commit(offsets, waiter: waiter, deadline: now + settings.apiTimeout)
+        enqueueCommit(offsets, waiter: waiter, deadline: now + settings.apiTimeout)
+    }
+
+    private mutating func enqueueCommit(
+        _ offsets: [TopicPartition: CommittedOffset], waiter: UInt64?, deadline: ClientInstant
+    ) {
+        var topicIDs: [TopicPartition: KafkaUUID] = [:]
+        for (id, offset) in offsets {
+            partitions[id]?.recordClaim(offset.offset)
+            let known = partitions[id].flatMap {
+                $0.topicID ?? network.metadata.topics[id.topic]?.id
+            }
+            if known != .zero { topicIDs[id] = known }
+        }
+        group?.member.commit(offsets, topicIDs: topicIDs, waiter: waiter, deadline: deadline)
     }
 
     /// Fetches the group's committed offsets. The result is a `fetched` output.
@@ -78,9 +92,15 @@ extension ConsumerCore {
 
     /// Auto-commits the positions that have changed since the last commit.
     mutating func commitPositions(_ now: ClientInstant) {
-        let changed = positions.filter { partitions[$0.key]?.committed != $0.value.offset }
+        var changed = positions.filter { partitions[$0.key]?.committed != $0.value.offset }
+        for id in order where partitions[id]?.committed == nil {
+            // Without a first commit, the next owner would apply `auto.offset.reset` again.
+            if let start = partitions[id]?.rewinding?.lowerBound {
+                changed[id] = CommittedOffset(start)
+            }
+        }
         guard !changed.isEmpty else { return }
-        group?.member.commit(changed, waiter: nil, deadline: now + .seconds(5))
+        enqueueCommit(changed, waiter: nil, deadline: now + .seconds(5))
     }
 
     /// Fetches the committed offsets of partitions, which are not consumed until then.

@@ -9,6 +9,8 @@ extension GroupMember {
         /// The id of the caller awaiting the result; `nil` if there is none.
         package var waiter: UInt64?
         package var offsets: [TopicPartition: CommittedOffset]
+        /// The IDs of the topics that the offsets were read from, as far as they are known.
+        var topicIDs: [TopicPartition: KafkaUUID] = [:]
         var deadline: ClientInstant
         var notBefore: ClientInstant?
         /// Whether the commit was sent with a member id.
@@ -35,9 +37,11 @@ extension GroupMember {
 
     /// Queues a commit. Commits are sent one at a time, in order, once the coordinator is ready.
     package mutating func commit(
-        _ offsets: [TopicPartition: CommittedOffset], waiter: UInt64?, deadline: ClientInstant
+        _ offsets: [TopicPartition: CommittedOffset], topicIDs: [TopicPartition: KafkaUUID] = [:],
+        waiter: UInt64?, deadline: ClientInstant
     ) {
-        commits.append(Commit(waiter: waiter, offsets: offsets, deadline: deadline))
+        commits.append(
+            Commit(waiter: waiter, offsets: offsets, topicIDs: topicIDs, deadline: deadline))
     }
 
     /// Queues a fetch of the group's committed offsets.
@@ -105,17 +109,19 @@ extension GroupMember {
     private mutating func sendCommit(
         to node: NodeKey, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(ClientError) {
-        // Version 10 requires topic ids instead of names.
-        let version = try network.servedVersion(of: .offsetCommit, node, atMost: 9)
+        // Version 10 has topic IDs instead of names, so that no offset reaches a recreated topic.
+        let (offsets, topicIDs) = (commits[0].offsets, commits[0].topicIDs)
+        let hasIDs = topicIDs.count == offsets.count
+        let version = try network.servedVersion(of: .offsetCommit, node, atMost: hasIDs ? 10 : 9)
         var request = OffsetCommitRequest(
             groupID: settings.groupID, generationIDOrMemberEpoch: isMember ? epoch : -1,
             memberID: isMember ? memberID : "")
         if version >= 7 { request.groupInstanceID = settings.instanceID }
-        let offsets = commits[0].offsets
         for (topic, numbers) in offsets.keys.byTopic {
+            let id = topicIDs[TopicPartition(topic: topic, partition: numbers[0])] ?? .zero
             request.topics.append(
                 .init(
-                    name: topic,
+                    name: version < 10 ? topic : "", topicID: version < 10 ? .zero : id,
                     partitions: numbers.compactMap { number in
                         offsets[TopicPartition(topic: topic, partition: number)].map {
                             .init(
@@ -140,8 +146,10 @@ extension GroupMember {
         do throws(ClientError) {
             let answer = try network.answer(completion, OffsetCommitRequest.self, now)
             for topic in answer.topics {
-                for part in topic.partitions {
-                    try ClientError.check(part.errorCode, "\(topic.name)-\(part.partitionIndex)")
+                for part in topic.partitions where part.errorCode != 0 {
+                    let name = commit.topicIDs.first { $0.value == topic.topicID }?.key.topic
+                    try ClientError.check(
+                        part.errorCode, "\(name ?? topic.name)-\(part.partitionIndex)")
                 }
             }
             commits.removeFirst()
