@@ -93,6 +93,20 @@ extension Consumer {
     }
 
     private func commit(after input: ConsumedInput) async throws(ClientError) -> Bool {
+        let settings = link.read(\.settings)
+        let deadline = ClientLoop<ConsumerCore>.now + settings.apiTimeout
+        // A rebalance also rejects the commits of partitions that stay, which no one repeats.
+        var isDue: Bool? = true
+        while let sends = isDue, ClientLoop<ConsumerCore>.now < deadline {
+            if sends, try await tryCommit(after: input) { return true }
+            do { try await Task.sleep(for: settings.network.retryBackoff) } catch { return false }
+            isDue = link.read { $0.mayRetryCommit(after: input) }
+        }
+        return false
+    }
+
+    /// Returns `false` if a rebalance has prevented the commit.
+    private func tryCommit(after input: ConsumedInput) async throws(ClientError) -> Bool {
         do throws(ClientError) {
             try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
                 try core.commit(after: input, waiter: id, now: now)

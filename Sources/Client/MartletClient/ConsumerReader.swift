@@ -140,7 +140,7 @@ final class ConsumerReader: @unchecked Sendable {
 
     private func take() -> (chunk: FetchedChunk?, error: ClientError?) {
         loop.enterUntimed { core in
-            if let error = core.takeError() { return ((nil, error), false) }
+            if let error = core.takeError() ?? core.terminalError { return ((nil, error), false) }
             return ((core.takeChunk(), nil), core.hasLeftForStall)
         }
     }

@@ -66,7 +66,7 @@ private let coordination: [KafkaError] = [
         let asked = cluster.calls.count { $0.key != .fetch }
         try driver.run(for: .seconds(5)) { false }
         #expect(cluster.calls.count { $0.key != .fetch } == asked)
-        #expect(driver.core.takeError()?.isFatal == true)
+        #expect(driver.core.takeError() == nil && driver.core.terminalError?.isFatal == true)
     }
 
     // MARK: Classic protocol

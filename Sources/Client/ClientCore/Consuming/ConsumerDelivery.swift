@@ -47,10 +47,13 @@ extension ConsumerCore {
         }
     }
 
-    /// Removes and returns the oldest error not yet reported to the reader. Once the membership has
-    /// ended for good, there always is a fatal one.
+    /// Removes and returns the oldest error not yet reported to the reader.
     public mutating func takeError() -> ClientError? {
-        guard errors.isEmpty else { return errors.removeFirst() }
+        errors.isEmpty ? nil : errors.removeFirst()
+    }
+
+    /// The error of every further read, once the membership has ended for good.
+    package var terminalError: ClientError? {
         guard let failure = group?.failure else { return nil }
         return failure.isFatal ? failure : .fenced("the consumer has left its group: \(failure)")
     }

@@ -34,6 +34,15 @@ extension ConsumerCore {
         partitions[input.partition].map { $0.ownedSince <= input.generation } ?? false
     }
 
+    /// Returns whether the input can be committed after a rebalance that keeps its partition:
+    /// `true` now, `false` once the rebalance has ended, and `nil` never.
+    package func mayRetryCommit(after input: ConsumedInput) -> Bool? {
+        guard owns(input), partitions[input.partition]?.isRevoked == false, let group,
+            group.subscription != nil, group.departure == nil
+        else { return nil }
+        return group.member.isStable && !group.member.mustRejoin
+    }
+
     /// Marks the input as processed, and commits its offset.
     ///
     /// - Throws: an `isRebalance` error if the consumer no longer owns it; the errors of `commit`.
