@@ -221,8 +221,9 @@ import Testing
         try consumer.core.assign([Self.first], now: consumer.now)
         try world.run { !consumer.errors.isEmpty }
         #expect(consumer.errors.first?.kafkaError == .topicAuthorizationFailed)
+        // A denial is retried, and reported, once a second.
         try world.run(seconds: 5)
-        #expect(consumer.errors.count == 1)
+        #expect((3...7).contains(consumer.errors.count))
     }
 
     @Test func survivesBrokenConnectionsAndGarbage() throws {
