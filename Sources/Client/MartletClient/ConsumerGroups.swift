@@ -41,7 +41,7 @@ extension Consumer {
     /// The topics or the pattern of the last `subscribe`; `nil` without a subscription.
     public var subscription: Subscription? { link.read(\.subscription) }
 
-    /// Gives up all partitions. A subscribed consumer notifies its rebalance handler, commits if
+    /// Releases all partitions. A subscribed consumer notifies its rebalance handler, commits if
     /// auto-commit is enabled, and leaves its group. It can then subscribe or be assigned
     /// partitions again.
     ///

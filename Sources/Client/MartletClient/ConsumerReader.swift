@@ -86,7 +86,7 @@ final class ConsumerReader: @unchecked Sendable {
                 + "give each task a consumer of its own")
     }
 
-    /// Returns whether reading continues, and gives up any records that must not be handed out.
+    /// Returns whether reading continues, and releases any records that must not be handed out.
     private func mayContinue(isSequence: Bool) -> Bool {
         // A cancellation may have interrupted the work on the last record, so it stays unprocessed.
         if Task.isCancelled || link.isClosed { return false }

@@ -87,7 +87,8 @@ final class LoopComparisonHost: ComparisonHost {
         guard loop.view.image.topics[partition.topicID] != nil else {
             return inBackground({}) { then(nil) }
         }
-        let (directories, isAssigned) = (loop.view.directories, replicas(of: partition) != nil)
+        let directories = loop.view.directories
+        let isAssigned = replicas(of: partition) != nil
         inBackground({ [board] in
             board.findStray(of: partition.name, in: directories, isAssigned: isAssigned)
         }) {

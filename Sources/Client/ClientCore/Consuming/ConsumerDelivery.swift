@@ -100,7 +100,7 @@ extension ConsumerCore {
         }
     }
 
-    /// Repeats what was denied, after `denialPause`.
+    /// Repeats the denied requests, after `denialPause`.
     mutating func retryDenials(_ now: ClientInstant) {
         for id in order {
             guard let partition = partitions[id], case .failed(let error?, _) = partition.state,

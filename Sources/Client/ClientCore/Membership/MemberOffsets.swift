@@ -110,7 +110,8 @@ extension GroupMember {
         to node: NodeKey, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(ClientError) {
         // Version 10 has topic IDs instead of names, so that no offset reaches a recreated topic.
-        let (offsets, topicIDs) = (commits[0].offsets, commits[0].topicIDs)
+        let offsets = commits[0].offsets
+        let topicIDs = commits[0].topicIDs
         let hasIDs = topicIDs.count == offsets.count
         let version = try network.servedVersion(of: .offsetCommit, node, atMost: hasIDs ? 10 : 9)
         var request = OffsetCommitRequest(
