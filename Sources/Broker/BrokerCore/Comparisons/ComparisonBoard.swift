@@ -165,26 +165,42 @@ final class ComparisonBoard: @unchecked Sendable {
         }
     }
 
-    /// Returns the path of a partition's stray or, unless the partition `isAssigned` to this
-    /// broker, of the log that is about to become one. Blocks.
+    /// The result of `findStray`.
+    enum StraySearch: Equatable {
+        case found(path: String)
+        case absent
+        /// A log directory that may have the stray is offline or unreadable.
+        case unknown
+    }
+
+    /// Searches for a partition's stray or, unless the partition `isAssigned` to this broker, for
+    /// the log that is about to become one. Blocks.
     func findStray(
-        of partition: TopicPartition, in directories: any DirectoryAccess, isAssigned: Bool
-    ) -> Result<String?, FileError> {
+        of partition: TopicPartition, in directories: any DirectoryAccess, isAssigned: Bool,
+        _ effects: inout BackgroundEffects
+    ) -> StraySearch {
         // A long topic name is shortened in the name of a stray.
         let strayName = PartitionDirectoryName(partition, role: .stray, uniqueID: .zero)
-        return Result { () throws(FileError) in
-            for directory in directories.statuses() where directory.error == .none {
+        let statuses = directories.statuses()
+        var result: StraySearch = statuses.allSatisfy { $0.error == .none } ? .absent : .unknown
+        for directory in statuses where directory.error == .none {
+            do throws(FileError) {
                 // A listing can miss a directory that is being renamed.
                 let current = "\(directory.path)/\(partition)"
-                if !isAssigned, try environment.fileSystem.status(current) != nil { return current }
+                if !isAssigned, try environment.fileSystem.status(current) != nil {
+                    return .found(path: current)
+                }
                 let stray = try environment.fileSystem.list(directory.path)
                     .compactMap { PartitionDirectoryName(parsing: $0) }
                     .filter { $0.role == .stray && $0.topicPartition == strayName.topicPartition }
                     .map(\.name).min()
-                if let stray { return "\(directory.path)/\(stray)" }
+                if let stray { return .found(path: "\(directory.path)/\(stray)") }
+            } catch {
+                effects.failures.append((directory.path, error))
+                result = .unknown
             }
-            return nil
         }
+        return result
     }
 
     /// Counts the bytes of a request or a reply.

@@ -89,10 +89,15 @@ final class LoopComparisonHost: ComparisonHost {
         }
         let directories = loop.view.directories
         let isAssigned = replicas(of: partition) != nil
-        inBackground({ [board] in
-            board.findStray(of: partition.name, in: directories, isAssigned: isAssigned)
-        }) {
-            if case .success(let path) = $0 { then(path) }
+        loop.inBackground({ [board] in
+            board.findStray(of: partition.name, in: directories, isAssigned: isAssigned, &$0)
+        }) { [self] (search: ComparisonBoard.StraySearch, now) in
+            self.now = now
+            switch search {
+            case .found(let path): then(path)
+            case .absent: then(nil)
+            case .unknown: break
+            }
         }
     }
 

@@ -58,6 +58,25 @@ extension MemoryFileSystem {
         try (0..<Int32(4)).flatMap { try node.connect().fetch("words", partition: $0).map(\.text) }
     }
 
+    @Test func aStrayIsNotAbsentWhileItsDiskIs() throws {
+        let disks = try usedDisks()
+        let name = TopicPartition(topic: "gone", partition: 0)
+        let path = "/b/" + PartitionDirectoryName(name, role: .stray, uniqueID: .zero).name
+        func search() throws -> ComparisonBoard.StraySearch {
+            let node = try start(disks)
+            defer { node.stop() }
+            var effects = BackgroundEffects()
+            return ComparisonBoard(directory: "/a", node.controller.environment)
+                .findStray(of: name, in: node.view.directories, isAssigned: false, &effects)
+        }
+        #expect(try search() == .absent)
+        try disks.createDirectory(path)
+        try disks.unmount("/b")
+        #expect(try search() == .unknown)
+        try disks.mount("/b")
+        #expect(try search() == .found(path: path))
+    }
+
     @Test(arguments: [true, false]) func mountPointIsNotWritten(hasLists: Bool) throws {
         let disks = try usedDisks(hasLists: hasLists)
         try disks.unmount("/b")
