@@ -248,7 +248,8 @@ def test_writes_are_fast_again_within_20_seconds_of_a_slow_disk(new_cluster, tmp
     print(f"the median write took {before:.3f} s before, and {after:.3f} s after")
     # The allowance is for other load on the machine.
     assert after < 2 * before + 0.05, cluster.tails()
-    assert scrape(victim)['martlet_withdrawn_replicas{reason="disk-slow"}'] == 3
+    # The broker learns of its withdrawal from the metadata log, which is on the slow disk.
+    wait_for(lambda: scrape(victim)['martlet_withdrawn_replicas{reason="disk-slow"}'] == 3, "the metric", 60, 0.5)
     assert "far slower than its peers" in victim.output.read_text()
     wait_for(lambda: cluster.controller() not in (None, victim.number), "another controller")
     findings = Doctor(tmp_path, cluster.bootstrap).look()["findings"]
