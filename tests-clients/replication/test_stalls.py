@@ -52,7 +52,7 @@ class Writer:
         self.producer = Producer(settings)
         self.write()
 
-    def write(self):
+    def write(self, seconds=60):
         """Returns the seconds until all partitions have acknowledged a record."""
         started, errors = time.monotonic(), []
         for partition in range(self.partitions):
@@ -60,7 +60,7 @@ class Writer:
             self.producer.produce(
                 "t", self.written[-1], partition=partition, on_delivery=lambda e, _: errors.append(e)
             )
-        assert self.producer.flush(60) == 0 and not any(errors), self.cluster.tails()
+        assert self.producer.flush(seconds) == 0 and not any(errors), self.cluster.tails()
         return time.monotonic() - started
 
     def check_recovery(self):
@@ -254,6 +254,20 @@ def test_writes_are_fast_again_within_20_seconds_of_a_slow_disk(new_cluster, tmp
     wait_for(lambda: cluster.controller() not in (None, victim.number), "another controller")
     findings = Doctor(tmp_path, cluster.bootstrap).look()["findings"]
     assert [one["subject"] for one in findings if one["check"] == "disk-slow"] == [f"broker {victim.number}"]
+    writer.check_recovery()
+
+
+@pytest.mark.slow
+def test_a_slow_voter_elects_a_controller_and_returns_if_it_is_needed(new_cluster):
+    cluster = new_cluster(gray=True)
+    writer = Writer(cluster, RING)
+    slow = cluster.node(wait_for(cluster.controller, "a controller") % 3 + 1)
+    slow.faults.slow_disk(1.5, "/data")
+    wait_for(lambda: writer.write() and "(disk-slow)" in slow.output.read_text(), "the withdrawal")
+    stopped = cluster.node(wait_for(cluster.controller, "a controller"))
+    stopped.stop()
+    print(f"writes resumed after {writer.write(180):.1f} s")
+    stopped.start()
     writer.check_recovery()
 
 

@@ -32,6 +32,7 @@ public final class QuorumReplica {
     var abstention = AbstentionState()
     var damage = DamageState()
     var contact: LeaderContact
+    var backoff = ElectionBackoff()
 
     /// Only `enter` changes it.
     private(set) var role: QuorumRole
@@ -263,6 +264,7 @@ public final class QuorumReplica {
         transitions += 1
         requests.forgetAll()
         history.setChecked(false)
+        if settings.mayVote { backoff.entered(epoch) }
     }
 
     /// Emits a `leadership` effect if the leader or the epoch has changed since the last one.
@@ -278,10 +280,10 @@ public final class QuorumReplica {
         emit(.leadership(leader: leader, epoch: epoch, isSelf: leader == nodeID))
     }
 
-    /// Returns a random time between one and two election timeouts from now.
+    /// Returns a random time between one and two election timeouts from now, plus any backoff.
     func electionDeadline() -> QuorumInstant {
         let span = settings.electionTimeoutMs
         let extra = span > 0 ? Int64.random(in: 0..<span, using: &random) : 0
-        return now.monotonicMs + span + extra
+        return now.monotonicMs + span + extra + backoff.extraMs
     }
 }

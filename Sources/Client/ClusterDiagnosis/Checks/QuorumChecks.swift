@@ -43,8 +43,8 @@ extension ClusterSnapshot {
                     + "configs and ACLs cannot change",
                 remedy: "start the controllers that are down, with their existing data "
                     + "directories; if they are running, check their logs for network, "
-                    + "certificate and authentication errors. If most of their disks are lost, "
-                    + "see martlet metadata-quorum recover",
+                    + "certificate and authentication errors, and for slow disks. If most of their "
+                    + "disks are lost, see martlet metadata-quorum recover",
                 command: "martlet server --config server.properties")
         ]
     }

@@ -69,6 +69,7 @@ extension QuorumReplica {
     func commit(upTo offset: Offset) throws(QuorumError) {
         history.joined()
         guard offset > highWatermark else { return }
+        backoff.committed()
         try log.noteCommitted(upTo: offset)
         let led = role.leader == nil ? nil : epoch
         let batches = commits.commit(upTo: offset, leading: led, now: now)

@@ -43,7 +43,7 @@ extension QuorumReplica {
         enter(
             .follower(
                 FollowerRole(
-                    leader: leader, fetchDeadline: now.monotonicMs + timeout,
+                    leader: leader, fetchDeadline: now.monotonicMs + timeout + backoff.extraMs,
                     voterUpdateDue: settings.mayVote ? now.monotonicMs + timeout : .max)))
     }
 
@@ -180,7 +180,7 @@ extension QuorumReplica {
         role.isFetching = true
         history.forgetOutdatedLeader()
         contact.responded(at: now)
-        role.fetchDeadline = now.monotonicMs + settings.fetchTimeoutMs
+        role.fetchDeadline = now.monotonicMs + settings.fetchTimeoutMs + backoff.extraMs
     }
 
     private func handleFetchedLog(

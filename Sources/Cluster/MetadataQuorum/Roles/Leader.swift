@@ -207,7 +207,7 @@ extension QuorumReplica {
     }
 
     /// The leader resigns when no majority has fetched for this long.
-    var checkQuorumMs: Int64 { settings.fetchTimeoutMs * 3 / 2 }
+    var checkQuorumMs: Int64 { settings.fetchTimeoutMs * 3 / 2 + backoff.extraMs }
     private var announcementMs: Int64 { settings.fetchTimeoutMs / 2 }
 
     func appendControls(_ controls: [QuorumControlRecord]) throws(QuorumError) {
