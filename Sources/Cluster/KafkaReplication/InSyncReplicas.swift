@@ -12,8 +12,9 @@ struct FollowerState: Sendable {
     /// When the follower was last known to be caught up, in monotonic milliseconds, or `nil` if
     /// there is no such time yet.
     var lastCaughtUp: Int64?
-    /// The time of the last fetch, and the leader's log end offset at that time.
-    var lastFetch: (at: Int64, leaderEnd: Offset)?
+    /// The time of a fetch, and the leader's log end offset at that time. The follower counts as
+    /// caught up at that time once it has reached that offset.
+    var target: (at: Int64, leaderEnd: Offset)?
     /// Whether the follower is outside the ISR but about to join. The high watermark waits for it;
     /// otherwise it could never reach the high watermark under load.
     var isJoining = false
@@ -21,32 +22,38 @@ struct FollowerState: Sendable {
     init(_ broker: BrokerID) { self.broker = broker }
 
     /// Records a fetch received at `now`, when the leader's log ends at `leaderEnd`.
-    mutating func fetched(_ fetch: FollowerFetch, leaderEnd: Offset, now: Int64) {
+    ///
+    /// A member of the ISR may take several fetches to reach its target, because producers can have
+    /// more unacknowledged bytes in the log than one fetch returns. Any other follower must take
+    /// only one, because the high watermark waits for it from then on.
+    mutating func fetched(_ fetch: FollowerFetch, leaderEnd: Offset, isInSync: Bool, now: Int64) {
+        var keepsTarget = false
         if fetch.offset >= leaderEnd {
             lastCaughtUp = now
-        } else if let lastFetch, fetch.offset >= lastFetch.leaderEnd {
-            // The follower has reached the leader's log end as of its previous fetch.
-            lastCaughtUp = max(lastCaughtUp ?? lastFetch.at, lastFetch.at)
+        } else if let target, fetch.offset >= target.leaderEnd {
+            lastCaughtUp = max(lastCaughtUp ?? target.at, target.at)
+        } else if let target {
+            keepsTarget = isInSync && target.leaderEnd <= leaderEnd
         }
         logEndOffset = fetch.offset
         logStartOffset = fetch.logStartOffset
         brokerEpoch = fetch.brokerEpoch
-        lastFetch = (now, leaderEnd)
+        if !keepsTarget { target = (now, leaderEnd) }
     }
 
     /// Records that the follower had the leader's whole log from its fetch at `fetchTime` until
     /// `end`. The time between the two counts only once the follower fetches again.
     mutating func wasCaughtUp(at fetchTime: Int64, until end: Int64) {
         lastCaughtUp = max(lastCaughtUp ?? fetchTime, fetchTime)
-        guard let last = lastFetch, last.leaderEnd == logEndOffset else { return }
-        lastFetch = (max(last.at, end), logEndOffset)
+        guard let last = target, last.leaderEnd == logEndOffset else { return }
+        target = (max(last.at, end), logEndOffset)
     }
 
     /// Resets the follower's progress after the controller removed it from the ISR. It may return
     /// with an empty disk, so the high watermark must not wait for it until it has caught up.
     mutating func hasLeft() {
         lastCaughtUp = nil
-        lastFetch = nil
+        target = nil
         isJoining = false
     }
 

@@ -65,8 +65,9 @@ extension PartitionReplica {
         if !quietSessions.isEmpty { interruptQuiet(ofFollowerAt: index, by: fetch, now: now) }
         let before = followers[index]
         let leaderEnd = log.logEndOffset
-        followers[index].fetched(fetch, leaderEnd: leaderEnd, now: now)
-        if !inSync.contains(fetch.broker) {
+        let isMember = inSync.contains(fetch.broker)
+        followers[index].fetched(fetch, leaderEnd: leaderEnd, isInSync: isMember, now: now)
+        if !isMember {
             followers[index].isJoining =
                 isEligible
                 && followers[index].isCaughtUp(leaderEnd: leaderEnd, now: now, maxLagMs: maxLagMs)
