@@ -103,3 +103,6 @@ def test_the_console_shows_damage_and_progress(user, node):
     found["rows"][0] |= {"state": "repairing", "bytesDone": 1000, "bytesTotal": 4000}
     page.route("**/console/api/repairs*", lambda route: route.fulfill(json=found))
     expect(page.get_by_role("progressbar", name="Repair of orders 0 on broker 1")).to_have_js_property("position", 0.25)
+    found |= {"rows": [], "differing": 2}
+    expect(page.get_by_text("The replicas of 2 partitions differ")).to_be_visible(timeout=15_000)
+    expect(page.get_by_text("No damage is known")).to_have_count(0)

@@ -76,6 +76,8 @@ package struct ScrubStatus: Equatable, Sendable {
     package let recopied: Int64
     /// The comparisons that have found a difference or skipped a replica.
     package let verdicts: [ComparisonVerdict]
+    /// The damaged segments and the verdicts of topics that the user may not describe.
+    package let hidden: Int64
 
     /// Parses the values of a DescribeConfigs response, ignoring unknown members. Returns `nil`
     /// unless the first one describes a scrubber.
@@ -93,6 +95,7 @@ package struct ScrubStatus: Equatable, Sendable {
         damage = values.dropFirst().compactMap(Damage.init)
         isComparing = own["isComparing"]?.boolean
         recopied = own.count("recopied") ?? 0
+        hidden = own.count("hidden") ?? 0
         verdicts = values.dropFirst().compactMap { ComparisonVerdict($0) }
     }
 }
@@ -111,8 +114,8 @@ extension Admin {
     )
 
     /// Returns the scrubbers and repairs of `brokers`. Apache Kafka and earlier releases report
-    /// none. It requires DESCRIBE_CONFIGS on the cluster, and omits the damage of topics that the
-    /// user may not describe.
+    /// none. It requires DESCRIBE_CONFIGS on the cluster, and only counts the findings of topics
+    /// that the user may not describe.
     package func scrubStatus(of brokers: [BrokerID]) async -> ScrubStatuses {
         let (entries, errors) = await statusEntries(ScrubStatus.configKey, of: brokers)
         return (entries.compactMapValues(ScrubStatus.init), errors)

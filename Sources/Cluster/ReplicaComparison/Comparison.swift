@@ -36,6 +36,8 @@ final class Comparison {
     private let then: (Outcome) -> Void
 
     private var participants: [BrokerID] = []
+    /// The replicas whose local records are equal, while the others compare earlier ones.
+    private var finished: [BrokerID] = []
     /// The replicas that may have opened a session.
     private var contacted: Set<BrokerID> = []
     private var extents: [BrokerID: LogExtent] = [:]
@@ -185,7 +187,24 @@ final class Comparison {
         }
     }
 
+    /// Starts a search among the replicas that still have records which the others have only in the
+    /// remote store. Returns whether there are two such replicas.
+    private func searchEarlierRecords() -> Bool {
+        let current = extents.filter { participants.contains($0.key) }
+        guard search?.isClean == true, current.values.contains(where: { $0.remoteStart != nil }),
+            let limit = current.values.map(\.start).max()
+        else { return false }
+        let holders = current.filter { $0.value.start < limit }
+        guard holders.count >= 2 else { return false }
+        finished += participants.filter { holders[$0] == nil }
+        participants = holders.keys.sorted()
+        search = DifferenceSearch(Array(holders.values), before: limit)
+        return true
+    }
+
     private func conclude() {
+        if searchEarlierRecords() { return prepare(participants[...]) }
+        participants = (participants + finished).sorted()
         search?.conclude(&verdict, replicaCount: replicas.count)
         guard verdict.differences.isEmpty, !participants.isEmpty, let offset = differedFrom,
             extents.values.contains(where: { $0.remoteStart != nil })

@@ -41,16 +41,18 @@ struct DifferenceSearch {
     /// Whether a replica has a record at every offset; `nil` before the first digests.
     private var hasDenseReplica: Bool?
 
-    /// Starts with the whole log.
-    init(_ extents: [LogExtent]) {
+    /// Starts with the whole log, or with the part before `limit`.
+    init(_ extents: [LogExtent], before limit: Offset? = nil) {
         hasProbedFinalValues = extents.contains(where: \.isCompacted)
-        probes = [
-            Probe(form: hasProbedFinalValues ? .finalValues : .records, ranges: Self.wholeLog)
-        ]
+        let ranges = limit.map { [Offset.zero..<$0] } ?? Self.wholeLog
+        probes = [Probe(form: hasProbedFinalValues ? .finalValues : .records, ranges: ranges)]
     }
 
     /// Whether no query remains.
     var isComplete: Bool { probes.isEmpty }
+
+    /// Whether it is complete, and has found no difference.
+    var isClean: Bool { isComplete && findings.isEmpty }
 
     /// Returns the next query for the part that all logs have, or `nil` if none remains.
     mutating func nextQuery(_ extents: [BrokerID: LogExtent], secret: UInt64) -> DigestQuery? {

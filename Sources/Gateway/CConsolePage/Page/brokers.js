@@ -91,7 +91,9 @@ export async function brokers(page) {
     const refresh = () => {
         part(page, repairs, ['repairs'], (found) => {
             scrubHint.textContent = scrubText(found);
-            return [repairPages.show(found.rows), scrubHint];
+            const others = otherFindings(found);
+            const table = found.rows.length || !others.length ? [repairPages.show(found.rows)] : [];
+            return [...others, ...table, scrubHint];
         });
         part(page, nodes, ['brokers'], ({ rows }) => [brokerPages.show(rows)]);
         part(page, quorum, ['quorum'], ({ rows, epoch }) => {
@@ -218,6 +220,16 @@ function scrubText({ scrubbers, unknown: silent }) {
     ]
         .filter(Boolean)
         .join(' ');
+}
+
+/** Returns warnings about the findings that the table of damage omits. */
+function otherFindings({ differing, hasHidden }) {
+    return [
+        differing && `The replicas of ${counted(differing, 'partition')} differ.`,
+        hasHidden && 'There are findings in topics that you may not describe.',
+    ]
+        .filter(Boolean)
+        .map((text) => h('p', null, text, ' Next step: ', h('code', null, command('scrub status'))));
 }
 
 function repairTable(rows) {

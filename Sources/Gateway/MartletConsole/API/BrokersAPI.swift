@@ -89,9 +89,12 @@ extension ConsoleAPI {
         }
         let rows = statuses.flatMap { broker, status in status.damage.map { $0.json(on: broker) } }
         let unknown = nodes.map(\.id).filter { found.statuses[$0] == nil }
+        let verdicts = statuses.flatMap(\.value.verdicts).filter { !$0.differences.isEmpty }
         return .object([
             "rows": .array(rows), "scrubbers": .array(scrubbers),
             "unknown": .array(unknown.map { .integer($0.rawValue) }),
+            "differing": .integer(Set(verdicts.map(\.partition)).count),
+            "hasHidden": .boolean(statuses.contains { $0.value.hidden > 0 }),
         ])
     }
 

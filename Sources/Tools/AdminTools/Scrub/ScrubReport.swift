@@ -42,9 +42,11 @@ struct ScrubReport {
     /// Whether every broker responded, knows no damage, and skipped no file of the latest request,
     /// and no comparison has found a difference or skipped a replica.
     var isHealthy: Bool {
-        errors.isEmpty && comparisons.isClean
+        errors.isEmpty && comparisons.isClean && !hasHidden
             && statuses.values.allSatisfy { $0.damage.isEmpty && $0.requestFailures == 0 }
     }
+
+    private var hasHidden: Bool { statuses.values.contains { $0.hidden > 0 } }
 
     /// Returns the segments that have one of these losses.
     func segments(with losses: [String]) -> [Segment] {
@@ -77,7 +79,8 @@ struct ScrubReport {
                 "verifiedMs": number(status?.verifiedMs), "findings": number(status?.findings),
                 "requestFindings": number(status?.requestFindings),
                 "requestFailures": number(status?.requestFailures),
-                "recopied": number(status?.recopied), "error": errors[broker].map(JSONValue.string),
+                "recopied": number(status?.recopied), "hidden": number(status?.hidden),
+                "error": errors[broker].map(JSONValue.string),
             ])
         }
         return [
@@ -112,7 +115,11 @@ struct ScrubReport {
             lines.append("Broker \(broker) could not check \(files); see scrub-failed in its log.")
         }
         lines += comparisons.lines + damage.flatMap { describe($1, $0, options) }
-        if damage.isEmpty, comparisons.isClean, errors.isEmpty {
+        if hasHidden {
+            lines.append(
+                "There are findings in topics that you may not describe. Repeat this command as a "
+                    + "user with DESCRIBE on all topics.")
+        } else if damage.isEmpty, comparisons.isClean, errors.isEmpty {
             lines.append("No damage is known.")
         } else if damage.isEmpty, !comparisons.hasDifferences {
             lines.append("The other replicas have no known damage or differences.")

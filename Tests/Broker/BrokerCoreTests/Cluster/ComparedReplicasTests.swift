@@ -237,11 +237,11 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
     }
 
     /// The new replica skips the uploaded records, and has none of those that differ.
-    @Test func aNewReplicaDoesNotHideADifference() throws {
+    @Test(arguments: [true, false]) func aNewReplicaDoesNotHideADifference(isKnown: Bool) throws {
         let test = try ComparedTopic(
             on: [3, 2], configs: ["retention.ms": "-1", "internal.segment.bytes": "5000"])
         try test.plant([2: denseLog(), 3: denseLog(changing: 100)])
-        try test.scrub()
+        if isKnown { try test.scrub() }
         try test.topic.alter(["remote.storage.enable": "true"])
         try test.run { try test.topic.log(3).uploadedEnd ?? .zero > Offset(200) }
         try test.topic.reassign(to: [3, 2, 1])

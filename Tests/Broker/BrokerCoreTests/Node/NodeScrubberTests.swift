@@ -167,7 +167,9 @@ private final class ScrubbedNode {
                     principal: "User:bob", host: "*", operation: 2, permissionType: 3)
             ])
             _ = try test.node.connect().call(rules)
-            #expect(try test.node.connect().call(request).results[0].configs.count == entries)
+            let configs = try test.node.connect().call(request).results[0].configs
+            #expect(configs.count == entries)
+            #expect(configs.allSatisfy { $0.value?.contains(#""hidden":1"#) == true })
         }
     }
 

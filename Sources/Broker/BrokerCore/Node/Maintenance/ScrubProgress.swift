@@ -66,6 +66,8 @@ final class ScrubProgress: @unchecked Sendable {
     {
         // In this order, a request that has ended is seen with the comparisons that it has started.
         let (status, compared) = (status, comparisons?.status)
+        let verdicts = compared?.findings.sorted ?? []
+        let topics = repairs.map(\.partition.topic) + verdicts.map(\.partition.name.topic)
         let own: JSONValue = [
             "request": status.request.map(JSONValue.string) ?? .null,
             "isRequestPending": .boolean(status.isRequestPending),
@@ -76,14 +78,14 @@ final class ScrubProgress: @unchecked Sendable {
             "verifiedMs": .integer(status.verifiedMs), "isOverdue": .boolean(status.isOverdue),
             "isComparing": .boolean(compared?.isComparing ?? false),
             "recopied": .integer(compared?.recopiedCount ?? 0),
+            "hidden": .integer(topics.count { !isVisible($0) }),
         ]
         var entries = [(name: Self.configKey, value: own.description)]
         for repair in repairs where isVisible(repair.partition.topic) {
             let name = "\(Self.configKey).\(repair.partition).\(repair.segment)"
             entries.append((name, Self.json(repair)))
         }
-        for verdict in compared?.findings.sorted ?? [] where isVisible(verdict.partition.name.topic)
-        {
+        for verdict in verdicts where isVisible(verdict.partition.name.topic) {
             let name = "\(Self.configKey).\(verdict.partition.name)"
             entries.append((name, verdict.json.description))
         }
