@@ -36,7 +36,7 @@ final class Comparison {
     private let then: (Outcome) -> Void
 
     private var participants: [BrokerID] = []
-    /// The replicas whose local records are equal, while the others compare earlier ones.
+    /// The replicas whose local records are compared, while the others compare earlier ones.
     private var finished: [BrokerID] = []
     /// The replicas that may have opened a session.
     private var contacted: Set<BrokerID> = []
@@ -187,18 +187,18 @@ final class Comparison {
         }
     }
 
-    /// Starts a search among the replicas that still have records which the others have only in the
-    /// remote store. Returns whether there are two such replicas.
+    /// Continues the search among the replicas that still have records which the others have only
+    /// in the remote store. Returns whether there are two such replicas.
     private func searchEarlierRecords() -> Bool {
         let current = extents.filter { participants.contains($0.key) }
-        guard search?.isClean == true, current.values.contains(where: { $0.remoteStart != nil }),
+        guard search?.isComplete == true, current.values.contains(where: { $0.remoteStart != nil }),
             let limit = current.values.map(\.start).max()
         else { return false }
         let holders = current.filter { $0.value.start < limit }
         guard holders.count >= 2 else { return false }
         finished += participants.filter { holders[$0] == nil }
         participants = holders.keys.sorted()
-        search = DifferenceSearch(Array(holders.values), before: limit)
+        search?.addRecords(before: limit)
         return true
     }
 

@@ -41,18 +41,22 @@ struct DifferenceSearch {
     /// Whether a replica has a record at every offset; `nil` before the first digests.
     private var hasDenseReplica: Bool?
 
-    /// Starts with the whole log, or with the part before `limit`.
-    init(_ extents: [LogExtent], before limit: Offset? = nil) {
+    /// Starts with the whole log.
+    init(_ extents: [LogExtent]) {
         hasProbedFinalValues = extents.contains(where: \.isCompacted)
-        let ranges = limit.map { [Offset.zero..<$0] } ?? Self.wholeLog
-        probes = [Probe(form: hasProbedFinalValues ? .finalValues : .records, ranges: ranges)]
+        probes = [
+            Probe(form: hasProbedFinalValues ? .finalValues : .records, ranges: Self.wholeLog)
+        ]
     }
 
     /// Whether no query remains.
     var isComplete: Bool { probes.isEmpty }
 
-    /// Whether it is complete, and has found no difference.
-    var isClean: Bool { isComplete && findings.isEmpty }
+    /// Continues a complete search with the part before `limit`, which only some logs have.
+    mutating func addRecords(before limit: Offset) {
+        precondition(isComplete, "the logs of a running search must not change")
+        probes = [Probe(form: isCompacted ? .finalValues : .records, ranges: [.zero..<limit])]
+    }
 
     /// Returns the next query for the part that all logs have, or `nil` if none remains.
     mutating func nextQuery(_ extents: [BrokerID: LogExtent], secret: UInt64) -> DigestQuery? {

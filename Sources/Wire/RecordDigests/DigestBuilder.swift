@@ -65,7 +65,7 @@ package struct DigestBuilder {
 
     private mutating func addRecord(_ record: Record, _ header: RecordBatchHeader) {
         guard let index = query.range(of: record.offset) else { return }
-        var hash = contentHash(of: record)
+        var hash = contentHash(of: record, header)
         hash.absorb(number: header.producerID.rawValue)
         hash.absorb(number: Int64(header.producerEpoch))
         hash.absorb(number: (header.isTransactional ? 1 : 0) + (header.isControl ? 2 : 0))
@@ -85,7 +85,7 @@ package struct DigestBuilder {
         keyHash.absorb(bytes)
         let key = keyHash.finish().low
         guard values.tracks(key) else { return }
-        var hash = contentHash(of: record)
+        var hash = contentHash(of: record, header)
         let value = record.value == nil ? FinalValues.Entry.deleted : hash.finish().low | 1
         values.add(
             .init(offset: record.offset, hash: value), key: key,
@@ -106,10 +106,11 @@ package struct DigestBuilder {
 
     private var newHash: SipHash { SipHash(k0: query.secret, k1: ~query.secret) }
 
-    private func contentHash(of record: Record) -> SipHash {
+    private func contentHash(of record: Record, _ header: RecordBatchHeader) -> SipHash {
         var hash = newHash
         hash.absorb(number: record.offset.rawValue)
         hash.absorb(number: record.timestamp)
+        hash.absorb(number: header.timestampType == .logAppendTime ? 1 : 0)
         hash.absorb(field: record.key)
         hash.absorb(field: record.value)
         hash.absorb(number: Int64(record.headers.count))

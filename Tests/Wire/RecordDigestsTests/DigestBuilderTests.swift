@@ -60,12 +60,14 @@ private func digest(
 
     @Test(arguments: [DigestQuery.Form.records, .finalValues])
     func showEveryFieldOfARecord(form: DigestQuery.Form) throws {
+        var appended = RecordBatchBuilder(.init(baseOffset: Offset(1), logAppendTime: 5))
+        appended.append(timestamp: 5, key: Array("ab".utf8), value: Array("c".utf8))
         let versions = try [
             data(1, [("ab", "c")]), data(2, [("ab", "c")]), data(1, [("a", "bc")]),
             data(1, [("ab", "d")]), data(1, [("ab", "")]), data(1, [("ab", nil)]),
             data(1, [("ab", "c")], timestamp: 6), data(1, [("ab", "c")], transaction: 7),
             data(1, [("ab", "c")], headers: [.init(key: "h", value: nil)]),
-            data(1, [("ab", "c")], headers: [.init(key: "h", value: [])]),
+            data(1, [("ab", "c")], headers: [.init(key: "h", value: [])]), appended.finish(),
         ]
         let digests = try versions.map { try digest(form, [$0]).ranges }
         #expect(Set(digests).count == versions.count && Set(digests.map { $0[1] }).count == 1)

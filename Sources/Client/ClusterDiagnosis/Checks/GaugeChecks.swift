@@ -118,7 +118,7 @@ extension GaugeCheck {
             metric: "martlet_scrub_differing_partitions",
             cause: { count, _ in "the replicas of \(Formatting.count(count, "partition")) differ" },
             effect: "the records that consumers get depend on the replica that they read",
-            remedy: "wait for the repair or, if no majority agrees, replace the wrong replica",
+            remedy: "wait for the repair, or take the step that the status names for the partition",
             command: "martlet scrub status"),
         GaugeCheck(
             name: "scrub-overdue", summary: "a scrub that takes longer than its interval",

@@ -251,6 +251,22 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         #expect(test.verdict(2)?.firstDifference == Offset(100) && !test.logged("no longer"))
     }
 
+    @Test func aLaterDifferenceDoesNotHideAnEarlierOne() throws {
+        let test = try ComparedTopic(
+            on: [3, 2], configs: ["retention.ms": "-1", "internal.segment.bytes": "5000"])
+        try test.plant([2: denseLog(), 3: denseLog(changing: 100)])
+        try test.topic.alter(["remote.storage.enable": "true"])
+        try test.run { try test.topic.log(3).uploadedEnd ?? .zero > Offset(200) }
+        try test.topic.reassign(to: [3, 2, 1])
+        try test.topic.awaitSync(of: [1, 2, 3])
+        let end = try test.topic.log(3).logEndOffset.rawValue
+        try test.run { try test.topic.log(1).logEndOffset.rawValue == end }
+        let (right, wrong) = (try data(end, "k", "right"), try data(end, "k", "wrong"))
+        try test.plant([1: [right], 2: [wrong], 3: [right]])
+        try test.scrub()
+        #expect(test.verdict(2)?.firstDifference == Offset(100) && test.verdict(2)?.outvoted == [])
+    }
+
     @Test func localRetentionKeepsRecordsThatDiffer() throws {
         let test = try ComparedTopic(
             on: [3, 2], configs: ["retention.ms": "-1", "internal.segment.bytes": "5000"])
