@@ -93,6 +93,10 @@ public enum ClientError: Error, Equatable, Sendable {
         if case .broker(let error, _) = self { error } else { nil }
     }
 
+    /// The error for offsets of a deleted topic. A loop can continue as after a rebalance.
+    static let deletedTopic = ClientError.broker(
+        .illegalGeneration, message: "the offsets belong to a topic that has been deleted")
+
     /// Returns the error for a topic whose metadata has the error code `error`.
     static func metadataError(_ error: KafkaError, topic: String) -> ClientError {
         guard error == .topicAuthorizationFailed else { return .broker(error, message: topic) }

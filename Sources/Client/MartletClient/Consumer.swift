@@ -92,6 +92,25 @@ public final class Consumer: Sendable {
         try link.move { core, _ throws(ClientError) in try core.seek(partition, to: offset) }
     }
 
+    /// Continues after the input, unless the consumer no longer `owns` it.
+    package func seek(after input: ConsumedInput) throws(ClientError) {
+        try link.move { core, _ throws(ClientError) in try core.seek(after: input) }
+    }
+
+    /// Returns whether the input's offset still refers to a partition of this consumer. It does not
+    /// after a rebalance, a `rewind`, or the recreation of the topic.
+    package func owns(_ input: ConsumedInput) -> Bool { link.read { $0.owns(input) } }
+
+    /// Returns the processed records of a partition; `nil` if it has no position.
+    package func processed(_ id: TopicPartition) -> ConsumedInput? {
+        link.read { $0.processed(id) }
+    }
+
+    /// Returns the IDs of the topics that these partitions were read from, where known.
+    package func topicIDs(of ids: [TopicPartition]) -> [TopicPartition: KafkaUUID] {
+        link.read { $0.topicIDs(of: ids) }
+    }
+
     /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {
         try link.move { core, _ throws(ClientError) in

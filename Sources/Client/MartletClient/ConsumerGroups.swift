@@ -76,7 +76,8 @@ extension Consumer {
         }
     }
 
-    /// Commits this record and all earlier ones of its partition, and waits for the result.
+    /// Commits this record and all earlier ones of its partition, and waits for the result. A call
+    /// for an earlier record does not move the offset back, unless `seek` was called in between.
     ///
     /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. No record is lost
     ///   then, but this one may be delivered again, so a loop can continue.
@@ -96,11 +97,11 @@ extension Consumer {
         let settings = link.read(\.settings)
         let deadline = ClientLoop<ConsumerCore>.now + settings.apiTimeout
         // A rebalance also rejects the commits of partitions that stay, which no one repeats.
-        var isDue: Bool? = true
-        while let sends = isDue, ClientLoop<ConsumerCore>.now < deadline {
-            if sends, try await tryCommit(after: input) { return true }
+        var retry = ConsumerCore.CommitRetry.now
+        while retry != .never, ClientLoop<ConsumerCore>.now < deadline {
+            if retry == .now, try await tryCommit(after: input) { return true }
             do { try await Task.sleep(for: settings.network.retryBackoff) } catch { return false }
-            isDue = link.read { $0.mayRetryCommit(after: input) }
+            retry = link.read { $0.retryOfCommit(after: input) }
         }
         return false
     }

@@ -1,4 +1,4 @@
-import ClientCore
+public import ClientCore
 import KafkaWire
 import ServiceLifecycle
 import Synchronization
@@ -7,7 +7,7 @@ import Synchronization
 /// consumer's state machine, decodes it on the reading task, and reports the position back.
 ///
 /// Only the `Consumer` and its sequences retain it, so its end closes the consumer.
-final class ConsumerReader: @unchecked Sendable {
+@usableFromInline final class ConsumerReader: @unchecked Sendable {
     // Sendable: the properties marked below are accessed only by the reading task, and `isReading`
     // ensures that there is only one.
     private let link: ConsumerLink
@@ -42,17 +42,21 @@ final class ConsumerReader: @unchecked Sendable {
 
     // MARK: Reading
 
+    /// Returns the next record if the current batch has one. It takes far fewer instructions than
+    /// an asynchronous call.
+    @usableFromInline func readyRecord() throws(ClientError) -> ConsumerRecord? {
+        try begin()
+        defer { isReading.store(false, ordering: .releasing) }
+        return mayContinue(isSequence: true) ? takeRecord() : nil
+    }
+
     /// Returns the next record, or `nil` when the sequence has ended.
+    @usableFromInline @inline(never)
     nonisolated(nonsending) func nextRecord() async throws(ClientError) -> ConsumerRecord? {
         try begin()
         defer { isReading.store(false, ordering: .releasing) }
         while mayContinue(isSequence: true) {
-            if let records, given < records.count {
-                let record = records[given]
-                progress.setProcessed(given, serial: serial)
-                given += 1
-                return record
-            }
+            if let record = takeRecord() { return record }
             guard try await advance(until: nil) else { return nil }
         }
         return nil
@@ -77,6 +81,13 @@ final class ConsumerReader: @unchecked Sendable {
             guard try await advance(until: deadline) else { return nil }
         }
         return nil
+    }
+
+    @inline(__always) private func takeRecord() -> ConsumerRecord? {
+        guard given < records?.count ?? 0 else { return nil }
+        progress.setProcessed(given, serial: serial)
+        given += 1
+        return records?[given - 1]
     }
 
     private func begin() throws(ClientError) {

@@ -8,15 +8,17 @@ public struct ConsumerRecords: AsyncSequence, Sendable {
     public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(reader: reader) }
 
     public struct AsyncIterator: AsyncIteratorProtocol {
-        let reader: ConsumerReader
+        @usableFromInline let reader: ConsumerReader
 
         public mutating func next() async throws(ClientError) -> ConsumerRecord? {
             try await next(isolation: nil)
         }
-        public mutating func next(
+        @inlinable public mutating func next(
             isolation actor: isolated (any Actor)?
         ) async throws(ClientError) -> ConsumerRecord? {
-            try await reader.nextRecord()
+            let ready = try reader.readyRecord()
+            guard case .none = ready else { return ready }
+            return try await reader.nextRecord()
         }
     }
 }

@@ -154,7 +154,26 @@ public final class Producer: Sendable {
             whenDone: (@Sendable (Result<RecordMetadata, ClientError>) -> Void)? = nil
         ) async throws(ClientError)
     {
-        // Without hooks, avoid making a mutable copy of the record.
+        if try enqueuesAtOnce(record, whenDone) { return }
+        try await enqueueSlowly(record, whenDone)
+    }
+
+    // Neither of these two is inlined, because each local value of a resilient type would cost
+    // `enqueue` an allocation on the task's stack.
+    @inline(never)
+    private func enqueuesAtOnce(
+        _ record: ProducerRecord, _ whenDone: SendCallback?
+    ) throws(ClientError) -> Bool {
+        guard case .none = hooks else { return false }
+        return try tryEnqueueWithoutHooks(record, whenDone, whenDone == nil ? .current : nil)
+    }
+
+    @inline(never)
+    nonisolated(nonsending)
+        private func enqueueSlowly(
+            _ record: ProducerRecord, _ whenDone: SendCallback?
+        ) async throws(ClientError)
+    {
         let sender = whenDone == nil ? SenderID.current : nil
         guard let hooks else { return try await enqueueWithoutHooks(record, whenDone, sender) }
         var record = record

@@ -1,11 +1,15 @@
 public import ClientCore
 public import KafkaWire
 
-/// The operations of an open transaction. It must not be used after the transaction ends.
+/// The operations of an open transaction. It must not be used after the transaction ends. Once the
+/// body of `withTransaction` has returned, the calls on its transaction throw `invalidState`.
 public struct Transaction: Sendable {
     let producer: Producer
+    /// `nil` outside `withTransaction`.
+    var scope: TransactionScope?
+
     /// `nil` unless `withTransaction` can continue after a rebalance.
-    var input: TransactionInput?
+    private var input: TransactionScope? { scope?.survivesRebalance == true ? scope : nil }
 
     /// Sends a record in the transaction and waits until it is acknowledged.
     ///
@@ -14,7 +18,8 @@ public struct Transaction: Sendable {
     nonisolated(nonsending)
         public func send(_ record: ProducerRecord) async throws(ClientError) -> RecordMetadata
     {
-        try await producer.send(record)
+        try scope?.checkOpen()
+        return try await producer.send(record)
     }
 
     /// Sends a record in the transaction without waiting for its acknowledgement. If it fails after
@@ -22,6 +27,7 @@ public struct Transaction: Sendable {
     nonisolated(nonsending)
         public func enqueue(_ record: ProducerRecord) async throws(ClientError)
     {
+        try scope?.checkOpen()
         try await producer.enqueue(record)
     }
 
@@ -33,8 +39,15 @@ public struct Transaction: Sendable {
     public func sendOffsets(
         _ offsets: [TopicPartition: CommittedOffset], of group: ConsumerGroupMetadata
     ) async throws(ClientError) {
+        try await sendOffsets((offsets, group, topicIDs: [:]))
+    }
+
+    /// Adds offsets that must not be committed if their topics have been deleted.
+    package func sendOffsets(_ claim: ConsumerCore.Claim) async throws(ClientError) {
+        try scope?.checkOpen()
         try await producer.calls.run(on: producer.loop) { core, waiter, now in
-            core.sendOffsets(offsets, of: group, waiter: waiter, now: now)
+            core.sendOffsets(
+                claim.offsets, of: claim.group, topicIDs: claim.topicIDs, waiter: waiter, now: now)
         }
     }
 
@@ -64,6 +77,7 @@ public struct Transaction: Sendable {
     private func sendOffsets(
         after inputs: [ConsumedInput]?, of consumer: ConsumerLink
     ) async throws(ClientError) {
+        try scope?.checkOpen()
         let claim: ConsumerCore.Claim
         do throws(ClientError) {
             claim = try consumer.change { core, _ throws(ClientError) in try core.claim(inputs) }
@@ -77,7 +91,7 @@ public struct Transaction: Sendable {
         }
         input?.add(inputs, of: consumer)
         guard input?.rebalance == nil else { return }
-        do throws(ClientError) { try await sendOffsets(claim.offsets, of: claim.group) } catch {
+        do throws(ClientError) { try await sendOffsets(claim) } catch {
             // The body ends here, so it may have further input.
             if error.isRebalance { input?.add(nil, of: consumer, rebalance: error) }
             throw error
@@ -111,24 +125,33 @@ extension Producer {
         // Only a body without a result can end without one.
         let nothing = Result.self == Void.self ? () as? Result : nil
         var transaction = try await beginTransaction()
-        transaction.input = nothing == nil ? nil : TransactionInput()
+        let scope = TransactionScope(survivesRebalance: nothing != nil)
+        transaction.scope = scope
         do {
             let result = try await body(transaction)
-            if let rebalance = transaction.input?.rebalance { throw rebalance }
+            scope.close()
+            if let rebalance = scope.rebalance { throw rebalance }
             try await commitTransaction()
             return result
         } catch {
-            guard let nothing, let input = transaction.input, input.rebalance != nil,
-                (error as? ClientError)?.isRebalance == true
+            scope.close()
+            guard let nothing, scope.rebalance != nil, (error as? ClientError)?.isRebalance == true
             else {
-                // The original error is more informative than a failure of the abort.
-                if isInTransaction { try? await abortTransaction() }
+                await abortAfterError()
                 throw error
             }
             try await abortTransaction()
-            try input.rewind()
+            try scope.rewind()
             loop.log.info("aborted a transaction, whose input is delivered again: \(error)")
             return nothing
+        }
+    }
+
+    /// Aborts any open transaction. A failure is only logged, because the caller throws its cause.
+    private func abortAfterError() async {
+        guard isInTransaction else { return }
+        do throws(ClientError) { try await abortTransaction() } catch {
+            loop.log.warning("cannot abort a failed transaction", metadata: ["error": "\(error)"])
         }
     }
 

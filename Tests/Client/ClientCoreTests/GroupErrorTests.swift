@@ -44,6 +44,19 @@ private let coordination: [KafkaError] = [
         return driver
     }
 
+    @Test(arguments: [KafkaError.unknownTopicOrPartition, .topicAuthorizationFailed])
+    func aClassicMemberGetsATopicThatWasMissingOrDenied(error: KafkaError) throws {
+        cluster.topics = [.init(errorCode: error.code, name: "t")]
+        let driver = try member()
+        try driver.run { driver.isStable }
+        #expect(driver.core.assignment == [])
+        let start = driver.now
+        cluster.add("t", leaders: [0, 1])
+        try driver.run { driver.core.assignment == ids }
+        #expect(driver.core.assignment == ids && driver.now - start < .seconds(10))
+        #expect(driver.core.takeError()?.kafkaError == (error.isRetriable ? nil : error))
+    }
+
     /// Runs until the member has its full assignment and all scripted errors have been returned.
     private func settle(_ driver: ConsumerDriver) throws {
         try driver.run {

@@ -22,6 +22,33 @@ import Testing
         #expect(try await topic.committed() == 211)
     }
 
+    @Test func commitAfterMovesBackOnlyAfterASeek() async throws {
+        let topic = try await NumberedTopic(count: 20, batch: 10)
+        let consumer = try topic.reader { $0.group?.commitsAutomatically = false }
+        let (first, second) = (try await consumer.nextBatch(), try await consumer.nextBatch())
+        for batch in [second, first] { #expect(try await consumer.commit(after: batch)) }
+        #expect(try await topic.committed() == 20)
+        try consumer.seek(topic.partitions[0], to: .zero)
+        try await consumer.commit(after: consumer.nextBatch())
+        #expect(try await topic.committed() == 10)
+    }
+
+    @Test func anEndedTransactionWritesNothingIntoTheNext() async throws {
+        let topic = try await NumberedTopic()
+        try await withProducer(bootstrap: topic.cluster.bootstrap) {
+            $0.transactionalID = topic.group
+        } run: { producer in
+            let ended = try await producer.withTransaction { $0 }
+            try await producer.withTransaction { transaction in
+                await #expect(throws: ClientError.self) {
+                    try await ended.enqueue(ProducerRecord(topic: topic.name, value: "1"))
+                }
+                try await transaction.enqueue(ProducerRecord(topic: topic.name, value: "2"))
+            }
+        }
+        #expect(try await topic.numbers() == [2])
+    }
+
     @Test func periodicCommitsSeeProgressWithinABatch() async throws {
         let topic = try await NumberedTopic(count: 100)
         let consumer = try topic.reader { $0.group?.commitInterval = .milliseconds(20) }
@@ -77,10 +104,7 @@ import Testing
         try consumer.subscribe(to: [topic.name])
         _ = try await consumer.numbers(8)
         try consumer.pause(topic.partitions)
-        let admin = try Admin(bootstrap: topic.cluster.bootstrap)
-        try await admin.deleteTopic(topic.name)
-        try await eventually { try await !admin.listTopics().contains { $0.name == topic.name } }
-        try await topic.fill(100..<115)
+        try await topic.recreate(with: 100..<115)
         await consumer.close()
         #expect(try await topic.committed() == 0)
     }
@@ -167,10 +191,7 @@ import Testing
         try consumer.seek(topic.partitions[0], to: .zero)
         _ = try await consumer.numbers(50)
         try consumer.pause(topic.partitions)
-        let admin = try Admin(bootstrap: topic.cluster.bootstrap)
-        try await admin.deleteTopic(topic.name)
-        try await eventually { try await !admin.listTopics().contains { $0.name == topic.name } }
-        try await topic.fill(100..<180)
+        try await topic.recreate(with: 100..<180)
         try consumer.resume(topic.partitions)
         guard reset == .earliest else {
             let error = await #expect(throws: ClientError.self) { try await consumer.numbers(1) }
@@ -270,6 +291,41 @@ import Testing
             try await producer.withTransaction { try await copy(batch, $0, rejoins: false) }
         }
         #expect(try await output.numbers() == Array(0..<20))
+        await consumer.close()
+    }
+
+    /// The consumer is paused, so it learns of the new topic only from the commit.
+    @Test(arguments: [true, false])
+    func aBatchOfADeletedTopicIsNotCommitted(inTransaction: Bool) async throws {
+        let topic = try await NumberedTopic(count: 8)
+        let consumer = try topic.reader { $0.group?.commitsAutomatically = false }
+        let old = try await consumer.nextBatch()
+        try consumer.pause(topic.partitions)
+        try await topic.recreate(with: 100..<115)
+        if inTransaction {
+            try await withProducer(bootstrap: topic.cluster.bootstrap) {
+                $0.transactionalID = topic.group
+            } run: { producer in
+                try await producer.withTransaction {
+                    try await $0.sendOffsets(after: old, of: consumer)
+                }
+            }
+        } else {
+            #expect(try await consumer.commit(after: old) == false)
+        }
+        #expect(try await topic.committed() == 0)
+        try consumer.resume(topic.partitions)
+        #expect(try await consumer.numbers(15) == Array(100..<115))
+    }
+
+    @Test(arguments: [GroupProtocol.classic, .consumer])
+    func skippingARecreatedTopicIsLogged(kind: GroupProtocol) async throws {
+        let topic = try await NumberedTopic(count: 8)
+        let consumer = try topic.member(kind) { $0.offsetReset = .latest }
+        try consumer.subscribe(to: [topic.name])
+        try await eventually { consumer.lag(of: topic.partitions[0]) == 0 }
+        try await topic.recreate(with: 100..<115)
+        try await eventually { topic.log.contain("auto.offset.reset continues") }
         await consumer.close()
     }
 

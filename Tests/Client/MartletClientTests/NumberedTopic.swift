@@ -38,6 +38,17 @@ struct NumberedTopic: Sendable {
         }
     }
 
+    /// Deletes the topic, and lets the first of these numbers create it again.
+    func recreate(with numbers: Range<Int>) async throws {
+        let admin = try Admin(bootstrap: cluster.bootstrap)
+        let id = try await admin.listTopics().first { $0.name == name }?.id
+        try await admin.deleteTopic(name)
+        try await eventually {
+            try await !admin.listTopics().contains { $0.name == name && $0.id == id }
+        }
+        try await fill(numbers)
+    }
+
     /// Returns the settings of a member of the group.
     func settings(_ kind: GroupProtocol = .classic) throws -> ConsumerSettings {
         var settings = try ConsumerSettings(properties: ["bootstrap.servers": cluster.bootstrap])
@@ -66,8 +77,8 @@ struct NumberedTopic: Sendable {
     }
 
     /// Returns the sum of the group's committed offsets.
-    func committed() async throws -> Int64 {
-        let admin = try Admin(bootstrap: cluster.bootstrap)
+    func committed(through admin: Admin? = nil) async throws -> Int64 {
+        let admin = try admin ?? Admin(bootstrap: cluster.bootstrap)
         return try await admin.listGroupOffsets(group).values.reduce(0) { $0 + $1.offset.rawValue }
     }
 

@@ -75,9 +75,8 @@ private struct CopyRun: Sendable {
         }
         isCalm.update { $0 = true }
         members[13] = Task { try await member(13) }
-        while try await input.committed() < Self.count {
-            try await Task.sleep(for: .milliseconds(100))
-        }
+        let admin = try Admin(bootstrap: input.cluster.bootstrap)
+        try await eventually { try await input.committed(through: admin) == Self.count }
         for member in members.values { member.cancel() }
         for member in members.values { try await member.value }
         let numbers = try await output.numbers()

@@ -42,6 +42,8 @@ final class ConsumedPartition {
     var resetReason: String?
     /// The last offset that was added to a transaction since `startOffset`.
     var sentOffset: Offset?
+    /// The last delivery that `commit(after:)` has declared done.
+    var lastDone: ConsumedInput?
     /// The next offset to fetch.
     var fetchOffset = Offset.zero
     /// The leader epoch of the last batch before the fetch offset, for detecting log truncation;

@@ -148,9 +148,10 @@ public struct ConsumerCore: ClientMachine {
 
     mutating func replaceAssignment(_ wanted: [TopicPartition]) {
         let wanted = Set(wanted)
-        if order.contains(where: { !wanted.contains($0) && partitions[$0]?.hasUnsentInput == true })
-        {
-            hasLostInput = true
+        let removed = order.compactMap { wanted.contains($0) ? nil : partitions[$0] }
+        if removed.contains(where: \.hasUnsentInput) { hasLostInput = true }
+        if removed.contains(where: { $0.position != nil || $0.resetReason != nil }) {
+            group?.hasReleasedPositions = true
         }
         partitions = partitions.filter { wanted.contains($0.key) }
         for id in wanted.sorted() where partitions[id] == nil {

@@ -9,7 +9,7 @@ struct ClassicGenerationState {
     var members: [MemberSubscription] = []
     /// Whether the leader must skip assignment and keep the current one (KIP-814).
     var keepsAssignment = false
-    /// The partition counts that the assignment was computed from.
+    /// The partition counts that the assignment was computed from; 0 for a missing or denied topic.
     var counts: UTF8Dictionary<Int>?
     /// The topics in the last JoinGroup request.
     var topics: [String] = []
@@ -27,6 +27,7 @@ extension GroupSettings {
 /// The consumer protocol of classic groups: subscriptions and assignments.
 extension ConsumerCore {
     mutating func advanceClassic(_ now: ClientInstant) {
+        retryDeniedTopics(now)
         do throws(ClientError) {
             try group?.member.sendHeartbeat(&network, now)
             guard let group, group.revocation == nil, group.member.isDue(now) else { return }
@@ -38,6 +39,23 @@ extension ConsumerCore {
             case .joining, .syncing, .leaving, .left, .failed: break
             }
         } catch { failGroup(error, now) }
+    }
+
+    /// Refreshes the metadata of denied topics, of which no partition is assigned and fetched. The
+    /// reader gets the error if no other topic is subscribed.
+    private mutating func retryDeniedTopics(_ now: ClientInstant) {
+        guard case .topics(let names)? = group?.subscription,
+            group?.nextDenialCheck.map({ $0 <= now }) ?? true
+        else { return }
+        let denied = names.filter {
+            network.metadata.topics[$0]?.error == .topicAuthorizationFailed
+        }
+        group?.nextDenialCheck = denied.isEmpty ? nil : now + Self.denialPause
+        guard let first = denied.first else { return }
+        network.refresh.request()
+        if denied.count == names.count, order.isEmpty {
+            emit(.metadataError(.topicAuthorizationFailed, topic: first))
+        }
     }
 
     /// Returns whether a rebalance is needed: for the leader, if partition counts have changed; for
@@ -117,8 +135,9 @@ extension ConsumerCore {
         if let shares = group?.shares, let assignor = shares.assignor, !shares.members.isEmpty {
             guard let counts = countPartitions(of: shares.members) else { return }
             group?.shares.counts = counts
+            let existing = counts.filter { $0.value > 0 }
             let parts =
-                shares.keepsAssignment ? [:] : assignor.assign(shares.members, counts: counts)
+                shares.keepsAssignment ? [:] : assignor.assign(shares.members, counts: existing)
             do throws(WireError) {
                 for (member, part) in parts.sortedByKey() {
                     assignments.append((member, try MemberAssignment.encoded(part)))
@@ -138,11 +157,9 @@ extension ConsumerCore {
         var counts: UTF8Dictionary<Int> = [:]
         for topic in UTF8Set(members.flatMap(\.topics)).sortedByBytes() {
             network.refresh.add(topic)
-            guard let known = network.metadata.topics[topic] else {
-                if network.refresh.wantsAll { continue }
-                return nil
-            }
-            if known.error == nil { counts[topic] = known.partitions.count }
+            let known = network.metadata.topics[topic]
+            guard known != nil || network.refresh.wantsAll else { return nil }
+            counts[topic] = known?.error == nil ? known?.partitions.count ?? 0 : 0
         }
         return counts
     }

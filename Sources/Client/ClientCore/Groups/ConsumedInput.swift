@@ -4,7 +4,13 @@ package import KafkaWire
 package struct ConsumedInput: Sendable {
     package let partition: TopicPartition
     package let next: CommittedOffset
-    let generation: UInt64
+    package let generation: UInt64
+
+    fileprivate init(_ partition: ConsumedPartition, at position: Offset) {
+        self.partition = partition.id
+        next = CommittedOffset(position, leaderEpoch: partition.positionEpoch)
+        generation = partition.generation
+    }
 
     /// Creates the offset after a batch.
     package init(after batch: ConsumerBatch) {
@@ -20,30 +26,61 @@ package struct ConsumedInput: Sendable {
             record.offset + 1, leaderEpoch: record.leaderEpoch.map { LeaderEpoch($0) } ?? .none)
         generation = record.source.generation
     }
+
+    /// Returns whether this was delivered after `other`, with no seek between them.
+    func follows(_ other: ConsumedInput) -> Bool {
+        generation == other.generation && next.offset > other.next.offset
+    }
 }
 
 /// Decides whether the offsets of delivered records may still be committed (ADR 75).
 extension ConsumerCore {
-    /// The offsets that a transaction may commit, and the membership that fences them.
+    /// The offsets that a transaction may commit, and the membership and topics that fence them.
     package typealias Claim = (
-        offsets: [TopicPartition: CommittedOffset], group: ConsumerGroupMetadata
+        offsets: [TopicPartition: CommittedOffset], group: ConsumerGroupMetadata,
+        topicIDs: [TopicPartition: KafkaUUID]
     )
 
-    /// Returns whether the partition has been assigned, and not rewound, since the delivery.
+    /// Returns the processed records of a partition; `nil` if it has no position.
+    package func processed(_ id: TopicPartition) -> ConsumedInput? {
+        guard let partition = partitions[id], let position = partition.position else { return nil }
+        return ConsumedInput(partition, at: position)
+    }
+
+    /// Continues after the input, if the consumer still owns it. Unlike after a seek, the consumer
+    /// notices if the topic was recreated meanwhile.
+    package mutating func seek(after input: ConsumedInput) throws(ClientError) {
+        guard owns(input) else { return }
+        let topicID = partitions[input.partition]?.topicID
+        try seek(input.partition, to: input.next.offset, epoch: input.next.leaderEpoch)
+        partitions[input.partition]?.topicID = topicID
+    }
+
+    /// Returns whether the partition has stayed assigned since the delivery, and was neither
+    /// rewound nor replaced by that of a new topic.
     package func owns(_ input: ConsumedInput) -> Bool {
         partitions[input.partition].map { $0.ownedSince <= input.generation } ?? false
     }
 
-    /// Returns whether the input can be committed after a rebalance that keeps its partition:
-    /// `true` now, `false` once the rebalance has ended, and `nil` never.
-    package func mayRetryCommit(after input: ConsumedInput) -> Bool? {
-        guard owns(input), partitions[input.partition]?.isRevoked == false, let group,
-            group.subscription != nil, group.departure == nil
-        else { return nil }
-        return group.member.isStable && !group.member.mustRejoin
+    /// When a commit that a rebalance has rejected can be repeated.
+    package enum CommitRetry: Sendable {
+        case now
+        case afterRebalance
+        /// The member has lost the partition.
+        case never
     }
 
-    /// Marks the input as processed, and commits its offset.
+    /// Returns when the input can be committed.
+    package func retryOfCommit(after input: ConsumedInput) -> CommitRetry {
+        guard owns(input), partitions[input.partition]?.isRevoked == false, let group,
+            group.subscription != nil, group.departure == nil,
+            network.metadata.partition(input.partition) != nil
+        else { return .never }
+        return group.member.isStable && !group.member.mustRejoin ? .now : .afterRebalance
+    }
+
+    /// Marks the input as processed, and commits its offset. If a later record was passed since
+    /// the last seek, commits the offset after that one instead.
     ///
     /// - Throws: an `isRebalance` error if the consumer no longer owns it; the errors of `commit`.
     package mutating func commit(after input: ConsumedInput, waiter: UInt64, now: ClientInstant)
@@ -52,6 +89,9 @@ extension ConsumerCore {
         guard !isClosed else { throw .closed }
         guard group != nil else { throw .invalidState("committing offsets requires a group.id") }
         guard owns(input) else { throw .revoked("\(input.partition)") }
+        var input = input
+        if let last = partitions[input.partition]?.lastDone, last.follows(input) { input = last }
+        partitions[input.partition]?.lastDone = input
         consumed(
             input.partition, generation: input.generation, to: input.next.offset,
             epoch: input.next.leaderEpoch)
@@ -82,7 +122,7 @@ extension ConsumerCore {
             partitions[id]?.sentOffset = offset.offset
             partitions[id]?.recordClaim(offset.offset)
         }
-        return (offsets, metadata)
+        return (offsets, metadata, topicIDs(of: Array(offsets.keys)))
     }
 
     /// Moves partitions back to their committed offsets, or to where reading started if nothing
@@ -102,7 +142,9 @@ extension ConsumerCore {
             guard let partition = partitions[id], let range = partition.committable else {
                 continue
             }
+            let topicID = partition.topicID
             partition.lookUp(.earliest, generation: takeGeneration())
+            partition.topicID = topicID
             partition.ownedSince = partition.generation
             partition.rewinding = range
             rewound.append(id)

@@ -59,7 +59,12 @@ struct ConsumerGroup {
     var hasChangedKind = false
     /// The revoked partitions that were not assigned again, with their `ownedSince` and the epoch
     /// of the member at their release. No other member can own them while that epoch lasts.
-    var released: [TopicPartition: (since: UInt64, epoch: Int32)] = [:]
+    var released: [TopicPartition: (since: UInt64, epoch: Int32, topicID: KafkaUUID?)] = [:]
+    /// Whether the consumer has lost a partition that it was reading. It is then no longer new, so
+    /// a partition that starts without a committed offset may skip records.
+    var hasReleasedPositions = false
+    /// When a classic member next asks for the metadata of a subscribed topic that an ACL denies.
+    var nextDenialCheck: ClientInstant?
 
     init(_ settings: GroupSettings) {
         self.settings = settings
@@ -146,7 +151,9 @@ extension ConsumerCore {
         self.group?.revocation = nil
         self.group?.released = group.released.filter { $0.value.epoch == group.member.epoch }
         for id in revocation.partitions {
-            self.group?.released[id] = partitions[id].map { ($0.ownedSince, group.member.epoch) }
+            self.group?.released[id] = partitions[id].map {
+                ($0.ownedSince, group.member.epoch, $0.topicID)
+            }
         }
         replaceAssignment(order.filter { !revocation.partitions.contains($0) })
     }
@@ -197,7 +204,8 @@ extension ConsumerCore {
     /// deadlines.
     func groupWake(_ now: ClientInstant) -> ClientInstant? {
         guard let group else { return nil }
-        let moments = [group.nextCommit, group.retryAt, pollDeadline].compactMap { $0 }
+        let moments = [group.nextCommit, group.retryAt, group.nextDenialCheck, pollDeadline]
+            .compactMap { $0 }
         return earlier(group.member.nextWake(after: now), moments.filter { $0 > now }.min())
     }
 

@@ -45,15 +45,21 @@ extension ConsumerCore {
     private mutating func enqueueCommit(
         _ offsets: [TopicPartition: CommittedOffset], waiter: UInt64?, deadline: ClientInstant
     ) {
+        for (id, offset) in offsets { partitions[id]?.recordClaim(offset.offset) }
+        let topicIDs = topicIDs(of: Array(offsets.keys))
+        group?.member.commit(offsets, topicIDs: topicIDs, waiter: waiter, deadline: deadline)
+    }
+
+    /// Returns the IDs of the topics that these partitions were read from, where known.
+    package func topicIDs(of ids: [TopicPartition]) -> [TopicPartition: KafkaUUID] {
         var topicIDs: [TopicPartition: KafkaUUID] = [:]
-        for (id, offset) in offsets {
-            partitions[id]?.recordClaim(offset.offset)
-            let known = partitions[id].flatMap {
-                $0.topicID ?? network.metadata.topics[id.topic]?.id
-            }
+        for id in ids {
+            let known =
+                partitions[id].flatMap { $0.topicID ?? network.metadata.topics[id.topic]?.id }
+                ?? group?.released[id]?.topicID
             if known != .zero { topicIDs[id] = known }
         }
-        group?.member.commit(offsets, topicIDs: topicIDs, waiter: waiter, deadline: deadline)
+        return topicIDs
     }
 
     /// Fetches the group's committed offsets. The result is a `fetched` output.
@@ -163,6 +169,9 @@ extension ConsumerCore {
     /// Starts consuming a partition at its committed offset, or according to `auto.offset.reset`.
     private mutating func begin(_ id: TopicPartition, at committed: CommittedOffset?) {
         guard let partition = partitions[id] else { return }
+        // A rewound partition must still notice that its topic was recreated.
+        let topicID = partition.topicID
+        defer { partition.topicID = topicID }
         if let range = partition.rewinding, committed.map({ range.contains($0.offset) }) != true {
             partition.seek(to: range.lowerBound, generation: takeGeneration())
         } else if let committed {
@@ -171,6 +180,10 @@ extension ConsumerCore {
             partition.committed = committed.offset
         } else if let search = settings.positionSearch {
             partition.state = .unknown(search)
+            if group?.hasReleasedPositions == true, settings.offsetReset != .earliest {
+                partition.resetReason =
+                    "the group has no offset for \(id), whose topic may be new or recreated"
+            }
         } else {
             fail(
                 partition,

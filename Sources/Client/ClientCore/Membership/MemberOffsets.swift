@@ -156,6 +156,14 @@ extension GroupMember {
             commits.removeFirst()
             return .committed(commit, nil)
         } catch {
+            // The coordinator may only be behind, so the metadata decides.
+            if error.kafkaError == .unknownTopicID {
+                network.refresh.request()
+                if commit.topicIDs.values.contains(where: { network.metadata.name(of: $0) == nil })
+                {
+                    return .committed(commits.removeFirst(), .deletedTopic)
+                }
+            }
             let mayPass =
                 losesCoordinator(error) || error.isRetriable
                 || error.kafkaError == .staleMemberEpoch

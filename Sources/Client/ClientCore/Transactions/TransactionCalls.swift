@@ -54,6 +54,14 @@ extension ProducerCore {
         _ offsets: [TopicPartition: CommittedOffset], of group: ConsumerGroupMetadata,
         waiter: UInt64, now: ClientInstant
     ) {
+        sendOffsets(offsets, of: group, topicIDs: [:], waiter: waiter, now: now)
+    }
+
+    /// Adds offsets that must not be committed if their topics have been deleted.
+    package mutating func sendOffsets(
+        _ offsets: [TopicPartition: CommittedOffset], of group: ConsumerGroupMetadata,
+        topicIDs: [TopicPartition: KafkaUUID], waiter: UInt64, now: ClientInstant
+    ) {
         guard let transaction = sound(waiter) else { return }
         if let rejection = transaction.rejection {
             return outputs.append(.transaction(waiter, rejection))
@@ -62,7 +70,7 @@ extension ProducerCore {
         transaction.offsets.append(
             .init(
                 waiter: waiter, deadline: now + settings.maxBlock, group: group, offsets: offsets,
-                coordinator: CoordinatorLookup(group.groupID, .group)))
+                topicIDs: topicIDs, coordinator: CoordinatorLookup(group.groupID, .group)))
     }
 
     /// Commits or aborts the open transaction.

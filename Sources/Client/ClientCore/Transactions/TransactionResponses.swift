@@ -76,14 +76,9 @@ extension ProducerCore {
         guard let transaction else { return }
         do throws(ClientError) {
             let answer = try answer(completion, TxnOffsetCommitRequest.self, now)
-            for topic in answer.topics {
-                for part in topic.partitions {
-                    try ClientError.check(part.errorCode, "\(topic.name)-\(part.partitionIndex)")
-                }
-            }
-            guard let index = transaction.offsets.firstIndex(where: { $0.waiter == waiter }) else {
-                return
-            }
+            let index = transaction.offsets.firstIndex { $0.waiter == waiter }
+            try answer.check(topicIDs: index.map { transaction.offsets[$0].topicIDs } ?? [:])
+            guard let index else { return }
             transaction.offsets.remove(at: index)
             outputs.append(.transaction(waiter, nil))
         } catch {
@@ -217,5 +212,23 @@ extension ProducerCore {
         return .fenced(
             "another producer is using transactional.id \(settings.transactionalID ?? ""), or "
                 + "the transaction exceeded transaction.timeout.ms")
+    }
+}
+
+extension TxnOffsetCommitResponse {
+    /// Throws the first error, in the form that versions before 6 have.
+    fileprivate func check(topicIDs: [TopicPartition: KafkaUUID]) throws(ClientError) {
+        for topic in topics {
+            for part in topic.partitions where part.errorCode != 0 {
+                let name = topicIDs.first { $0.value == topic.topicID }?.key.topic ?? topic.name
+                let place = "\(name)-\(part.partitionIndex)"
+                switch KafkaError(code: part.errorCode) {
+                case .unknownTopicID: throw .deletedTopic
+                case .groupIDNotFound, .staleMemberEpoch:
+                    throw .broker(.illegalGeneration, message: place)
+                default: try ClientError.check(part.errorCode, place)
+                }
+            }
+        }
     }
 }

@@ -35,6 +35,8 @@ final class TransactionState {
         var deadline: ClientInstant
         var group: ConsumerGroupMetadata
         var offsets: [TopicPartition: CommittedOffset]
+        /// The IDs of the topics that the offsets were read from, as far as they are known.
+        var topicIDs: [TopicPartition: KafkaUUID]
         var coordinator: CoordinatorLookup
     }
 

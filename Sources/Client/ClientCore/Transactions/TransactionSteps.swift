@@ -155,7 +155,9 @@ extension ProducerCore {
                 &network, .findGroup(part.waiter), now: now)
         else { return }
         transaction.hasStarted = true
-        let limit: Int16 = transaction.raisesEpochs ? 5 : 4
+        // Version 6 has topic IDs instead of names, so that no offset reaches a recreated topic.
+        let hasIDs = part.topicIDs.count == part.offsets.count
+        let limit: Int16 = transaction.raisesEpochs ? (hasIDs ? 6 : 5) : 4
         request(.txnOffsetCommit, node, atMost: limit, .txnOffsets(part.waiter), now) { version in
             var request = TxnOffsetCommitRequest(
                 transactionalID: transaction.id, groupID: part.group.groupID,
@@ -166,8 +168,9 @@ extension ProducerCore {
                 request.groupInstanceID = part.group.instanceID
             }
             request.topics = part.offsets.keys.byTopic.map { topic, numbers in
-                .init(
-                    name: topic,
+                let id = part.topicIDs[TopicPartition(topic: topic, partition: numbers[0])] ?? .zero
+                return .init(
+                    name: version < 6 ? topic : "", topicID: version < 6 ? .zero : id,
                     partitions: numbers.compactMap { number in
                         part.offsets[TopicPartition(topic: topic, partition: number)].map {
                             .init(

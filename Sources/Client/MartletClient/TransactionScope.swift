@@ -1,15 +1,31 @@
 import ClientCore
 import Synchronization
 
-/// The consumed records whose offsets a transaction of `withTransaction` commits. If a rebalance
-/// aborts it, their consumers deliver them again (ADR 75).
-final class TransactionInput: Sendable {
+/// One call of `withTransaction`, with the consumed records whose offsets it commits. If a
+/// rebalance aborts it, their consumers deliver them again (ADR 75).
+final class TransactionScope: Sendable {
     private struct State {
         /// `nil` inputs stand for all partitions of the consumer.
         var parts: [(consumer: ConsumerLink, inputs: [ConsumedInput]?)] = []
         var rebalance: ClientError?
     }
     private let state = Mutex(State())
+    private let isOpen = Atomic(true)
+    /// Whether the call can return normally after a rebalance. Only then is its input added.
+    let survivesRebalance: Bool
+
+    init(survivesRebalance: Bool) { self.survivesRebalance = survivesRebalance }
+
+    /// Records that the body has returned or thrown.
+    func close() { isOpen.store(false, ordering: .releasing) }
+
+    /// Keeps a task that has outlived the body from writing into the next transaction.
+    func checkOpen() throws(ClientError) {
+        guard !isOpen.load(ordering: .acquiring) else { return }
+        throw .invalidState(
+            "this transaction has ended; wait for all tasks that use it before the body of "
+                + "withTransaction returns")
+    }
 
     /// The error that shows that a rebalance has taken some of the input.
     var rebalance: ClientError? { state.withLock { $0.rebalance } }
