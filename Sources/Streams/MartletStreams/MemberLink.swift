@@ -89,12 +89,14 @@ final class MemberLink: Sendable {
         loop.enter { member, _ in (member.groupMetadata, false) }
     }
 
-    func commit(_ offsets: [TopicPartition: CommittedOffset]) async throws(ClientError) {
+    func commit(
+        _ offsets: [TopicPartition: CommittedOffset], topicIDs: [TopicPartition: KafkaUUID]
+    ) async throws(ClientError) {
         let error: ClientError? = await withCheckedContinuation { continuation in
             let id = box.state.withLock { $0.add(.commit(continuation)) }
             box.failWaitersIfAbandoned()
             loop.enter { member, now in
-                member.commit(offsets, waiter: id, now: now)
+                member.commit(offsets, topicIDs: topicIDs, waiter: id, now: now)
                 return ((), true)
             }
         }

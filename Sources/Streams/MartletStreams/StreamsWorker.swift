@@ -334,13 +334,14 @@ final class StreamsWorker {
     }
 
     private func commit(_ offsets: [TopicPartition: CommittedOffset]) async throws {
+        let topicIDs = consumer.topicIDs(of: Array(offsets.keys))
         switch settings.guarantee {
         case .atLeastOnce:
             try await producer.flush()
-            if !offsets.isEmpty { try await member.commit(offsets) }
+            if !offsets.isEmpty { try await member.commit(offsets, topicIDs: topicIDs) }
         case .exactlyOnce:
             try await openTransaction()
-            try await transaction?.sendOffsets(offsets, of: member.groupMetadata)
+            try await transaction?.sendOffsets((offsets, member.groupMetadata, topicIDs))
             try await producer.commitTransaction()
             transaction = nil
         }

@@ -82,9 +82,10 @@ package struct StreamsMember: MemberMachine {
     }
 
     package mutating func commit(
-        _ offsets: [TopicPartition: CommittedOffset], waiter: UInt64, now: ClientInstant
+        _ offsets: [TopicPartition: CommittedOffset], topicIDs: [TopicPartition: KafkaUUID] = [:],
+        waiter: UInt64, now: ClientInstant
     ) {
-        member.commit(offsets, waiter: waiter, deadline: now + .seconds(60))
+        member.commit(offsets, topicIDs: topicIDs, waiter: waiter, deadline: now + .seconds(60))
     }
 
     package mutating func fetchOffsets(
