@@ -8,9 +8,9 @@ import Synchronization
 /// A shared partition is paused, so the underlying consumer's position does not advance.
 package final class SharingConsumer: Sendable {
     private struct State {
-        /// The next offset of each partition that is read through the shared fetch, and whether the
-        /// partition is queued as possibly having records.
-        var shared: [TopicPartition: (position: Offset, isReady: Bool)] = [:]
+        /// What was read of each partition that uses the shared fetch, and whether the partition is
+        /// queued as possibly having records.
+        var shared: [TopicPartition: (read: ConsumedInput, isReady: Bool)] = [:]
         /// The shared partitions that may have records, in round-robin order.
         var ready: [TopicPartition] = []
         var isSharedFirst = false
@@ -90,13 +90,14 @@ package final class SharingConsumer: Sendable {
             while !state.ready.isEmpty {
                 let id = state.ready.removeFirst()
                 state.shared[id]?.isReady = false
-                // Stop sharing the partition if its lag is unknown, because the group may have
-                // revoked it.
-                switch consumer.lag(of: id) == nil ? .gone : fetch.next(for: self, id) {
+                guard let read = state.shared[id]?.read else { continue }
+                switch consumer.owns(read) ? fetch.next(for: self, id) : .gone {
                 case .nothingYet: break
                 case .gone: try leave(id, &state)
-                case .batch(let batch, let isLast):
-                    state.shared[id] = (batch.nextOffset, isReady: !isLast)
+                case .batch(var batch, let isLast):
+                    // The batch counts as a delivery of this reader's own consumer.
+                    batch.generation = read.generation
+                    state.shared[id] = (ConsumedInput(after: batch), isReady: !isLast)
                     if !isLast { state.ready.append(id) }
                     if !batch.records.isEmpty { return batch }
                 }
@@ -134,10 +135,10 @@ package final class SharingConsumer: Sendable {
             state.nextJoin = now + Self.joinInterval
             for id in own where consumer.lag(of: id) == 0 {
                 try whileAssigned { () throws(ClientError) in
-                    guard let position = try consumer.position(of: id),
-                        try fetch.join(self, id, at: position)
+                    guard let read = consumer.processed(id),
+                        try fetch.join(self, id, at: read.next.offset)
                     else { return }
-                    state.shared[id] = (position, isReady: false)
+                    state.shared[id] = (read, isReady: false)
                     try consumer.pause([id])
                 }
             }
@@ -146,11 +147,11 @@ package final class SharingConsumer: Sendable {
     }
 
     private func leave(_ id: TopicPartition, _ state: inout State) throws(ClientError) {
-        guard let (position, _) = state.shared.removeValue(forKey: id) else { return }
+        guard let (read, _) = state.shared.removeValue(forKey: id) else { return }
         state.ready.removeAll { $0 == id }
         fetch.leave(self, id)
         try whileAssigned { () throws(ClientError) in
-            try consumer.seek(id, to: position)
+            try consumer.seek(after: read)
             try consumer.resume([id])
         }
     }

@@ -165,6 +165,8 @@ final class RegistryLog: Sendable {
             }
             resumeWaits()
         }
+        // A state that is loaded in part must not be served.
+        if Task.isCancelled { return }
         log.info("Loaded \(settings.topic) up to offset \(fresh.position)")
         contents.withLock { contents in
             contents.state = fresh.state

@@ -106,6 +106,20 @@ import Testing
         await reader.close()
     }
 
+    @Test func aRecreatedTopicIsReadFromItsStart() async throws {
+        try await write(1, to: a)
+        let consumer = try Consumer(bootstrap: bootstrap) { $0.offsetReset = .earliest }
+        let reader = SharingConsumer(consumer, fetch)
+        try reader.assign(from: [a: Offset(0)])
+        _ = try await read(1, reader)
+        try await share([a], reader)
+        let admin = try Admin(bootstrap: bootstrap)
+        try await admin.deleteTopic(a.topic)
+        try await write(3, to: a)
+        #expect(try await read(1, reader) == ["a0"])
+        await reader.close()
+    }
+
     @Test func earlyInterruptEndsOnlyTheNextWait() async throws {
         try await write(1, to: a)
         let reader = try await reader(of: a)

@@ -132,6 +132,28 @@ import Testing
         #expect(try await ask(.delete, path)["error_code"]?.integer == 40403)
     }
 
+    @Test func commitsNoOldOffsetToARecreatedTopic() async throws {
+        func produce(_ topic: String, _ count: Int) async throws {
+            let records = (0..<count).map { #"{"value":\#($0)}"# }.joined(separator: ",")
+            let body = #"{"records":[\#(records)]}"#
+            try #require(try await ask(.post, "/topics/\(topic)", body, Self.json).status == 200)
+        }
+        try await produce("seeds", 5)
+        let instance = #"{"name":"i","format":"json","auto.offset.reset":"earliest"}"#
+        _ = try await ask(.post, "/consumers/g", instance)
+        let path = "/consumers/g/instances/i"
+        let partition = #"{"partitions":[{"topic":"seeds","partition":0}]}"#
+        _ = try await ask(.post, "\(path)/assignments", partition)
+        #expect(try await ask(.get, "\(path)/records?timeout=20000").json.array?.count == 5)
+        let topics = "\(try await cluster())/topics"
+        #expect(try await ask(.delete, "\(topics)/seeds").status == 204)
+        _ = try await ask(.post, topics, #"{"topic_name":"seeds"}"#)
+        #expect(try await ask(.get, "\(path)/records?timeout=1500").text == "[]")
+        // It fails if the consumer has not noticed the new topic yet.
+        _ = try await ask(.post, "\(path)/offsets")
+        #expect(try await ask(.get, "\(path)/offsets")["offsets"]?.array?.isEmpty == true)
+    }
+
     @Test func respondsToDocumentsInOrder() async throws {
         let cluster = try await cluster()
         let path = "\(cluster)/topics/stream/records"

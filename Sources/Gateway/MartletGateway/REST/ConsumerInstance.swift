@@ -55,6 +55,8 @@ actor ConsumerInstance {
     /// The offsets that can be auto-committed: the positions when the latest read request started.
     /// By requesting more records, the client acknowledges the earlier ones.
     private var handled: [TopicPartition: CommittedOffset] = [:]
+    /// The last batch that was read from each assigned partition.
+    private var origins: [TopicPartition: ConsumedInput] = [:]
     /// The delayed auto-commit of a group member.
     private var committer: Task<Void, Never>?
     /// Whether this manually assigned instance is registered for its group's next batched commit.
@@ -126,13 +128,14 @@ actor ConsumerInstance {
         committer?.cancel()
         await commitAutomatically(read)
         (reader, pattern, deferredError) = (nil, nil, nil)
-        (topics, rest, read, handled) = ([], nil, [:], [:])
+        (topics, rest, read, handled, origins) = ([], nil, [:], [:], [:])
         await old?.close()
     }
 
     func assign(_ partitions: [TopicPartition]) throws {
         try openConsumer().move { consumer throws(ClientError) in try consumer.assign(partitions) }
         if let id = rest?.partition, !partitions.contains(id) { rest = nil }
+        origins = origins.filter { partitions.contains($0.key) }
     }
 
     var assignment: [TopicPartition] { consumer?.assignment ?? [] }
@@ -151,8 +154,20 @@ actor ConsumerInstance {
     }
 
     private func forget(_ partitions: [TopicPartition]) {
-        for id in partitions { (read[id], handled[id]) = (nil, nil) }
+        for id in partitions { (read[id], handled[id], origins[id]) = (nil, nil, nil) }
         if let id = rest?.partition, partitions.contains(id) { rest = nil }
+    }
+
+    /// Returns whether the offsets that were read from a partition are void, because its topic was
+    /// recreated, or a rebalance has overtaken the read.
+    private func isStale(_ id: TopicPartition) -> Bool {
+        origins[id].map { consumer?.owns($0) == false } ?? false
+    }
+
+    private func withoutStale(_ offsets: [TopicPartition: CommittedOffset])
+        -> [TopicPartition: CommittedOffset]
+    {
+        offsets.filter { !isStale($0.key) }
     }
 
     // MARK: Positions
@@ -192,7 +207,7 @@ actor ConsumerInstance {
     /// Commits these offsets or, if nil, the positions after all records returned so far.
     func commit(_ offsets: [TopicPartition: CommittedOffset]?) async throws {
         let consumer = try reading().consumer
-        let offsets = offsets ?? read
+        let offsets = offsets ?? withoutStale(read)
         guard !offsets.isEmpty else { return }
         // A later auto-commit must not overwrite this commit with older offsets.
         for id in offsets.keys { handled[id] = nil }
@@ -207,7 +222,7 @@ actor ConsumerInstance {
         awaitsBatchedCommit = false
         guard topics.isEmpty else { return [:] }
         defer { handled = [:] }
-        return handled
+        return withoutStale(handled)
     }
 
     func recordCommitted(_ offsets: [TopicPartition: CommittedOffset]) {
@@ -248,7 +263,7 @@ actor ConsumerInstance {
         guard options.commitsAutomatically, consumer != nil, !authentication.isRejected else {
             return
         }
-        do { try await commit(offsets) } catch {
+        do { try await commit(withoutStale(offsets)) } catch {
             // Only log the failure: the uncommitted records will be delivered again.
             log.info("A consumer instance of \(group.id) failed to commit offsets: \(error)")
         }
@@ -294,7 +309,11 @@ actor ConsumerInstance {
             }
             guard let batch = rest else { break }
             let (given, failure) = await add(batch, to: &records, upTo: maxBytes)
+            // A seek or a rebalance has dropped the batch while its records were decoded.
+            guard rest != nil else { break }
             if given > 0 {
+                if isStale(batch.partition) { handled[batch.partition] = nil }
+                origins[batch.partition] = ConsumedInput(after: batch)
                 let next =
                     given < batch.records.count
                     ? batch.records[given - 1].offset + 1 : batch.nextOffset
