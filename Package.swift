@@ -597,10 +597,10 @@ let testTargets: [Target] = [
     tests("Connect/ConnectWorkerCore", ["TestSupport"], data: ["Golden"]),
     tests("Connect/MartletConnect", ["MartletTesting", "TestSupport"]),
     tests("Connectors/AMQPWire"),
-    tests("Connectors/ChangeCapture"),
+    tests("Connectors/ChangeCapture", ["MartletTesting", "TestSupport"]),
     tests("Connectors/ConnectorNetwork"),
     tests("Connectors/ElasticsearchConnector", ["TestSupport"], data: ["Golden"]),
-    tests("Connectors/HTTPConnector"),
+    tests("Connectors/HTTPConnector", ["Logging", "MartletTesting"]),
     tests(
         "Connectors/IcebergTables", ["TableTestSupport"]
     ),

@@ -133,7 +133,7 @@ final class LogReader {
             try await emitHeartbeat(&found)
         }
         if nextStatus <= .now || isReplyRequested {
-            for signal in try await signalTopic?.poll() ?? [] {
+            try await signalTopic?.poll { signal in
                 try await take(signal, &found)
                 // Store the snapshot's tables now, because the signal is not in the WAL.
                 emittedEnd = nil

@@ -183,6 +183,28 @@ private struct TestSource: SourceConnector {
         await worker.stop()
     }
 
+    @Test(.martlet) func commitsTheOffsetsOfARecreatedTopic() async throws {
+        let martlet = try #require(Martlet.current)
+        let folder = try Self.folder()
+        defer { try? FileManager.default.removeItem(at: folder) }
+        Target.all.withLock { $0["recreated"] = Target() }
+        try await Self.produce(martlet.bootstrap, ["1", "2", "3"])
+        let worker = try await Self.worker(martlet.bootstrap, folder)
+        let config = [
+            "name": "s", "connector.class": "TestSink", "topics": "in", "target": "recreated",
+        ]
+        try await worker.add(file: try Self.file(folder, config))
+        let admin = try Admin(bootstrap: martlet.bootstrap)
+        func committed() async throws -> Offset? {
+            try await admin.listGroupOffsets("connect-s").values.first?.offset
+        }
+        try await eventually { try await committed() == Offset(3) }
+        try await admin.deleteTopic("in")
+        try await Self.produce(martlet.bootstrap, ["4"])
+        try await eventually { try await committed() == Offset(1) }
+        await worker.stop()
+    }
+
     @Test(.martlet) func sourceResumesAfterRetriableErrors() async throws {
         let martlet = try #require(Martlet.current)
         let folder = try Self.folder()

@@ -1,5 +1,7 @@
 import KafkaText
+import Logging
 import MartletConnect
+import MartletTesting
 import Testing
 
 @testable import HTTPConnector
@@ -72,6 +74,28 @@ private func record(
         plan.add(record(offset: 5), [], url: "u", key: "")
         #expect(plan.requests.map { $0.records.map(\.offset) } == [[0, 1], [2], [3], [4], [5]])
         #expect(plan.requests.map(\.method) == ["POST", "POST", "POST", "DELETE", "POST"])
+    }
+
+    @Test func aCancelledFlushWaitsForTheErrorReports() async throws {
+        let node = try await Martlet.run()
+        let config = [
+            "reporter.bootstrap.servers": node.bootstrap, "reporter.result.topic.name": "",
+            "reporter.error.topic.replication.factor": "1",
+            "reporter.producer.request.timeout.ms": "3000",
+            "reporter.producer.delivery.timeout.ms": "4000",
+        ]
+        let task = TaskContext(id: TaskID("c", 0), log: Logger(label: "test"))
+        let reports = try #require(try await ResponseReports(config, task))
+        var plan = RequestPlan(try settings())
+        plan.add(record(), [], url: "u", key: "")
+        await reports.failed(plan.requests[0], [], nil, "while the topic is available")
+        try await reports.flush()
+        try await node.stop()
+        await reports.failed(plan.requests[0], [], nil, "during an outage")
+        let flush = Task { try await reports.flush() }
+        flush.cancel()
+        try await flush.value
+        #expect(throws: RunFailure.self) { try reports.checkErrorReports() }
     }
 
     @Test func replacesPatternsInValues() throws {

@@ -18,14 +18,24 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         /// Partitions whose pending records must be discarded, because they were revoked or
         /// rewound.
         var dropped: Set<TopicPartition> = []
+        /// The last written batch of each partition.
+        var written: [TopicPartition: ConsumedInput] = [:]
         var nextCommit: ContinuousClock.Instant
+
+        /// Drops a partition's offsets if they belong to a deleted topic with the same name.
+        mutating func checkTopic(of partition: TopicPartition, _ consumer: Consumer) {
+            guard let last = written[partition], !consumer.owns(last) else { return }
+            written[partition] = nil
+            offsets.revoke([partition])
+            offsets.assign([partition])
+        }
     }
     private typealias Item = (original: ConsumerRecord, record: SinkRecord)
     /// Records that were consumed but not yet written.
     private struct Pending {
         var items: [Item] = []
-        /// Each batch's partition, first offset, and the offset after its last record.
-        var ends: [(partition: TopicPartition, first: Int64, next: Int64)] = []
+        /// The first offset and the end of each batch.
+        var batches: [(first: Int64, end: ConsumedInput)] = []
     }
 
     private let task: TaskRun
@@ -79,7 +89,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             // Cancellation opens the gate of a paused task, which must not write.
             if Task.isCancelled { return }
             let failure = try await mutex.take { () -> RetriableError? in
-                if pending.ends.isEmpty {
+                if pending.batches.isEmpty {
                     let batches: [ConsumerBatch]
                     do { batches = try await read() } catch let error as ClientError
                         where error.isRetriable
@@ -149,6 +159,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     private func forget(_ partitions: [TopicPartition], _ sink: Sink) async {
         let closed = progress.withLock { progress in
             progress.offsets.revoke(partitions)
+            for partition in partitions { progress.written[partition] = nil }
             progress.dropped.formUnion(partitions)
             defer { progress.open.subtract(partitions) }
             return partitions.filter(progress.open.contains)
@@ -211,8 +222,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
                     pending.items.append((original, record))
                 }
             }
-            pending.ends.append(
-                (batch.partition, first.offset.rawValue, batch.nextOffset.rawValue))
+            pending.batches.append((first.offset.rawValue, ConsumedInput(after: batch)))
         }
         return pending
     }
@@ -259,7 +269,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         let dropped = progress.withLock { $0.dropped }
         if !dropped.isEmpty {
             pending.items.removeAll { dropped.contains($0.original.place) }
-            pending.ends.removeAll { dropped.contains($0.partition) }
+            pending.batches.removeAll { dropped.contains($0.end.partition) }
         }
         do {
             if !pending.items.isEmpty { try await sink.write(pending.items.map(\.record)) }
@@ -275,8 +285,10 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             }
         }
         progress.withLock { progress in
-            for end in pending.ends {
-                progress.offsets.deliver(end.partition, from: end.first, to: end.next)
+            for (first, end) in pending.batches {
+                progress.checkTopic(of: end.partition, consumer)
+                progress.offsets.deliver(end.partition, from: first, to: end.next.offset.rawValue)
+                progress.written[end.partition] = end
             }
         }
         pending = Pending()
@@ -309,7 +321,11 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             guard partitions == nil else { throw error }
             return rewind(error)
         }
-        let offsets = progress.withLock { $0.offsets.committable(reply, of: delivered) }
+        let offsets = progress.withLock { progress in
+            for partition in delivered.keys { progress.checkTopic(of: partition, consumer) }
+            return progress.offsets.committable(reply, of: delivered)
+                .filter { progress.written[$0.key] != nil }
+        }
         guard !offsets.isEmpty else { return }
         do throws(ClientError) {
             try await consumer.commit(offsets.mapValues { CommittedOffset(Offset($0)) })
@@ -325,6 +341,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         task.log.warning(
             "task \(task.id) is rewinding to its last committed offsets after an error: \(error)")
         let starts = progress.withLock { progress in
+            for partition in progress.open { progress.checkTopic(of: partition, consumer) }
             let starts = progress.offsets.rewind()
             progress.dropped.formUnion(starts.keys)
             return starts

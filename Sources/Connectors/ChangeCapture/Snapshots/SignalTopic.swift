@@ -66,16 +66,29 @@ package struct SignalTopic: Sendable {
         try consumer.assign([.init(topic: settings.topic, partition: 0)])
     }
 
-    /// Returns the signals for this connector that have arrived, without waiting.
-    package func poll() async throws -> [(id: String, type: String, data: String?)] {
+    /// A signal for this connector.
+    package typealias Arrival = (id: String, type: String, data: String?)
+
+    /// Passes the signals that have arrived to `take`, without waiting. If it throws, the next call
+    /// passes all of them again.
+    package func poll(_ take: (Arrival) async throws -> Void) async throws {
         let batch: ConsumerBatch?
         do throws(ClientError) { batch = try await consumer.poll(timeout: .zero) } catch {
             guard error.isRetriable else { throw error }
             log.warning("cannot read the signal topic: \(error)")
-            return []
+            return
         }
-        guard let batch else { return [] }
-        return batch.records.compactMap { record in
+        guard let batch, let first = batch.records.first else { return }
+        do {
+            for signal in signals(in: batch) { try await take(signal) }
+        } catch {
+            try consumer.seek(batch.partition, to: first.offset)
+            throw error
+        }
+    }
+
+    private func signals(in batch: ConsumerBatch) -> [Arrival] {
+        batch.records.compactMap { record in
             guard record.key == key, let bytes = record.value, !bytes.isEmpty else { return nil }
             guard let signal = PlainJSON.value(bytes)?.map, let type = signal["type"]?.string else {
                 log.warning(

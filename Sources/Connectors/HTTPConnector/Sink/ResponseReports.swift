@@ -59,8 +59,10 @@ final class ResponseReports: Sendable {
             for topic in [results, errors].compactMap({ $0 }) {
                 try await Self.create(topic, admin)
             }
-            producer = try Producer(
-                ProducerSettings(properties: properties("producer")), logger: task.log)
+            var writing = try ProducerSettings(properties: properties("producer"))
+            // A stopping task must learn whether its error reports are written before it commits.
+            writing.network = writing.network.ignoringCancellation
+            producer = try Producer(writing, logger: task.log)
         } catch {
             await admin.close()
             throw error

@@ -100,7 +100,7 @@ final class BinlogReader {
         }
         guard nextProgress <= now || !found.isEmpty else { return }
         nextProgress = now + .milliseconds(200)
-        for signal in try await context.signalTopic?.poll() ?? [] {
+        try await context.signalTopic?.poll { signal in
             found +=
                 try await snapshots?.take(
                     id: signal.id, type: signal.type, data: signal.data, at: cursor) ?? []
