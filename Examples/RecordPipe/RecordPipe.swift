@@ -145,6 +145,10 @@ import MartletClient
             }
             seen += batch.records.count
             fflush(nil)
+            // Automatic commits omit the batch that was handed out last.
+            if seen >= count, settings.group?.commitsAutomatically == true {
+                try await consumer.commit(after: batch)
+            }
         }
         await consumer.close()
     }

@@ -11,7 +11,8 @@ package struct RangeReader {
     ///
     /// - Parameter take: receives each record, in offset order per partition. Returning `false`
     ///   stops reading that partition.
-    /// - Throws: `timedOut` if reading is not finished by `deadline`; any other consumer error.
+    /// - Throws: `timedOut` if reading is not finished by `deadline`; `cancelled`; any other
+    ///   consumer error.
     package func read(
         _ ranges: [TopicPartition: Range<Int64>], until deadline: ContinuousClock.Instant,
         _ take: (ConsumerRecord) -> Bool
@@ -20,6 +21,7 @@ package struct RangeReader {
         try consumer.assign(Array(open.keys))
         for (id, range) in open { try consumer.seek(id, to: Offset(range.lowerBound)) }
         while !open.isEmpty {
+            if Task.isCancelled { throw .cancelled }
             guard ContinuousClock.now < deadline else {
                 throw .timedOut("reading records from \(open.count) partitions")
             }

@@ -189,6 +189,18 @@ import ToolTestSupport
         }
     }
 
+    @Test func consumerPerfTestCommitsItsLastBatch() throws {
+        try withNode { node in
+            _ = try node.run("console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
+            let read = try node.run(
+                "consumer-perf-test", "--num-records", "3", "--topic", "t", "--group", "g")
+            #expect(read.code == 0)
+            let group = try node.run("consumer-groups", "--describe", "--group", "g").out
+            let words = group.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            #expect(words.contains("g t 0 3 3 0"), "\(group)")
+        }
+    }
+
     @Test func consumerWaitsForTopicUntilTimeout() throws {
         try withNode { node in
             let begun = ContinuousClock.now

@@ -108,11 +108,7 @@ final class RecordReader {
     func close() throws {
         let consumer = consumer
         defer { blocking { await consumer.close() } }
-        guard commits, let last else { return }
-        let id = TopicPartition(topic: last.topic, partition: last.partition)
-        // Rewind to just after the last delivered record, unless its partition has been reassigned
-        // to another member.
-        if consumer.assignment.contains(id) { try consumer.seek(id, to: last.offset + 1) }
+        if commits, let last { try consumer.seek(after: ConsumedInput(after: last)) }
     }
 
     /// Returns a copy of a record for the formatters.

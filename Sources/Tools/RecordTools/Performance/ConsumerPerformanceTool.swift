@@ -91,6 +91,8 @@ enum ConsumerPerformanceTool: Tool {
                 last = Clocks.wall
                 report.add(batch.records, now: last)
                 printer.print(report.takeLines())
+                // The automatic commit at the close would omit the last batch.
+                if report.records >= count { try consumer.seek(after: ConsumedInput(after: batch)) }
             }
             return report
         }

@@ -14,8 +14,6 @@ final class VerifiableMember: Sendable {
     private struct State {
         /// Events that have not been printed, with the handlers that wait for that.
         var pending: [(RebalanceEvent, CheckedContinuation<Void, Never>)] = []
-        /// The partitions whose assignment has been printed.
-        var owned: Set<TopicPartition> = []
         var isClosing = false
     }
 
@@ -38,12 +36,16 @@ final class VerifiableMember: Sendable {
         events.print("startup_complete")
         try consumer.subscribe(to: [topic]) { await self.handle($0) }
         var remaining = count
+        var last: ConsumerRecord?
         while remaining > 0, !Interruption.isRequested {
             printRebalances()
             let batch = try blocking { try await self.consumer.poll(timeout: .milliseconds(100)) }
-            guard let batch, waitForAssignment(of: batch.partition) else { continue }
+            guard let batch else { continue }
+            last = batch.records.prefix(remaining).last
             remaining -= try process(batch, limit: remaining)
         }
+        // An automatic commit would omit the last batch.
+        if let last { try consumer.seek(after: ConsumedInput(after: last)) }
         if Interruption.isRequested { events.print("shutdown_requested") }
     }
 
@@ -78,25 +80,12 @@ final class VerifiableMember: Sendable {
         for (event, continuation) in pending {
             switch event {
             case .assigned(let partitions):
-                state.withLock { $0.owned.formUnion(partitions) }
                 events.print("partitions_assigned", [("partitions", Self.json(partitions))])
             case .revoked(let partitions), .lost(let partitions):
-                state.withLock { $0.owned.subtract(partitions) }
                 events.print("partitions_revoked", [("partitions", Self.json(partitions))])
             }
             continuation.resume()
         }
-    }
-
-    /// Waits until the partition's assignment has been printed, because its first batch can arrive
-    /// before the event. Returns false if the member has lost the partition.
-    private func waitForAssignment(of partition: TopicPartition) -> Bool {
-        while !state.withLock({ $0.owned.contains(partition) }) {
-            guard consumer.assignment.contains(partition) else { return false }
-            Clocks.pause(milliseconds: 1)
-            printRebalances()
-        }
-        return true
     }
 
     /// Prints and commits at most `limit` records, and returns their number.
