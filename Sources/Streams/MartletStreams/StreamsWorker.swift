@@ -307,6 +307,12 @@ final class StreamsWorker {
             try await send(outputs)
         }
         reportSkipped()
+        // Read the IDs first, so that a topic that is replaced in between keeps its old ID.
+        let topicIDs = consumer.topicIDs(of: Array(offsets.keys))
+        for partition in offsets.keys where hasOffsetOfDeletedTopic(partition) {
+            offsets[partition] = nil
+            committed[partition] = nil
+        }
         // Also commit an unchanged offset whose metadata changed: windows can close while a task is
         // idle, and only the metadata records that their results were emitted.
         let includesMetadata = hasSent || !isPeriodic
@@ -316,7 +322,9 @@ final class StreamsWorker {
         }
         let hasChanged = hasSent || !offsets.isEmpty
         if hasChanged {
-            try await watch.waiting(for: .request("commit")) { try await commit(offsets) }
+            try await watch.waiting(for: .request("commit")) {
+                try await commit(offsets, topicIDs: topicIDs)
+            }
         }
         for task in ready { try task.use { try $0.committed() } }
         // Drained tasks have queued records, so the next poll must not wait.
@@ -333,8 +341,18 @@ final class StreamsWorker {
         try await settle(tasks.values)
     }
 
-    private func commit(_ offsets: [TopicPartition: CommittedOffset]) async throws {
-        let topicIDs = consumer.topicIDs(of: Array(offsets.keys))
+    /// Returns whether the partition's topic was recreated, and its task has processed no record of
+    /// the new one.
+    private func hasOffsetOfDeletedTopic(_ partition: TopicPartition) -> Bool {
+        guard let origin = owners[partition]?.use({ $0.origin(of: partition) }) else {
+            return false
+        }
+        return !consumer.owns(origin)
+    }
+
+    private func commit(
+        _ offsets: [TopicPartition: CommittedOffset], topicIDs: [TopicPartition: KafkaUUID]
+    ) async throws {
         switch settings.guarantee {
         case .atLeastOnce:
             try await producer.flush()

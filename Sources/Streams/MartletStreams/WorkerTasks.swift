@@ -134,9 +134,10 @@ extension StreamsWorker {
             committed.merge(offsets) { $1 }
         }
         try consumer.assign(existingPartitions)
-        for (_, offsets) in complete {
+        for (task, offsets) in complete {
             for (partition, offset) in offsets where partition.exists(in: partitionCounts) {
                 try consumer.seek(partition, to: offset.offset)
+                if let start = consumer.processed(partition) { task.use { $0.setOrigin(start) } }
             }
         }
         let restored = follower.takeRestored()

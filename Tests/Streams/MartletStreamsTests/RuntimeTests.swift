@@ -115,6 +115,38 @@ import Testing
         try await work.value
     }
 
+    @Test func theOffsetOfADeletedTopicDoesNotReachItsSuccessor() async throws {
+        let node = try #require(Martlet.current)
+        func start() throws -> (StreamsApplication, Task<Void, any Error>) {
+            let application = try application {
+                $0.commitInterval = .seconds(600)
+            } _: {
+                $0.stream(topic("in")).to(topic("out"))
+            }
+            return (application, Task { try await application.run() })
+        }
+        let (old, new) = ((0..<5).map { "a\($0)" }, (0..<8).map { "b\($0)" })
+        try await node.create("in", "out")
+        try await node.write(old.map { record($0, to: "in", 0) })
+        let (first, work) = try start()
+        #expect(try await node.values("out", count: old.count) == old)
+
+        let admin = try Admin(bootstrap: node.bootstrap)
+        try await admin.deleteTopic("in")
+        try await admin.createTopic("in", partitions: 1)
+        await admin.close()
+        try await eventually { log.contain("belongs to a deleted topic with the same name") }
+        first.stop()
+        try await work.value
+
+        try await node.write(new.map { record($0, to: "in", 0) })
+        let (second, moreWork) = try start()
+        try await eventually { try await node.values("out", count: old.count + 1).last == new.last }
+        #expect(try await node.values("out", count: old.count + new.count) == old + new)
+        second.stop()
+        try await moreWork.value
+    }
+
     @Test func gracefulShutdownOfAServiceGroupCommits() async throws {
         let node = try #require(Martlet.current)
         try await node.create("in", "out")

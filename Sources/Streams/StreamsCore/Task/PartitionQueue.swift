@@ -28,6 +28,8 @@ final class PartitionQueue {
     var position: CommittedOffset? {
         nextOffset.map { CommittedOffset($0, leaderEpoch: leaderEpoch) }
     }
+    /// The delivery that `position` comes from.
+    var origin: ConsumedInput?
 
     init(_ partition: TopicPartition, _ source: SourceInput, _ context: TaskContext) {
         self.partition = partition
@@ -77,7 +79,10 @@ final class PartitionQueue {
         headTime = nil
         if obstacle != nil { obstacle = nil }
         while firstBatch < batches.count {
-            leaderEpoch = batches[firstBatch].leaderEpoch
+            if nextRecord == 0 {
+                leaderEpoch = batches[firstBatch].leaderEpoch
+                origin = ConsumedInput(after: batches[firstBatch])
+            }
             guard nextRecord < batches[firstBatch].records.count else {
                 nextOffset = batches[firstBatch].nextOffset
                 firstBatch += 1

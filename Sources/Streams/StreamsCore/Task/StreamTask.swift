@@ -187,6 +187,14 @@ public final class StreamTask {
     /// Returns the number of queued records of a partition.
     public func waiting(_ partition: TopicPartition) -> Int { byPartition[partition]?.count ?? 0 }
 
+    /// Returns the delivery that a partition's offset in `prepareCommit` comes from.
+    package func origin(of partition: TopicPartition) -> ConsumedInput? {
+        byPartition[partition]?.origin
+    }
+
+    /// Sets the origin of a restored offset, which holds until the partition's first batch.
+    package func setOrigin(_ input: ConsumedInput) { byPartition[input.partition]?.origin = input }
+
     /// Whether any record is ready to be processed.
     public var hasRecords: Bool { queues.contains { $0.headTime != nil } }
 
