@@ -1,3 +1,4 @@
+import BlockingAdmin
 import ConsoleCore
 import KafkaText
 import MartletClient
@@ -29,6 +30,23 @@ import Testing
             try await producer.enqueue(record)
         }
         try await producer.close()
+    }
+
+    @Test func aCancelledSearchEndsBeforeItsDeadline() async throws {
+        try await ConsolePage.with { page in
+            try await fill(page, count: 1)
+            let consumer = try Consumer(bootstrap: try #require(Martlet.current).bootstrap)
+            let ranges = [TopicPartition(topic: "birds", partition: 0): Int64(0)..<2]
+            let search = Task {
+                try await RangeReader(consumer: consumer).read(ranges, until: .now + .seconds(60)) {
+                    _ in
+                    withUnsafeCurrentTask { $0?.cancel() }
+                    return true
+                }
+            }
+            await #expect(throws: ClientError.cancelled) { try await search.value }
+            await consumer.close()
+        }
     }
 
     @Test func extremeRangesDoNotOverflow() async throws {

@@ -201,6 +201,22 @@ import ToolTestSupport
         }
     }
 
+    @Test(arguments: ["verifiable-consumer", "console-consumer"])
+    func aConsumerCommitsTheRecordsThatItPrinted(tool: String) throws {
+        try withNode { node in
+            _ = try node.run("console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
+            let (groupOption, mode) =
+                tool == "console-consumer"
+                ? ("--group", "--from-beginning") : ("--group-id", "--enable-autocommit")
+            let read = try node.run(
+                tool, "--topic", "t", "--max-messages", "2", groupOption, "g", mode)
+            #expect(read.code == 0, "\(read.errors)")
+            let group = try node.run("consumer-groups", "--describe", "--group", "g").out
+            let words = group.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            #expect(words.contains("g t 0 2 3 1"), "\(group)")
+        }
+    }
+
     @Test func consumerWaitsForTopicUntilTimeout() throws {
         try withNode { node in
             let begun = ContinuousClock.now
