@@ -52,17 +52,28 @@ import ToolTestSupport
         }
     }
 
-    private func withNode(_ body: (Node) throws -> Void) throws {
-        let node = try Node()
-        do { try body(node) } catch {
-            try node.stop()
-            throw error
+    /// Runs each job on a new thread.
+    private final class OwnThread: TaskExecutor {
+        func enqueue(_ job: consuming ExecutorJob) {
+            let job = UnownedJob(job)
+            Thread.detachNewThread { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
         }
-        try node.stop()
     }
 
-    @Test func producerPerformanceTestReportsFailedSends() throws {
-        try withNode { node in
+    /// Runs the body outside the cooperative pool, where the tools' rebalance handlers need a thread.
+    private func withNode(_ body: @Sendable (Node) throws -> Void) async throws {
+        try await withTaskExecutorPreference(OwnThread()) { @concurrent in
+            let node = try Node()
+            do { try body(node) } catch {
+                try node.stop()
+                throw error
+            }
+            try node.stop()
+        }
+    }
+
+    @Test func producerPerformanceTestReportsFailedSends() async throws {
+        try await withNode { node in
             let created = try node.run(
                 "topics", "--create", "--topic", "small", "--config", "max.message.bytes=200")
             #expect(created.code == 0)
@@ -74,8 +85,8 @@ import ToolTestSupport
         }
     }
 
-    @Test func managesTopicsAndConfigs() throws {
-        try withNode { node in
+    @Test func managesTopicsAndConfigs() async throws {
+        try await withNode { node in
             let made = try node.run(
                 "topics", "--create", "--topic", "orders", "--partitions", "2", "--config",
                 "retention.ms=1000")
@@ -115,8 +126,8 @@ import ToolTestSupport
     }
 
     @Test(arguments: ["none", "gzip", "snappy", "lz4", "zstd"])
-    func consumesProducedLines(codec: String) throws {
-        try withNode { node in
+    func consumesProducedLines(codec: String) async throws {
+        try await withNode { node in
             _ = try node.run("topics", "--create", "--topic", "t", "--partitions", "1")
             var input: [UInt8] = []
             for number in 0..<5000 { input += Array("line \(number) \(number * number)\n".utf8) }
@@ -136,8 +147,8 @@ import ToolTestSupport
         }
     }
 
-    @Test func roundTripsKeysAndHeaders() throws {
-        try withNode { node in
+    @Test func roundTripsKeysAndHeaders() async throws {
+        try await withNode { node in
             _ = try node.run("topics", "--create", "--topic", "k", "--partitions", "3")
             let lines = (0..<30).map { "h:\($0)\tkey\($0 % 5)\tvalue \($0)\n" }.joined()
             let sent = try node.run(
@@ -165,8 +176,8 @@ import ToolTestSupport
         }
     }
 
-    @Test func getsOffsetsDeletesRecordsAndReadsPartition() throws {
-        try withNode { node in
+    @Test func getsOffsetsDeletesRecordsAndReadsPartition() async throws {
+        try await withNode { node in
             _ = try node.run(
                 "console-producer", "--topic", "auto", "--sync", input: Array("a\nb\nc\nd\n".utf8))
             #expect(try node.run("get-offsets", "--topic", "auto").out == "auto:0:4\n")
@@ -189,11 +200,12 @@ import ToolTestSupport
         }
     }
 
-    @Test func consumerPerfTestCommitsItsLastBatch() throws {
-        try withNode { node in
+    @Test func consumerPerfTestCommitsItsLastBatch() async throws {
+        try await withNode { node in
             _ = try node.run("console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
             let read = try node.run(
-                "consumer-perf-test", "--num-records", "3", "--topic", "t", "--group", "g")
+                "consumer-perf-test", "--num-records", "3", "--topic", "t", "--group", "g",
+                "--timeout", "120000")
             #expect(read.code == 0)
             let group = try node.run("consumer-groups", "--describe", "--group", "g").out
             let words = group.split(whereSeparator: \.isWhitespace).joined(separator: " ")
@@ -202,8 +214,8 @@ import ToolTestSupport
     }
 
     @Test(arguments: ["verifiable-consumer", "console-consumer"])
-    func aConsumerCommitsTheRecordsThatItPrinted(tool: String) throws {
-        try withNode { node in
+    func aConsumerCommitsTheRecordsThatItPrinted(tool: String) async throws {
+        try await withNode { node in
             _ = try node.run("console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
             let (groupOption, mode) =
                 tool == "console-consumer"
@@ -217,8 +229,8 @@ import ToolTestSupport
         }
     }
 
-    @Test func consumerWaitsForTopicUntilTimeout() throws {
-        try withNode { node in
+    @Test func consumerWaitsForTopicUntilTimeout() async throws {
+        try await withNode { node in
             let begun = ContinuousClock.now
             let read = try node.run(
                 "console-consumer", "--topic", "none", "--command-property",
@@ -229,8 +241,8 @@ import ToolTestSupport
         }
     }
 
-    @Test func managesOffsetsOfInactiveGroup() throws {
-        try withNode { node in
+    @Test func managesOffsetsOfInactiveGroup() async throws {
+        try await withNode { node in
             _ = try node.run(
                 "console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
             let reset = try node.run(
@@ -266,8 +278,8 @@ import ToolTestSupport
         }
     }
 
-    @Test func describesProducersOfPartition() throws {
-        try withNode { node in
+    @Test func describesProducersOfPartition() async throws {
+        try await withNode { node in
             _ = try node.run(
                 "console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
             let result = try node.run(
