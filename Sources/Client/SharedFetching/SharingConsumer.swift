@@ -8,8 +8,8 @@ import Synchronization
 /// A shared partition is paused, so the underlying consumer's position does not advance.
 package final class SharingConsumer: Sendable {
     private struct State {
-        /// What was read of each partition that uses the shared fetch, and whether the partition is
-        /// queued as possibly having records.
+        /// The consumed input of each partition that uses the shared fetch, and whether the
+        /// partition is queued as possibly having records.
         var shared: [TopicPartition: (read: ConsumedInput, isReady: Bool)] = [:]
         /// The shared partitions that may have records, in round-robin order.
         var ready: [TopicPartition] = []

@@ -63,7 +63,7 @@ struct ConsumerGroup {
     /// Whether the consumer has lost a partition that it was reading. It is then no longer new, so
     /// a partition that starts without a committed offset may skip records.
     var hasReleasedPositions = false
-    /// When a classic member next asks for the metadata of a subscribed topic that an ACL denies.
+    /// When a classic member next requests the metadata of a subscribed topic that an ACL denies.
     var nextDenialCheck: ClientInstant?
 
     init(_ settings: GroupSettings) {

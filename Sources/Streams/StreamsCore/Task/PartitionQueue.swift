@@ -28,7 +28,7 @@ final class PartitionQueue {
     var position: CommittedOffset? {
         nextOffset.map { CommittedOffset($0, leaderEpoch: leaderEpoch) }
     }
-    /// The delivery that `position` comes from.
+    /// The delivery that set `position`.
     var origin: ConsumedInput?
 
     init(_ partition: TopicPartition, _ source: SourceInput, _ context: TaskContext) {

@@ -187,7 +187,7 @@ public final class StreamTask {
     /// Returns the number of queued records of a partition.
     public func waiting(_ partition: TopicPartition) -> Int { byPartition[partition]?.count ?? 0 }
 
-    /// Returns the delivery that a partition's offset in `prepareCommit` comes from.
+    /// Returns the delivery that set a partition's offset in `prepareCommit`.
     package func origin(of partition: TopicPartition) -> ConsumedInput? {
         byPartition[partition]?.origin
     }
