@@ -4,9 +4,10 @@ import Logging
 import MartletClient
 import MartletHTTPServer
 import MartletTesting
-import RegistryService
 import TestSupport
 import Testing
+
+@testable import RegistryService
 
 /// A registry that listens on a port.
 private final class RunningRegistry: Sendable {
@@ -106,6 +107,22 @@ private final class RunningRegistry: Sendable {
         let schemas = try await registries[0].call("GET /schemas").body
         #expect(try await registries[1].call("GET /schemas").body == schemas)
         for registry in registries { try await registry.close() }
+    }
+
+    @Test(.martlet) func aCancelledLoadIsNotServed() async throws {
+        let bootstrap = try #require(Martlet.current).bootstrap
+        let producer = try Producer(bootstrap: bootstrap)
+        _ = try await producer.send("", key: "unread", to: "_schemas")
+        try await producer.close()
+        // The topic is not compacted, which the registry logs just before it reads.
+        let lines = LogLines { line in
+            if line.contains("Set it to compact") { withUnsafeCurrentTask { $0?.cancel() } }
+        }
+        let network = NetworkSettings(bootstrap: try BrokerAddress.list(bootstrap))
+        let registry = RegistryLog(RegistrySettings(network: network), lines.logger)
+        await Task { await registry.run() }.value
+        #expect(registry.position == 0)
+        #expect(await !registry.isReady(within: .zero))
     }
 
     @Test func recognizesRegistryPaths() {

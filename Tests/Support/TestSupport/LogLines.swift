@@ -4,9 +4,10 @@ import Synchronization
 /// The lines that an application has logged.
 public final class LogLines: Sendable {
     private let lines = Mutex<[String]>([])
+    private let onLine: @Sendable (String) -> Void
 
-    /// Creates an empty log.
-    public init() {}
+    /// Creates an empty log, which calls `onLine` in the task that logs a line.
+    public init(onLine: @escaping @Sendable (String) -> Void = { _ in }) { self.onLine = onLine }
 
     /// A logger that appends to these lines.
     public var logger: Logger { Logger(label: "test") { _ in Handler(owner: self) } }
@@ -26,6 +27,9 @@ public final class LogLines: Sendable {
             set { metadata[key] = newValue }
         }
 
-        func log(event: LogEvent) { owner.lines.withLock { $0.append("\(event.message)") } }
+        func log(event: LogEvent) {
+            owner.lines.withLock { $0.append("\(event.message)") }
+            owner.onLine("\(event.message)")
+        }
     }
 }

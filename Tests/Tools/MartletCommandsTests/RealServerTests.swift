@@ -9,6 +9,7 @@ import ToolTestSupport
 
 @testable import ClientCore
 @testable import MartletCommands
+@testable import RecordTools
 
 /// The tools against a node in this process.
 @Suite struct RealServerTests {
@@ -49,6 +50,12 @@ import ToolTestSupport
             }
             let code = tools.run(["martlet"] + arguments + more, console)
             return (code, console.output, console.capturedErrors)
+        }
+
+        /// Returns the table of a group's offsets, with one space between its words.
+        func describe(_ group: String) throws -> String {
+            try run("consumer-groups", "--describe", "--group", group).out
+                .split(whereSeparator: \.isWhitespace).joined(separator: " ")
         }
     }
 
@@ -200,6 +207,32 @@ import ToolTestSupport
         }
     }
 
+    @Test func consoleConsumerCommitsNoOldOffsetToARecreatedTopic() async throws {
+        try await withNode { node in
+            _ = try node.run("console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
+            let reader = try RecordReader(
+                .name("t"),
+                [
+                    "bootstrap.servers": node.address, "group.id": "g",
+                    "auto.offset.reset": "earliest", "auto.commit.interval.ms": "100",
+                    "allow.auto.create.topics": "false",
+                ])
+            func poll(until offsets: String) throws {
+                let deadline = ContinuousClock.now + .seconds(60)
+                while try !node.describe("g").contains(offsets) {
+                    try #require(ContinuousClock.now < deadline, "\(offsets)")
+                    try reader.poll { _ in true }
+                }
+            }
+            try poll(until: "g t 0 3 3 0")
+            #expect(try node.run("topics", "--delete", "--topic", "t").code == 0)
+            #expect(try node.run("topics", "--create", "--topic", "t").code == 0)
+            try poll(until: "g t 0 0 0 0")
+            try reader.close()
+            #expect(try node.describe("g").contains("g t 0 0 0 0"))
+        }
+    }
+
     @Test func consumerPerfTestCommitsItsLastBatch() async throws {
         try await withNode { node in
             _ = try node.run("console-producer", "--topic", "t", input: Array("a\nb\nc\n".utf8))
@@ -207,9 +240,7 @@ import ToolTestSupport
                 "consumer-perf-test", "--num-records", "3", "--topic", "t", "--group", "g",
                 "--timeout", "120000")
             #expect(read.code == 0)
-            let group = try node.run("consumer-groups", "--describe", "--group", "g").out
-            let words = group.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-            #expect(words.contains("g t 0 3 3 0"), "\(group)")
+            #expect(try node.describe("g").contains("g t 0 3 3 0"))
         }
     }
 
