@@ -76,11 +76,22 @@ extension Consumer {
         }
     }
 
+    /// Commits offsets that were read from the topics with these IDs, unless one was deleted.
+    package func commit(
+        _ offsets: [TopicPartition: CommittedOffset], topicIDs: [TopicPartition: KafkaUUID]
+    ) async throws(ClientError) {
+        try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
+            try core.checkUnchanged(topicIDs)
+            try core.commit(offsets, waiter: id, now: now)
+        }
+    }
+
     /// Commits this record and all earlier ones of its partition, and waits for the result. A call
     /// for an earlier record does not move the offset back, unless `seek` was called in between.
     ///
-    /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. No record is lost
-    ///   then, but this one may be delivered again, so a loop can continue.
+    /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. The partition then
+    ///   continues at the group's offset, or by `auto.offset.reset` if it has none, so a loop can
+    ///   go on.
     /// - Throws: the other errors of `commit(_:)`.
     @discardableResult
     public func commit(after record: ConsumerRecord) async throws(ClientError) -> Bool {

@@ -115,7 +115,8 @@ extension Producer {
     /// If a rebalance takes input that `body` has passed to `sendOffsets` with its consumer, the
     /// transaction is aborted. If `body` has no result, this then **returns normally**, and all of
     /// that input is delivered again, here or to its new owner. Otherwise it throws an error that
-    /// `isRebalance`, after which the caller must call `Consumer.rewind`.
+    /// `isRebalance`, after which the caller must call `Consumer.rewind`. Until the group's first
+    /// commit, a new owner starts by `auto.offset.reset`, which must therefore be `earliest`.
     /// - Throws: any error of `body`; `ClientError` if the commit fails.
     nonisolated(nonsending)
         public func withTransaction<Result>(
@@ -142,7 +143,7 @@ extension Producer {
             }
             try await abortTransaction()
             try scope.rewind()
-            loop.log.info("aborted a transaction, whose input is delivered again: \(error)")
+            loop.log.info("aborted a transaction, whose input was revoked: \(error)")
             return nothing
         }
     }

@@ -329,6 +329,25 @@ import Testing
         await consumer.close()
     }
 
+    @Test(arguments: [false, true])
+    func releasingAPartitionWithoutAnOffsetWarnsOfTheSkip(commits: Bool) async throws {
+        let topic = try await NumberedTopic(count: 8)
+        let other = try await NumberedTopic("other")
+        let consumer = try topic.member {
+            $0.offsetReset = .latest
+            $0.group?.commitsAutomatically = false
+        }
+        try consumer.subscribe(to: [topic.name])
+        try await eventually { consumer.lag(of: topic.partitions[0]) == 0 }
+        try await topic.fill(8..<12)
+        let batch = try await consumer.nextBatch()
+        if commits { try await consumer.commit(after: batch) }
+        try consumer.subscribe(to: [other.name])
+        try await eventually { consumer.assignment == other.partitions }
+        await consumer.close()
+        #expect(topic.log.contain("skips the records from offset 8 on") == !commits)
+    }
+
     @Test func aTransactionRewindsItsOtherInput() async throws {
         let topic = try await NumberedTopic(partitions: 2, count: 10)
         let consumer = try topic.reader { $0.group?.commitsAutomatically = false }

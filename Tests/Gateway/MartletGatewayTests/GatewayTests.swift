@@ -1,8 +1,10 @@
 import Hummingbird
 import KafkaText
 import Logging
+import MartletClient
 import MartletTesting
 import RESTCore
+import TestSupport
 import Testing
 
 @testable import MartletGateway
@@ -132,26 +134,84 @@ import Testing
         #expect(try await ask(.delete, path)["error_code"]?.integer == 40403)
     }
 
-    @Test func commitsNoOldOffsetToARecreatedTopic() async throws {
-        func produce(_ topic: String, _ count: Int) async throws {
-            let records = (0..<count).map { #"{"value":\#($0)}"# }.joined(separator: ",")
-            let body = #"{"records":[\#(records)]}"#
-            try #require(try await ask(.post, "/topics/\(topic)", body, Self.json).status == 200)
-        }
-        try await produce("seeds", 5)
-        let instance = #"{"name":"i","format":"json","auto.offset.reset":"earliest"}"#
+    private func produceSeeds() async throws {
+        let records = (0..<5).map { #"{"value":\#($0)}"# }.joined(separator: ",")
+        let body = #"{"records":[\#(records)]}"#
+        try #require(try await ask(.post, "/topics/seeds", body, Self.json).status == 200)
+    }
+
+    /// Returns the path of an instance that has read five records, by assignment or subscription.
+    private func readSeeds(_ how: String, _ setting: String) async throws -> String {
+        try await produceSeeds()
+        let instance = #"{"name":"i","format":"json","auto.offset.reset":"earliest",\#(setting)}"#
         _ = try await ask(.post, "/consumers/g", instance)
         let path = "/consumers/g/instances/i"
-        let partition = #"{"partitions":[{"topic":"seeds","partition":0}]}"#
-        _ = try await ask(.post, "\(path)/assignments", partition)
-        #expect(try await ask(.get, "\(path)/records?timeout=20000").json.array?.count == 5)
+        let selection =
+            how == "subscription"
+            ? #"{"topics":["seeds"]}"# : #"{"partitions":[{"topic":"seeds","partition":0}]}"#
+        _ = try await ask(.post, "\(path)/\(how)", selection)
+        #expect(try await ask(.get, "\(path)/records?timeout=30000").json.array?.count == 5)
+        return path
+    }
+
+    private func recreateSeeds() async throws {
         let topics = "\(try await cluster())/topics"
         #expect(try await ask(.delete, "\(topics)/seeds").status == 204)
         _ = try await ask(.post, topics, #"{"topic_name":"seeds"}"#)
+    }
+
+    private func committedSeeds() async throws -> [Int64] {
+        let admin = try Admin(bootstrap: try #require(Martlet.current).bootstrap)
+        let offsets = try await admin.listGroupOffsets("g")
+        await admin.close()
+        return offsets.values.map(\.offset.rawValue)
+    }
+
+    @Test func commitsNoOldOffsetToARecreatedTopic() async throws {
+        let path = try await readSeeds("assignments", #""auto.commit.enable":true"#)
+        try await recreateSeeds()
         #expect(try await ask(.get, "\(path)/records?timeout=1500").text == "[]")
         // It fails if the consumer has not noticed the new topic yet.
         _ = try await ask(.post, "\(path)/offsets")
         #expect(try await ask(.get, "\(path)/offsets")["offsets"]?.array?.isEmpty == true)
+    }
+
+    @Test(arguments: ["assignments", "subscription"], [false, true])
+    func rejectsTheOffsetOfARecordOfADeletedTopic(how: String, readsAgain: Bool) async throws {
+        let path = try await readSeeds(how, #""auto.commit.enable":false"#)
+        try await recreateSeeds()
+        if readsAgain { _ = try await ask(.get, "\(path)/records?timeout=1500") }
+        let offsets = #"{"offsets":[{"topic":"seeds","partition":0,"offset":4}]}"#
+        #expect(try await ask(.post, "\(path)/offsets", offsets).status >= 400)
+        #expect(try await committedSeeds().isEmpty)
+        // Once it has records of the new topic, the instance commits again.
+        try await produceSeeds()
+        try await eventually {
+            try await ask(.get, "\(path)/records?timeout=1000").json.array?.isEmpty == false
+        }
+        #expect(try await ask(.post, "\(path)/offsets", offsets).status == 200)
+        #expect(try await committedSeeds() == [5])
+    }
+
+    @Test func aBatchedCommitNamesTheTopicThatWasRead() async throws {
+        try await produceSeeds()
+        let bootstrap = try #require(Martlet.current).bootstrap
+        let id = TopicPartition(topic: "seeds", partition: 0)
+        let consumer = try Consumer(bootstrap: bootstrap) { $0.offsetReset = .earliest }
+        try consumer.assign([id])
+        _ = try #require(try await consumer.poll(timeout: .seconds(30)))
+        let topicIDs = consumer.topicIDs(of: [id])
+        await consumer.close()
+        let admin = try Admin(bootstrap: bootstrap)
+        let offsets = [id: CommittedOffset(Offset(5))]
+        try #require(try await admin.alterGroupOffsets("g", offsets, topicIDs: topicIDs)[id]).get()
+        #expect(try await committedSeeds() == [5])
+        try await recreateSeeds()
+        let late = try #require(
+            try await admin.alterGroupOffsets("g", offsets, topicIDs: topicIDs)[id])
+        #expect(throws: ClientError.self) { try late.get() }
+        #expect(try await committedSeeds().isEmpty)
+        await admin.close()
     }
 
     @Test func respondsToDocumentsInOrder() async throws {

@@ -67,7 +67,7 @@ import ToolTestSupport
         }
     }
 
-    /// Runs the body outside the cooperative pool, where the tools' rebalance handlers need a thread.
+    /// Runs the body outside the cooperative pool, which the tools' rebalance handlers need.
     private func withNode(_ body: @Sendable (Node) throws -> Void) async throws {
         try await withTaskExecutorPreference(OwnThread()) { @concurrent in
             let node = try Node()

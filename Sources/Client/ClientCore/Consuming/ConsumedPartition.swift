@@ -102,6 +102,15 @@ final class ConsumedPartition {
         startOffset.map { $0...max($0, isSought ? highestClaim ?? $0 : fetchOffset) }
     }
 
+    /// The position that `auto.offset.reset` has chosen, if records follow it and no offset was
+    /// committed or added to a transaction since.
+    var uncommittedStart: Offset? {
+        guard !isSought, committed == nil, sentOffset == nil, let startOffset,
+            highWatermark ?? startOffset > startOffset
+        else { return nil }
+        return startOffset
+    }
+
     /// Records that the application has moved the position.
     func recordSeek() {
         isSought = true

@@ -153,6 +153,7 @@ public struct ConsumerCore: ClientMachine {
         if removed.contains(where: { $0.position != nil || $0.resetReason != nil }) {
             group?.hasReleasedPositions = true
         }
+        for partition in removed { warnOfSkip(releasing: partition) }
         partitions = partitions.filter { wanted.contains($0.key) }
         for id in wanted.sorted() where partitions[id] == nil {
             partitions[id] = ConsumedPartition(

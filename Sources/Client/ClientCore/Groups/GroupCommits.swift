@@ -42,6 +42,13 @@ extension ConsumerCore {
         enqueueCommit(offsets, waiter: waiter, deadline: now + settings.apiTimeout)
     }
 
+    /// Throws if one of these partitions now belongs to a topic with another ID.
+    package func checkUnchanged(_ known: [TopicPartition: KafkaUUID]) throws(ClientError) {
+        for (id, current) in topicIDs(of: Array(known.keys)) where known[id] != current {
+            throw .deletedTopic
+        }
+    }
+
     private mutating func enqueueCommit(
         _ offsets: [TopicPartition: CommittedOffset], waiter: UInt64?, deadline: ClientInstant
     ) {
@@ -107,6 +114,20 @@ extension ConsumerCore {
         }
         guard !changed.isEmpty else { return }
         enqueueCommit(changed, waiter: nil, deadline: now + .seconds(5))
+    }
+
+    /// Warns if the next owner of a partition will skip its records, because the group has no
+    /// offset and `auto.offset.reset` applies again. Committing one here would change where a group
+    /// that never commits starts.
+    mutating func warnOfSkip(releasing partition: ConsumedPartition) {
+        guard let group, group.subscription != nil, group.departure == nil,
+            settings.offsetReset == .latest, settings.offsetResetAge == nil,
+            let start = partition.uncommittedStart,
+            !group.member.commits.contains(where: { $0.offsets[partition.id] != nil })
+        else { return }
+        warnings.append(
+            "the group has no offset for \(partition.id), so its next owner skips the records from "
+                + "offset \(start) on; set auto.offset.reset=earliest to receive them")
     }
 
     /// Fetches the committed offsets of partitions, which are not consumed until then.

@@ -109,29 +109,14 @@ extension GroupMember {
     private mutating func sendCommit(
         to node: NodeKey, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(ClientError) {
-        // Version 10 has topic IDs instead of names, so that no offset reaches a recreated topic.
-        let offsets = commits[0].offsets
-        let topicIDs = commits[0].topicIDs
-        let hasIDs = topicIDs.count == offsets.count
-        let version = try network.servedVersion(of: .offsetCommit, node, atMost: hasIDs ? 10 : 9)
+        let (offsets, topicIDs) = (commits[0].offsets, commits[0].topicIDs)
+        let highest = OffsetCommitRequest.highestVersion(for: offsets, topicIDs: topicIDs)
+        let version = try network.servedVersion(of: .offsetCommit, node, atMost: highest)
         var request = OffsetCommitRequest(
             groupID: settings.groupID, generationIDOrMemberEpoch: isMember ? epoch : -1,
             memberID: isMember ? memberID : "")
         if version >= 7 { request.groupInstanceID = settings.instanceID }
-        for (topic, numbers) in offsets.keys.byTopic {
-            let id = topicIDs[TopicPartition(topic: topic, partition: numbers[0])] ?? .zero
-            request.topics.append(
-                .init(
-                    name: version < 10 ? topic : "", topicID: version < 10 ? .zero : id,
-                    partitions: numbers.compactMap { number in
-                        offsets[TopicPartition(topic: topic, partition: number)].map {
-                            .init(
-                                partitionIndex: number, committedOffset: $0.offset.rawValue,
-                                committedLeaderEpoch: version >= 6 ? $0.leaderEpoch.rawValue : -1,
-                                committedMetadata: $0.metadata)
-                        }
-                    }))
-        }
+        request.add(offsets, topicIDs: topicIDs, version: version)
         commits[0].isInFlight = true
         commits[0].namesMember = isMember
         network.send(request, version: version, to: node, tag(.commit), now: now)

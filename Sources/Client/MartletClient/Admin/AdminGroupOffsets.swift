@@ -65,32 +65,30 @@ extension Admin {
     public func alterGroupOffsets(
         _ group: String, _ offsets: [TopicPartition: CommittedOffset]
     ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
-        let topics = Array(offsets.keys).grouped
+        try await alterGroupOffsets(group, offsets, topicIDs: [:])
+    }
+
+    /// Commits offsets that were read from the topics with these IDs, unless they were deleted.
+    package func alterGroupOffsets(
+        _ group: String, _ offsets: [TopicPartition: CommittedOffset],
+        topicIDs: [TopicPartition: KafkaUUID]
+    ) async throws(ClientError) -> [TopicPartition: Result<Void, ClientError>] {
         let build: @Sendable (Int16) -> OffsetCommitRequest = { version in
             var request = OffsetCommitRequest(groupID: group)
-            for (topic, numbers) in topics {
-                var part = OffsetCommitRequest.OffsetCommitRequestTopic(name: topic)
-                for number in numbers {
-                    guard let offset = offsets[TopicPartition(topic: topic, partition: number)]
-                    else { continue }
-                    part.partitions.append(
-                        .init(
-                            partitionIndex: number, committedOffset: offset.offset.rawValue,
-                            committedLeaderEpoch: version >= 6 ? offset.leaderEpoch.rawValue : -1,
-                            committedMetadata: offset.metadata))
-                }
-                request.topics.append(part)
-            }
+            request.add(offsets, topicIDs: topicIDs, version: version)
             return request
         }
-        return try await call(.group(group), atMost: 9, build) { response, _ throws(ClientError) in
+        let highest = OffsetCommitRequest.highestVersion(for: offsets, topicIDs: topicIDs)
+        let names = Dictionary(topicIDs.map { ($1, $0.topic) }, uniquingKeysWith: { $1 })
+        return try await call(.group(group), atMost: highest, build) {
+            response, _ throws(ClientError) in
             for code in response.topics.flatMap({ $0.partitions.map(\.errorCode) }) {
                 let error = ClientError.broker(KafkaError(code: code), message: nil)
                 if code != 0, error.isRetriableAtCoordinator { throw error }
             }
-            return byPartition(response.topics, \.name, \.partitions, \.partitionIndex) {
-                outcome($0.errorCode, nil, ())
-            }
+            return byPartition(
+                response.topics, { names[$0.topicID] ?? $0.name }, \.partitions, \.partitionIndex
+            ) { outcome($0.errorCode, nil, ()) }
         }
     }
 

@@ -14,6 +14,12 @@ actor CommitBatcher {
         let login: BasicCredentials?
     }
 
+    /// Offsets to commit, with the IDs of the topics that they were read from, where known.
+    struct Offsets: Sendable {
+        var offsets: [TopicPartition: CommittedOffset] = [:]
+        var topicIDs: [TopicPartition: KafkaUUID] = [:]
+    }
+
     /// The maximum number of partitions per request. Its offsets form one batch in the
     /// coordinator's log, whose size is limited.
     private static let maxPartitions = 1000
@@ -48,31 +54,53 @@ actor CommitBatcher {
     private func begin(_ group: Group) {
         let instances = waiting.removeValue(forKey: group) ?? []
         inFlight[group] = Task {
-            var given: [[TopicPartition: CommittedOffset]] = []
+            var given: [Offsets] = []
             for instance in instances { given.append(await instance.joinBatchedCommit()) }
-            let all = given.reduce(into: [:]) { all, offsets in all.merge(offsets) { $1 } }
-            let done = await commit(all, for: group)
-            for (instance, offsets) in zip(instances, given) {
-                await instance.recordCommitted(offsets.filter { done.contains($0.key) })
-            }
+            var rest = Array(zip(instances, given))
+            while !rest.isEmpty { rest = await commit(rest, for: group) }
             inFlight[group] = nil
         }
     }
 
+    /// Commits the instances' offsets together. Returns the instances that must wait for another
+    /// commit, because they have read another topic of the same name.
+    private func commit(_ parts: [(ConsumerInstance, Offsets)], for group: Group) async
+        -> [(ConsumerInstance, Offsets)]
+    {
+        var all = Offsets()
+        var topics: UTF8Dictionary<KafkaUUID> = [:]
+        var included: [(ConsumerInstance, Offsets)] = []
+        var postponed: [(ConsumerInstance, Offsets)] = []
+        for (instance, part) in parts {
+            guard part.topicIDs.allSatisfy({ topics[$0.key.topic] ?? $0.value == $0.value }) else {
+                postponed.append((instance, part))
+                continue
+            }
+            included.append((instance, part))
+            for (id, topicID) in part.topicIDs { topics[id.topic] = topicID }
+            all.offsets.merge(part.offsets) { $1 }
+            all.topicIDs.merge(part.topicIDs) { $1 }
+        }
+        let done = await send(all, for: group)
+        for (instance, part) in included {
+            await instance.recordCommitted(part.offsets.filter { done.contains($0.key) })
+        }
+        return postponed
+    }
+
     /// Commits offsets and returns the partitions that succeeded. The others are retried after
     /// their next read.
-    private func commit(
-        _ offsets: [TopicPartition: CommittedOffset], for group: Group
-    ) async -> Set<TopicPartition> {
+    private func send(_ all: Offsets, for group: Group) async -> Set<TopicPartition> {
         var done: Set<TopicPartition> = []
         var failure: (any Error)?
-        var rest = offsets[...]
+        var rest = all.offsets[...]
         while !rest.isEmpty {
             let part = Dictionary(uniqueKeysWithValues: Array(rest.prefix(Self.maxPartitions)))
             rest = rest.dropFirst(part.count)
             do {
                 let results = try await users.acting(for: group.login) { @Sendable in
-                    try await $0.admin().alterGroupOffsets(group.id.string, part)
+                    try await $0.admin().alterGroupOffsets(
+                        group.id.string, part, topicIDs: all.topicIDs)
                 }
                 for (id, result) in results {
                     switch result {

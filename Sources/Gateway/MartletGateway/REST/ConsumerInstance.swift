@@ -57,6 +57,9 @@ actor ConsumerInstance {
     private var handled: [TopicPartition: CommittedOffset] = [:]
     /// The last batch that was read from each assigned partition.
     private var origins: [TopicPartition: ConsumedInput] = [:]
+    /// The ID of the topic that each partition's last records were read from. It outlasts a
+    /// rebalance, because the client may still send their offsets.
+    private var topicIDs: [TopicPartition: KafkaUUID] = [:]
     /// The delayed auto-commit of a group member.
     private var committer: Task<Void, Never>?
     /// Whether this manually assigned instance is registered for its group's next batched commit.
@@ -128,7 +131,7 @@ actor ConsumerInstance {
         committer?.cancel()
         await commitAutomatically(read)
         (reader, pattern, deferredError) = (nil, nil, nil)
-        (topics, rest, read, handled, origins) = ([], nil, [:], [:], [:])
+        (topics, rest, read, handled, origins, topicIDs) = ([], nil, [:], [:], [:], [:])
         await old?.close()
     }
 
@@ -176,7 +179,7 @@ actor ConsumerInstance {
         try reading().move { consumer throws(ClientError) in
             for (id, offset) in offsets { try consumer.seek(id, to: offset) }
         }
-        forget(Array(offsets.keys))
+        restart(Array(offsets.keys))
     }
 
     func seek(_ times: [TopicPartition: Int64]) async throws {
@@ -199,7 +202,13 @@ actor ConsumerInstance {
                 try consumer.seekToEnd(partitions)
             }
         }
+        restart(partitions)
+    }
+
+    /// Forgets the records that were read before a seek.
+    private func restart(_ partitions: [TopicPartition]) {
         forget(partitions)
+        for id in partitions { topicIDs[id] = nil }
     }
 
     // MARK: Offsets
@@ -211,18 +220,20 @@ actor ConsumerInstance {
         guard !offsets.isEmpty else { return }
         // A later auto-commit must not overwrite this commit with older offsets.
         for id in offsets.keys { handled[id] = nil }
+        let sources = topicIDs.filter { offsets[$0.key] != nil }
         await commits.settle(group)
-        try await consumer.commit(offsets)
+        try await consumer.commit(offsets, topicIDs: sources)
         recordCommitted(offsets)
     }
 
     /// Removes and returns the offsets that this instance contributes to its group's batched
     /// commit.
-    func joinBatchedCommit() -> [TopicPartition: CommittedOffset] {
+    func joinBatchedCommit() -> CommitBatcher.Offsets {
         awaitsBatchedCommit = false
-        guard topics.isEmpty else { return [:] }
+        guard topics.isEmpty else { return .init() }
         defer { handled = [:] }
-        return withoutStale(handled)
+        let offsets = withoutStale(handled)
+        return .init(offsets: offsets, topicIDs: topicIDs.filter { offsets[$0.key] != nil })
     }
 
     func recordCommitted(_ offsets: [TopicPartition: CommittedOffset]) {
@@ -308,12 +319,15 @@ actor ConsumerInstance {
                 }
             }
             guard let batch = rest else { break }
+            let topicID = reader.consumer.topicIDs(of: [batch.partition])[batch.partition]
+            let isCurrent = reader.consumer.owns(ConsumedInput(after: batch))
             let (given, failure) = await add(batch, to: &records, upTo: maxBytes)
             // A seek or a rebalance has dropped the batch while its records were decoded.
             guard rest != nil else { break }
             if given > 0 {
                 if isStale(batch.partition) { handled[batch.partition] = nil }
                 origins[batch.partition] = ConsumedInput(after: batch)
+                if isCurrent { topicIDs[batch.partition] = topicID }
                 let next =
                     given < batch.records.count
                     ? batch.records[given - 1].offset + 1 : batch.nextOffset
