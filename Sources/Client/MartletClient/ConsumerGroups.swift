@@ -91,7 +91,7 @@ extension Consumer {
     ///
     /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. The partition then
     ///   continues at the group's offset, or by `auto.offset.reset` if it has none, so a loop can
-    ///   go on.
+    ///   continue.
     /// - Throws: the other errors of `commit(_:)`.
     @discardableResult
     public func commit(after record: ConsumerRecord) async throws(ClientError) -> Bool {
