@@ -108,12 +108,16 @@ async def with_aiokafka(bootstrap, group, topic, settings):
     import aiokafka
     from aiokafka.errors import KafkaError
 
+    # A rebalance runs beside the loop, and must wait until a commit in flight is reported.
+    committing = asyncio.Lock()
+
     class Listener(aiokafka.ConsumerRebalanceListener):
         async def on_partitions_assigned(self, assigned):
             say("assigned", partitions=sorted(one.partition for one in assigned))
 
         async def on_partitions_revoked(self, revoked):
-            say("revoked", partitions=sorted(one.partition for one in revoked))
+            async with committing:
+                say("revoked", partitions=sorted(one.partition for one in revoked))
 
     consumer = aiokafka.AIOKafkaConsumer(
         bootstrap_servers=bootstrap, group_id=group, auto_offset_reset="earliest",
@@ -128,9 +132,10 @@ async def with_aiokafka(bootstrap, group, topic, settings):
         ends = say_read(read)
         say("committing", ends=ends)
         try:
-            await consumer.commit({
-                aiokafka.TopicPartition(topic, partition): offset
-                for partition, offset in ends.items()})
+            async with committing:
+                await consumer.commit({
+                    aiokafka.TopicPartition(topic, partition): offset
+                    for partition, offset in ends.items()})
         except KafkaError as error:
             say("refused", error=type(error).__name__)
             continue
