@@ -89,9 +89,8 @@ extension Consumer {
     /// Commits this record and all earlier ones of its partition, and waits for the result. A call
     /// for an earlier record does not move the offset back, unless `seek` was called in between.
     ///
-    /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. The partition then
-    ///   continues at the group's offset, or by `auto.offset.reset` if it has none, so a loop can
-    ///   continue.
+    /// - Returns: `false` if a rebalance or `rewind` has prevented the commit. A loop can continue:
+    ///   the partition restarts at the group's offset, or by `auto.offset.reset` if it has none.
     /// - Throws: the other errors of `commit(_:)`.
     @discardableResult
     public func commit(after record: ConsumerRecord) async throws(ClientError) -> Bool {

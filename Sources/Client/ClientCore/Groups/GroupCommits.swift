@@ -121,7 +121,7 @@ extension ConsumerCore {
     /// that never commits starts.
     mutating func warnOfSkip(releasing partition: ConsumedPartition) {
         guard let group, group.subscription != nil, group.departure == nil,
-            settings.offsetReset == .latest, settings.offsetResetAge == nil,
+            case .latest? = settings.positionSearch,
             let start = partition.uncommittedStart,
             !group.member.commits.contains(where: { $0.offsets[partition.id] != nil })
         else { return }

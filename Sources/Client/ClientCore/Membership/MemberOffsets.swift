@@ -109,7 +109,8 @@ extension GroupMember {
     private mutating func sendCommit(
         to node: NodeKey, _ network: inout Network<Tag>, _ now: ClientInstant
     ) throws(ClientError) {
-        let (offsets, topicIDs) = (commits[0].offsets, commits[0].topicIDs)
+        let offsets = commits[0].offsets
+        let topicIDs = commits[0].topicIDs
         let highest = OffsetCommitRequest.highestVersion(for: offsets, topicIDs: topicIDs)
         let version = try network.servedVersion(of: .offsetCommit, node, atMost: highest)
         var request = OffsetCommitRequest(

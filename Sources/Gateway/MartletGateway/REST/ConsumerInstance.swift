@@ -130,15 +130,23 @@ actor ConsumerInstance {
         let old = reader
         committer?.cancel()
         await commitAutomatically(read)
-        (reader, pattern, deferredError) = (nil, nil, nil)
-        (topics, rest, read, handled, origins, topicIDs) = ([], nil, [:], [:], [:], [:])
+        reader = nil
+        pattern = nil
+        deferredError = nil
+        topics = []
+        rest = nil
+        read = [:]
+        handled = [:]
+        origins = [:]
+        topicIDs = [:]
         await old?.close()
     }
 
     func assign(_ partitions: [TopicPartition]) throws {
         try openConsumer().move { consumer throws(ClientError) in try consumer.assign(partitions) }
-        if let id = rest?.partition, !partitions.contains(id) { rest = nil }
-        origins = origins.filter { partitions.contains($0.key) }
+        let assigned = Set(partitions)
+        if let id = rest?.partition, !assigned.contains(id) { rest = nil }
+        origins = origins.filter { assigned.contains($0.key) }
     }
 
     var assignment: [TopicPartition] { consumer?.assignment ?? [] }
@@ -157,7 +165,11 @@ actor ConsumerInstance {
     }
 
     private func forget(_ partitions: [TopicPartition]) {
-        for id in partitions { (read[id], handled[id], origins[id]) = (nil, nil, nil) }
+        for id in partitions {
+            read[id] = nil
+            handled[id] = nil
+            origins[id] = nil
+        }
         if let id = rest?.partition, partitions.contains(id) { rest = nil }
     }
 
