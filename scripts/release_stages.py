@@ -145,7 +145,7 @@ STAGES = [
           "coordinators/test_deposed_coordinator.py",
           marker="not slow", needs=APACHE),
 
-    Stage("seeds/all-kinds", "make --assume-old=build-tests simulate-seeds TIMES=5", ("build-simulate",)),
+    Stage("seeds/all-kinds", "make --assume-old=build-tests simulate-seeds SHARE=1 TIMES=10", ("build-simulate",)),
     *seeds("short", "--short", 1_000, 1_000),
     *seeds("streams", "--streams", 20_000, 10_000),
     *seeds("shares", "--shares", 20_000, 20_000),

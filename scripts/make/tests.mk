@@ -7,6 +7,11 @@ WITH_SWIFT_SOURCES := git ls-files 'Package.swift' 'Sources/*.swift' 'Tests/*.sw
 # `simulate-seeds` runs so many times as many; with QUICK=1, half of that.
 TIMES ?= 1
 JOBS ?= $(shell nproc)
+# `make verify` runs one share of the slow tests and of the seeds. Consecutive commits take turns (ADR 76).
+SHARES := 20
+ifndef SHARE
+export SHARE := $(shell scripts/share $(SHARES))
+endif
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
 # of their own: behind thousands of CPU-bound tests they would time out.
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
@@ -68,7 +73,10 @@ stage-clients:
 stage-suites: stage-clients
 	$(MAKE) $(BUILT) test-suites CLIENT_WORKERS=5
 
-stage-waiting-tests: stage-build $(if $(VERIFYING),stage-suites,stage-clients)
+stage-share: stage-suites
+	$(MAKE) $(BUILT) test-share CLIENT_WORKERS=5
+
+stage-waiting-tests: stage-build $(if $(VERIFYING),stage-share,stage-clients)
 	$(timed) $(MAKE) $(BUILT) test-waiting
 
 stage-first-test: stage-waiting-tests
@@ -129,6 +137,11 @@ test-suites: programs clients servers
 	$(timed) $(PYTEST) -m "not core and not browser and not slow" $(CLIENT_TESTS)
 	$(timed) $(MAKE) $(BUILT) test-browser CLIENT_WORKERS=2
 
+## test-share: this commit's share of the slow tests; SHARE=1 to SHARE=20 selects another
+test-share: programs clients servers
+	@echo "Running share $(SHARE) of $(SHARES) of the slow tests. To repeat it: make test-share SHARE=$(SHARE)"
+	$(timed) $(PYTEST) -m "slow and not soak_only" --share $(SHARE)/$(SHARES) $(CLIENT_TESTS)
+
 ## format: rewrite the sources as `swift format` wants them
 format:
 	$(WITH_SWIFT_SOURCES) swift format --in-place --parallel
@@ -164,8 +177,10 @@ check-released: build-tests
 	    BUILD=.build BINARY=$(BINARY) ../shared/released/check data cli http api; \
 	else echo "Skipped: the checks of earlier releases, because ../shared/released is missing."; fi
 
-# The same seeds each time, so that a change is judged by itself; `make simulate` draws new ones.
+# Each share has its own fixed seeds; `make simulate` draws new ones.
 simulate-seeds: build-tests
+	@echo "Simulating share $(SHARE) of $(SHARES) of the seeds. To repeat it: make simulate-seeds SHARE=$(SHARE)" \
+	    $(if $(QUICK),QUICK=1)
 	$(call seeds,100,--short)
 	$(call seeds,80,--operators --short)
 	$(call seeds,25,--operators)
@@ -183,11 +198,12 @@ simulate-seeds: build-tests
 	$(call seeds,35)
 	$(call seeds,120,--alone)
 # A build beside them makes the link `release` anew.
-seeds = $(realpath .build/release)/simulate $2 --jobs $(JOBS) --seeds 1...$$(($1 * $(TIMES) / $(if $(QUICK),2,1)))
+seeds = $(realpath .build/release)/simulate $2 --jobs $(JOBS) \
+    --seeds $$((count = $1 * $(TIMES) / $(if $(QUICK),2,1), ($(SHARE) - 1) * count + 1))...$$(($(SHARE) * count))
 
 .PHONY: $(SUITES:%=test-%)
 
-.PHONY: first-test first-test-clients first-test-units stage-clients stage-suites stage-waiting-tests \
+.PHONY: first-test first-test-clients first-test-units stage-clients stage-suites stage-share stage-waiting-tests \
     stage-first-test stage-released stage-build stage-cpu-bound-tests stage-docs stage-seeds test-swift \
-    test-cpu-bound test-waiting test-debug test-planted test-clients test-suites format lint lint-swift lint-scripts \
-    generate check-generated check-docs check-released simulate-seeds
+    test-cpu-bound test-waiting test-debug test-planted test-clients test-suites test-share format lint lint-swift \
+    lint-scripts generate check-generated check-docs check-released simulate-seeds

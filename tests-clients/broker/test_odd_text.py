@@ -80,6 +80,7 @@ def odd_configs(worker):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_configs_of_connectors(server, tmp_path):
     worker = ConnectWorker(tmp_path, server.bootstrap, connector_client_config_override_policy="None").start()
     try:

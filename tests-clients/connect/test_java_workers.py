@@ -124,6 +124,7 @@ def mongodb(tmp_path):
             process.wait()
 
 
+@pytest.mark.soak_only
 def test_mongodb_capture_loses_no_change_across_kills(new_server, new_workers, mongodb):
     port, run = mongodb
     node = new_server()

@@ -136,6 +136,7 @@ def minio(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_round_trip_through_minio_with_an_assumed_role(minio, worker, server, new_topic):  # noqa: F811
     minio.wait()
     topic, copy = new_topic(), new_topic()

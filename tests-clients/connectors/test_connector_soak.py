@@ -28,7 +28,7 @@ from postgres_server import PASSWORD, PostgresServer
 from rabbitmq_server import RabbitMQ
 from search_process import SearchProcess
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.soak_only]
 RECORDS = int(os.environ.get("RECORDS", "100000"))
 SECONDS = int(os.environ.get("SECONDS", "60"))
 PATIENCE = 600 + RECORDS / 500

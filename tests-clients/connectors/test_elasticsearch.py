@@ -42,7 +42,7 @@ def opensearch():
     node.close()
 
 
-@pytest.fixture(params=["mock", pytest.param("opensearch", marks=pytest.mark.slow)])
+@pytest.fixture(params=["mock", pytest.param("opensearch", marks=[pytest.mark.slow, pytest.mark.soak_only])])
 def cluster(request):
     """For the tests that need no injected failures."""
     if request.param == "mock":

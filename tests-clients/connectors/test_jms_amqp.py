@@ -85,6 +85,7 @@ def is_empty(rabbitmq, queue):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_nothing_is_lost_when_worker_and_server_are_killed(rabbitmq, worker, server, new_topic):
     topic = new_topic()
     numbers = rabbitmq.new_queue("numbers")

@@ -20,6 +20,7 @@ TOPIC = "kills.shop.numbers"
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 @pytest.mark.mariadb
 @pytest.mark.parametrize("flavor", [
     "mariadb", pytest.param("mysql", marks=pytest.mark.skipif(not MYSQL_HOME, reason="MYSQL_HOME is not set"))])

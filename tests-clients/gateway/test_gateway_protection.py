@@ -148,6 +148,7 @@ def test_bodies_of_tiny_values_need_memory_of_their_size(node, gateway):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_concurrent_large_bodies_wait_for_memory(node, gateway):
     user = set_password(node, gateway, "crowd", "large")
     assert produce(gateway, "crowd", {"value": 1}, user=user)[0] == 200

@@ -53,6 +53,7 @@ def schedule(faults):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 @pytest.mark.postgres
 @pytest.mark.tables
 def test_every_record_is_accounted_for_and_resources_level_off(cluster):

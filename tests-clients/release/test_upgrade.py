@@ -34,6 +34,7 @@ def cluster(request, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_no_record_is_lost_in_a_rolling_upgrade(cluster):
     with workloads.running(cluster, WORKLOADS, {}) as running:
 

@@ -237,6 +237,7 @@ def fill_archive(cluster):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_nothing_acknowledged_is_lost_doubled_or_reordered(new_cluster, java, request, tmp_path):
     chance = random.Random(SEED)
     authority = Authority(tmp_path / "certificates")

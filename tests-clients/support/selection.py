@@ -1,7 +1,10 @@
 """A pytest plugin that assigns suites, schedules the tests and lists what was not run."""
 
+import argparse
 import os
 import pathlib
+import re
+import zlib
 from collections.abc import Iterator
 
 import pytest
@@ -12,7 +15,8 @@ import suites
 
 MARKERS = {
     "core": "needs no server but Martlet and no browser; assigned automatically",
-    "slow": "takes minutes; a stage in scripts/release_stages.py runs it",
+    "slow": "too long for every commit; one share of `make verify`, and a stage in scripts/release_stages.py run it",
+    "soak_only": "a slow test in no share: it takes over two minutes, or needs a program that Debian lacks",
     "timing": "asserts an upper bound on real time; `make bench`",
 } | {suite: "needs a program that scripts/install-servers unpacks" for suite in suites.FIXTURES}
 # The files with the longest tests. They start first, so that no worker is left running alone.
@@ -49,8 +53,27 @@ def suites_of(item: pytest.Item) -> set[str]:
     return {marker.name for marker in item.iter_markers()} & {"core", *suites.FIXTURES}
 
 
+def fraction(text: str) -> tuple[int, int]:
+    """Parses I/N."""
+    match = re.fullmatch(r"(\d+)/(\d+)", text)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"'{text}' is not of the form I/N with I from 1 to N, such as 3/20")
+    return int(match[1]), int(match[2])
+
+
+def share_of(item: pytest.Item, count: int) -> int:
+    """Depends only on the test's name, so that adding a test moves no other to a different share."""
+    return zlib.crc32(f"{item.path.name}::{item.name}".encode()) % count + 1
+
+
+def keep(items: list[pytest.Item], kept: list[pytest.Item], config: pytest.Config) -> None:
+    config.hook.pytest_deselected(items=list(set(items) - set(kept)))
+    items[:] = kept
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--part", metavar="I/N", help="run every Nth selected test, from the Ith on")
+    parser.addoption("--part", metavar="I/N", type=fraction, help="run every Nth selected test, from the Ith on")
+    parser.addoption("--share", metavar="I/N", type=fraction, help="run the selected tests in the Ith of N shares")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -61,9 +84,7 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
     if "timing" not in config.option.markexpr:
-        timed = [item for item in items if item.get_closest_marker("timing")]
-        config.hook.pytest_deselected(items=timed)
-        items[:] = [item for item in items if item not in timed]
+        keep(items, [item for item in items if not item.get_closest_marker("timing")], config)
     for item in items:
         for suite, fixture in suites.FIXTURES.items():
             if fixture in getattr(item, "fixturenames", ()):
@@ -75,9 +96,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     items.sort(key=lambda item: (ranks.get(item.path.stem, len(ranks)), item.path.name))
     yield  # pytest applies -m and -k
     if config.option.part:
-        part, count = map(int, config.option.part.split("/"))
-        config.hook.pytest_deselected(items=[item for index, item in enumerate(items) if index % count != part - 1])
-        items[:] = items[part - 1::count]
+        part, count = config.option.part
+        keep(items, items[part - 1::count], config)
+    if config.option.share:
+        share, count = config.option.share
+        keep(items, [item for item in items if share_of(item, count) == share], config)
 
 
 @pytest.hookimpl(tryfirst=True)

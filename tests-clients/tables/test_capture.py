@@ -106,6 +106,7 @@ def kill_in_turn(lake, load):
 
 
 @pytest.mark.postgres
+@pytest.mark.soak_only
 def test_tables_equal_postgresql_after_pgbench_with_kills(lake, tmp_path):
     postgres = PostgresServer()
     lake.callback(shutil.rmtree, postgres.folder)

@@ -227,6 +227,7 @@ def test_the_wrong_warehouse_or_record_is_an_error(new_lake):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_users_tokens_and_acls(new_lake):
     lake, users = new_lake(), f"127.0.0.1:{free_port()}"
     passwords = " ".join(f'user_{name}="{name}-secret"' for name in ("admin", "reader", "viewer"))

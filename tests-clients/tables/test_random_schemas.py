@@ -130,6 +130,7 @@ def test_a_table_of_each_format(new_lake):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_many_tables_also_with_spark(new_lake):
     used, operations = check(new_lake().start(), range(FIRST_SEED, FIRST_SEED + SCHEMAS), READERS, 5)
     if SCHEMAS >= 50:

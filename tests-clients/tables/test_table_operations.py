@@ -192,6 +192,7 @@ def test_a_secured_cluster(new_lake, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_a_warehouse_in_s3(new_lake, tmp_path):
     from aws_services import MinIO
 

@@ -221,6 +221,7 @@ def test_tls_through_a_proxy_with_a_role(new_server, store, settings, aws, tmp_p
 
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", [MinIO, SeaweedFS])
+@pytest.mark.soak_only
 def test_real_stores(new_server, tmp_path, kind):
     store = kind(tmp_path / "store")
     try:

@@ -22,7 +22,7 @@ from share_queues import configure_group, create_topic, lags, produce, worker_co
 from test_postgres import avro, source
 from test_restore import lose_disks, registry, succeed
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.soak_only]
 
 ORDERS, PARTITIONS, WORDS = "shop.public.orders", 2, 7
 # Each number is one row, one line and one job.

@@ -98,6 +98,7 @@ def restore_after_losing_all_disks(cluster):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_every_record_is_read_back_after_faults_and_a_restore(new_cluster, store, java):
     cluster = new_cluster(**tiered.in_bucket(store))
     cluster.start()

@@ -72,6 +72,7 @@ def importers(products, pattern):
 
 
 @pytest.mark.slow
+@pytest.mark.soak_only
 def test_dependent_package_produces_and_consumes_over_tls(new_server, tmp_path_factory):
     products = build(tmp_path_factory.mktemp("dependent"))
     assert {"Birds", "MartletStreams"} <= importers(products, "MartletClient")
