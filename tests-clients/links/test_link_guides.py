@@ -12,6 +12,7 @@ for address in $OLD $NEW; do until grep -qs "is ready" $address.log; do sleep 0.
 martlet topics --bootstrap-server $OLD --create --topic orders
 seq -f 'order %g' 5 | martlet console-producer --bootstrap-server $OLD --topic orders
 martlet consumer-groups --bootstrap-server $OLD --group shop --topic orders --reset-offsets --to-offset 3 --execute
+martlet configs --bootstrap-server $OLD --alter --user alice --add-config 'SCRAM-SHA-256=[password=secret]'
 echo promotion.quiet.ms=200 > source.properties
 """
 AFTERWARDS = """
@@ -23,12 +24,13 @@ martlet console-consumer --bootstrap-server $NEW --topic orders --group shop --m
 def check_shown_output(page, output):
     lines = [" ".join(line.split()) for line in output.splitlines()]
     for line in filter(None, commands(page, "text").splitlines()):
-        assert any(one.startswith(" ".join(line.split()).rstrip("…")) for one in lines), f"{line}\n{output}"
+        assert any(one.startswith(" ".join(line.split()).rstrip("… ")) for one in lines), f"{line}\n{output}"
 
 
 def test_a_group_continues_after_the_migration(shell):  # noqa: F811
     output = shell(CLUSTERS + commands("operations/links.md") + AFTERWARDS, seconds=240)
     check_shown_output("operations/links.md", output)
+    assert output.count("orders:0:5\n") == 2, output
     assert "order 4\norder 5\norder 6\n" in output and "order 3" not in output, output
 
 

@@ -27,7 +27,10 @@ def python_setup():
 
 def java_setup():
     jars = shlex.quote(str(ROOT / ".build/java"))
-    return f"ln -s {jars} libs; export JAVA_TOOL_OPTIONS='{' '.join(OPTIONS)}'"
+    # The installed jars replace Maven's download, so the page must name their version.
+    [version] = re.findall(r"kafka-clients</artifactId>\s*<version>(.*)</version>", commands(EXAMPLES, "xml"))
+    assert (ROOT / f".build/java/kafka-clients-{version}.jar").exists()
+    return f"mvn() {{ ln -s {jars} libs; }}; export JAVA_TOOL_OPTIONS='{' '.join(OPTIONS)}'"
 
 def c_setup():
     tree = unpack("c", "--omit", ".*-dev", "librdkafka-dev", "librdkafka1")
@@ -40,7 +43,10 @@ def go_setup():
         "golang-go", "golang-github-confluentinc-confluent-kafka-go-dev")
     go, path = (shlex.quote(str(tree / part)) for part in ["usr/lib/go/bin", "usr/share/gocode"])
     # pkg-config does not know the unpacked librdkafka, which the variables of `c_setup` locate.
+    # Debian's package replaces the download. It predates modules, and has no version in its import path.
     return f"""{c_setup()}
+        sed -i s,/v2/,/, *.go
+        go() {{ [[ $1 == mod || $1 == get ]] || command go "$@"; }}
         export PATH={go}:"$PATH" GO111MODULE=off GOPATH={path} GOCACHE="$PWD/go-cache"
         export PKG_CONFIG=true CGO_LDFLAGS=-lrdkafka"""
 
