@@ -55,9 +55,9 @@ first-test-clients:
 
 first-test-units:
 	@$(call select,.build/release.yaml,.build/selection,$(subst $() ,$(comma),$(CORE_MODULES)))
-	@$(IDLE) scripts/build martletPackageTests "the unit tests" env $(RELEASE_BUILD)
+	@scripts/build martletPackageTests "the unit tests" env $(RELEASE_BUILD)
 	@echo "Running the unit tests (log: $(FIRST_TEST)/units.log)."
-	@$(IDLE) $(UNIT_TESTS) --xunit-output $(FIRST_TEST)/units.xml >$(FIRST_TEST)/units.log 2>&1; \
+	@$(UNIT_TESTS) --xunit-output $(FIRST_TEST)/units.xml >$(FIRST_TEST)/units.log 2>&1; \
 	    echo $$? >$(FIRST_TEST)/units.status
 
 # The stages of `test-all` and `verify`, in two lanes. Tests with real servers and timers mostly wait, and

@@ -84,11 +84,7 @@ class Start:
 
 
 @pytest.fixture
-def start(tmp_path, monkeypatch):
-    # At idle priority, the second stage would not run beside the other tests.
-    (tmp_path / "chrt").write_text('#!/bin/bash\nexec "${@:3}"\n')
-    (tmp_path / "chrt").chmod(0o755)
-    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+def start(tmp_path):
     (tmp_path / "scripts").symlink_to(ROOT / "scripts")
     (tmp_path / "build").write_text(BUILD)
     (tmp_path / "build").chmod(0o755)
