@@ -3,7 +3,8 @@
 
     first_steps.py CLONE start|test
 
-The CPU time is that of the whole machine, which must otherwise be idle. `start` needs kcat, and the ports 9092 and 8082.
+The CPU time is that of the whole machine, which must otherwise be idle.
+`start` needs kcat, and the ports 9092 and 8082.
 """
 
 import os

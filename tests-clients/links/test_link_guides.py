@@ -1,5 +1,7 @@
 """The guides on links run as written, and print the results that they show."""
 
+import re
+
 from test_manual import commands, shell  # noqa: F401
 
 CLUSTERS = """
@@ -35,7 +37,11 @@ def test_a_group_continues_after_the_migration(shell):  # noqa: F811
 
 
 def test_the_drill_for_losing_a_region(shell):  # noqa: F811
-    output = shell(commands("operations/losing-a-region.md"), seconds=240)
+    # Before the drill stops its nodes.
+    steps, end = commands("operations/losing-a-region.md").rsplit("kill ", 1)
+    retention = "for one in $EAST $WEST; do martlet topics --bootstrap-server $one --describe --topic orders; done"
+    output = shell(f"{steps}{retention}\nkill {end}", seconds=240)
+    assert len(re.findall(r"^Topic: orders.*[ ,]retention\.ms=-1", output, re.M)) == 2, output
     check_shown_output("operations/losing-a-region.md", output)
     assert "order 1\norder 2\norder 3\norder 6\norder 7\n" in output, output
     assert '"data":"order 4"' in output and '"data":"order 5"' in output, output
