@@ -10,7 +10,7 @@ JOBS ?= $(shell nproc)
 # `make verify` runs one share of the slow tests and of the seeds. Consecutive commits take turns (ADR 76).
 SHARES := 20
 ifndef SHARE
-export SHARE := $(shell scripts/share $(SHARES))
+SHARE := $(shell scripts/share $(SHARES))
 endif
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
 # of their own: behind thousands of CPU-bound tests they would time out.
@@ -56,7 +56,7 @@ first-test-clients:
 first-test-units:
 	@$(call select,.build/release.yaml,.build/selection,$(subst $() ,$(comma),$(CORE_MODULES)))
 	@scripts/build martletPackageTests "the unit tests" env $(RELEASE_BUILD)
-	@echo "Running the unit tests (log: $(FIRST_TEST)/units.log)."
+	@echo "Running the unit tests, which takes a minute or more (log: $(FIRST_TEST)/units.log)."
 	@$(UNIT_TESTS) --xunit-output $(FIRST_TEST)/units.xml >$(FIRST_TEST)/units.log 2>&1; \
 	    echo $$? >$(FIRST_TEST)/units.status
 

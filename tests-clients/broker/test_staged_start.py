@@ -15,6 +15,8 @@ from martlet_server import BINARY, ROOT, free_port, wait_for
 CORE = BINARY.with_name("martlet-core")
 # Stands in for `swift build`. It builds a product once the file allow-PRODUCT exists.
 BUILD = """#!/bin/bash
+# Like SwiftPM's compilers, this process outlives an interrupted build.
+(trap '' INT; for _ in {1..600}; do [[ -e test-ended ]] || sleep 0.1; done) &
 echo $$ >"building-$2"
 until [[ -e allow-$2 ]]; do sleep 0.05; done
 [[ ! -s allow-$2 ]] || { cat "allow-$2"; exit 1; }
@@ -96,6 +98,7 @@ def start(tmp_path):
         return started[-1]
 
     yield run
+    (tmp_path / "test-ended").touch()
     for one in started:
         one.process.kill()
         one.process.wait()
@@ -106,7 +109,7 @@ def test_the_second_stage_ends_while_the_node_runs(start, tmp_path):
     first.expect("martlet-core is running")
     second = start()
     assert second.process.wait(30) == 1
-    second.expect("Another 'make start' is building")
+    second.expect("Another 'make start' is running")
     (tmp_path / "allow-martlet").touch()
     first.expect("The console and the martlet commands are ready.")
     assert first.process.poll() is None
@@ -131,7 +134,6 @@ def test_ctrl_c_stops_the_build_and_the_next_start_continues_it(start, tmp_path,
     os.killpg(first.process.pid, signal.SIGINT)
     first.process.wait(30)
     wait_for(lambda: not builder.exists(), "the end of the build", interval=0.05)
-    subprocess.run(["flock", "--timeout", "30", tmp_path / ".build/start.lock", "true"], check=True)
     for name in ("allow-martlet-core", "allow-martlet"):
         (tmp_path / name).touch()
     start().expect("The console and the martlet commands are ready.")
