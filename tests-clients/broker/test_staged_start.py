@@ -137,3 +137,4 @@ def test_ctrl_c_stops_the_build_and_the_next_start_continues_it(start, tmp_path,
     for name in ("allow-martlet-core", "allow-martlet"):
         (tmp_path / name).touch()
     start().expect("The console and the martlet commands are ready.")
+    assert "The node keeps running" not in first.output.read_text()
