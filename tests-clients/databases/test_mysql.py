@@ -86,6 +86,11 @@ class Capture:
         status = "SHOW MASTER STATUS" if is_old else "SHOW BINARY LOG STATUS"
         self.sql("CREATE TABLE IF NOT EXISTS ticks (n INT); INSERT INTO ticks VALUES (1)")
         file, position = self.database.sql(status).split("\t")[:2]
+        if self.database.is_mariadb:
+            # Some time after a rotation, MariaDB appends a checkpoint, which moves no offset.
+            events = self.database.run(f"SHOW BINLOG EVENTS IN '{file}'", "utf8mb4").stdout.decode(errors="replace")
+            checkpoint = re.search(rf"\t(\d+)\tBinlog_checkpoint\t\d+\t{position}\t", events)
+            position = checkpoint[1] if checkpoint else position
         wait_for(lambda: (self.offset().get("file", ""), self.offset().get("pos")) >= (file, int(position)),
                  "stored offset", TIMEOUT, interval=0.05)
         self.worker.call("PUT", f"{self.path}/stop", status=204)
