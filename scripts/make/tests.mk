@@ -9,9 +9,7 @@ TIMES ?= 1
 JOBS ?= $(shell nproc)
 # `make verify` runs one share of the slow tests and of the seeds. Consecutive commits take turns (ADR 76).
 SHARES := 20
-ifndef SHARE
-SHARE := $(shell scripts/share $(SHARES))
-endif
+SHARE ?= $(shell scripts/share $(SHARES))
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
 # of their own: behind thousands of CPU-bound tests they would time out.
 CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \

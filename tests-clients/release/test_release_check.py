@@ -3,18 +3,13 @@
 import collections
 import re
 import shlex
-import subprocess
 
 import pytest
 
 import fresh_machine
 import release_check
+from git_repository import git
 from release_stages import PREREQUISITES, ROOT, STAGES, Stage
-
-
-def git(root, *arguments):
-    identity = ["-c", "user.name=Test", "-c", "user.email=test@localhost", "-c", "commit.gpgsign=false"]
-    subprocess.run(["git", *identity, *arguments], cwd=root, check=True, capture_output=True)
 
 
 @pytest.fixture

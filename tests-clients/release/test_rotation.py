@@ -7,6 +7,7 @@ import sys
 import pytest
 
 import fresh_machine
+from git_repository import git
 from release_stages import ROOT
 
 SHARES = 20
@@ -21,11 +22,6 @@ def ordinary_environment(monkeypatch):
 
 def output(directory, *command):
     return subprocess.run(command, cwd=directory, check=True, capture_output=True, text=True).stdout
-
-
-def git(directory, *arguments):
-    identity = ["-c", "user.name=Test", "-c", "user.email=test@localhost", "-c", "commit.gpgsign=false"]
-    return output(directory, "git", *identity, *arguments)
 
 
 def share(directory):
