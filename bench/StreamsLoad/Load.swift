@@ -39,7 +39,8 @@ final class Load {
     }
 
     func run(_ records: Int) throws {
-        let (size, commit) = (10_000, 100_000)
+        let size = 10_000
+        let commit = 100_000
         for first in stride(from: 0, to: records, by: size) {
             let isCommitting = (first + size) % commit == 0
             var input = self.input == .words ? lines(first, size) : self.records(first, size)

@@ -44,7 +44,8 @@ final class Restore {
         let begun = ContinuousClock.now
         let new = try open(topology)
         try new.restored(from: [:], upTo: new.changelogs)
-        let (first, last) = (try value(in: new, of: 0), try value(in: new, of: keys - 1))
+        let first = try value(in: new, of: 0)
+        let last = try value(in: new, of: keys - 1)
         guard first == 0, last == Int64(keys - 1) else {
             throw StateStorageError("the first and last key have \(first ?? -1), \(last ?? -1)")
         }

@@ -71,7 +71,9 @@ import StreamsCore
         if words.count >= 3, let job = EndToEnd.Job(rawValue: words[0]), let count = Int(words[2]) {
             var run = EndToEnd(job: job, bootstrap: words[1], records: count)
             if words.count == 6 {
-                (run.input, run.output, run.directory) = (words[3], words[4], words[5])
+                run.input = words[3]
+                run.output = words[4]
+                run.directory = words[5]
             }
             return try await run.run()
         }

@@ -3,7 +3,8 @@ extension RandomAccessCollection where Index == Int {
     /// binary search. The elements for which it is `true` must precede all others.
     @inlinable @inline(__always)
     package func partitionPoint(where isBefore: (Element) -> Bool) -> Int {
-        var (low, high) = (startIndex, endIndex)
+        var low = startIndex
+        var high = endIndex
         while low < high {
             let middle = (low + high) / 2
             if isBefore(self[middle]) { low = middle + 1 } else { high = middle }

@@ -208,7 +208,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         guard bytes != reportedBytes || frame > 0 && loop.isMemoryShort else { return }
         let partial = bytes == frame ? buffer.partial : nil
         guard bytes != reportedBytes || partial != reportedFrame else { return }
-        (reportedBytes, reportedFrame) = (bytes, partial)
+        reportedBytes = bytes
+        reportedFrame = partial
         loop.holds(id, bytes, receiving: partial)
     }
 
@@ -243,7 +244,8 @@ final class ConnectionHandler: ChannelInboundHandler, ChannelOutboundHandler {
         guard let context, !isClosing else { return }
         hasUnflushed = true
         response.withUnsafeBytes { bytes in
-            var (position, copied) = (0, 0)
+            var position = 0
+            var copied = 0
             for (splice, slice) in zip(response.splices, response.slices) {
                 write(bytes[position..<splice.position], context)
                 position = splice.position

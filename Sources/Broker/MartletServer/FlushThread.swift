@@ -135,7 +135,8 @@ final class FlushThread: @unchecked Sendable {
         while !stopping {
             if exchange(&hasCheckpointed, with: false) { commits.completeCheckpoint() }
             checkpointPause = commits.checkpointPause
-            let (now, checkpointDue) = (clock.monotonicNs, commits.nextDue ?? .max)
+            let now = clock.monotonicNs
+            let checkpointDue = commits.nextDue ?? .max
             let round = schedule.takeDue(now: now)
             if !round.isEmpty || checkpointDue <= now { return round }
             let due = min(schedule.nextDue ?? .max, checkpointDue)

@@ -116,7 +116,8 @@ struct FrameBuffer: ~Copyable {
         var frame = UnsafeMutableRawBufferPointer(rebasing: memory[4..<used]).mutableBytes
         let shouldContinue = body(&frame, isFollowed)
         if used > MemoryBudget.smallBytes { wasLastLargeFrameFast = seconds < 2 }
-        (completed, seconds) = (completed &+ 1, 0)
+        completed &+= 1
+        seconds = 0
         used = 0
         if memory.count > Self.keptBytes { release() }
         return shouldContinue

@@ -29,7 +29,9 @@ final class LinkSecurity: Sendable {
 
     /// - Parameter file: the node's configuration, whose providers resolve the secrets.
     init(_ file: BrokerConfig?, _ pool: IOThreads, _ log: EventLog) {
-        (self.file, self.pool, self.log) = (file, pool, log)
+        self.file = file
+        self.pool = pool
+        self.log = log
     }
 
     /// Passes a link's profile to `then`, on any thread.

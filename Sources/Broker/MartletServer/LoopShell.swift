@@ -285,7 +285,8 @@ final class LoopShell: @unchecked Sendable {
     /// thread.
     func report(to fold: MetricsAggregator) {
         execute { [self] in
-            let (now, busy) = (clock.monotonicNs, Clock.threadTime)
+            let now = clock.monotonicNs
+            let busy = Clock.threadTime
             var report = core.report(now: now)
             let start = cpuTimes.windowStart(current: busy, now: now)
             if now > start.at {

@@ -85,7 +85,8 @@ final class NodeShell: @unchecked Sendable {
     /// Creates the request-handling state (`BrokerLoop`) of each event loop. Connections may be
     /// accepted afterwards.
     func prepare(_ eventLoops: [any EventLoop], _ limits: LoopLimits) {
-        let (certificates, logins) = (security.certificates, security.logins)
+        let certificates = security.certificates
+        let logins = security.logins
         var peers = PeerSettings()
         peers.brokerCredentials = logins.broker
         peers.controllerCredentials = logins.controller

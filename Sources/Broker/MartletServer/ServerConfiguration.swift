@@ -150,7 +150,8 @@ extension ServerConfiguration {
         readLimits(config)
         connections = ConnectionSettings(config)
         interBrokerListener = config.interBrokerListenerName
-        (source, tls) = (config, try TLSOptions.all(config))
+        source = config
+        tls = try TLSOptions.all(config)
         logins = try SaslOptions(config, isAlone: node.isAlone)
         authorization = try Authorizer.Settings(config)
         delegationTokens = DelegationTokenSettings(config)

@@ -74,11 +74,13 @@ package struct DeadLetterRedrive {
         var network = admin.network
         network.createsTopics = false
         var reading = ConsumerSettings(network: network)
-        (reading.offsetReset, reading.isolation) = (.earliest, .readUncommitted)
+        reading.offsetReset = .earliest
+        reading.isolation = .readUncommitted
         reading.fetchMaxWait = .milliseconds(10)
         var writing = ProducerSettings(network: network)
         // An original may fit its topic's max.message.bytes only when it is compressed.
-        (writing.maxRequestSize, writing.compression) = (writing.bufferMemory, .gzip)
+        writing.maxRequestSize = writing.bufferMemory
+        writing.compression = .gzip
         let producer = executes ? try Producer(writing) : nil
         let consumer = try Consumer(reading)
         var redrive = DeadLetterRedrive(
@@ -154,7 +156,8 @@ package struct DeadLetterRedrive {
         for (source, letters) in Dictionary(grouping: letters, by: \.source) {
             let isKnown = sources.contains(source)
             let log = isKnown ? try await offsets(of: source) : 0..<0
-            var (originals, end) = ([ConsumerRecord](), log.lowerBound)
+            var originals = [ConsumerRecord]()
+            var end = log.lowerBound
             // A leader change can write a dead letter twice.
             let distinct = Dictionary(letters.map { ($0.offset, $0) }) { first, _ in first }
             for (offset, letter) in distinct.sorted(by: { $0.key < $1.key }) {
@@ -169,7 +172,8 @@ package struct DeadLetterRedrive {
                     try await body(letter, isKnown && record.value != nil ? record : nil, false)
                     continue
                 }
-                (record.key, record.value) = (original.key, original.value)
+                record.key = original.key
+                record.value = original.value
                 record.headers = original.headers
                 try await body(letter, record, true)
             }
@@ -181,7 +185,8 @@ package struct DeadLetterRedrive {
         _ id: TopicPartition, _ offsets: Range<Int64>
     ) async throws(ClientError) -> ([ConsumerRecord], Int64) {
         var end = min(offsets.upperBound, offsets.lowerBound + Self.stepOffsets)
-        var (records, bytes) = ([ConsumerRecord](), 0)
+        var records = [ConsumerRecord]()
+        var bytes = 0
         try await reader.read([id: offsets.lowerBound..<end], until: .now + Self.readTimeout) {
             records.append($0)
             bytes += ($0.key?.count ?? 0) + ($0.value?.count ?? 0)
@@ -225,7 +230,8 @@ private struct Letter {
             let partition = Int32(header("partition")), let offset = Int64(header("offset"))
         else { return nil }
         source = TopicPartition(topic: header("topic"), partition: partition)
-        (self.offset, position) = (offset, record.offset.rawValue)
+        self.offset = offset
+        position = record.offset.rawValue
         // In a compacted dead-letter topic, this key replaces a null key.
         let substitute = Array("\(source.topic):\(partition):\(offset)".utf8)
         copy = ProducerRecord(
@@ -237,7 +243,8 @@ private struct Letter {
 extension Admin {
     /// Returns the name of a share group's dead-letter topic, or `nil` if it has none.
     package func deadLetterTopic(of group: String) async throws(ClientError) -> String? {
-        let (key, resource) = ("errors.deadletterqueue.topic.name", ConfigResource.group(group))
+        let key = "errors.deadletterqueue.topic.name"
+        let resource = ConfigResource.group(group)
         let configs = try await describeConfigs([resource], names: [key])[resource]?.get()
         return configs?.first { $0.name == key && $0.value != "" }?.value
     }

@@ -79,7 +79,8 @@ enum PropertyNames {
 
     /// Returns the Levenshtein distance between two strings.
     private static func distance(_ a: String, _ b: String) -> Int {
-        let (a, b) = (Array(a.utf8), Array(b.utf8))
+        let a = Array(a.utf8)
+        let b = Array(b.utf8)
         var row = Array(0...b.count)
         for i in a.indices {
             var diagonal = row[0]

@@ -75,7 +75,8 @@ package struct ClusterPlan: Sendable {
     private let sections: [ClusterSpec.Section: Int]
 
     package init(from current: ClusterSpec, to wanted: ClusterSpec, _ options: Options) {
-        (self.options, sections) = (options, wanted.sections)
+        self.options = options
+        sections = wanted.sections
         let existing = Dictionary(current.resources.map { ($0.owner, $0) }) { $1 }
         // Broker configs are applied first, because they are the defaults of new topics.
         for section in [ClusterSpec.Section.brokers, .topics, .quotas] {
@@ -243,7 +244,8 @@ package struct ClusterPlan: Sendable {
 
     /// - Parameter old: nil if the credential does not exist.
     private mutating func compare(_ new: ClusterSpec.Credential, iterations old: Int32?) {
-        let (account, count) = (new.account, new.iterations ?? old ?? Self.defaultIterations)
+        let account = new.account
+        let count = new.iterations ?? old ?? Self.defaultIterations
         var details: [String] = []
         if let old, old != count {
             details = ["iterations: \(old) -> \(count)"]

@@ -19,7 +19,9 @@ package struct ClusterSpec: Sendable {
         package var line: Int
 
         package init(_ value: String?, isSecret: Bool = false, line: Int = 0) {
-            (self.value, self.isSecret, self.line) = (value, isSecret, line)
+            self.value = value
+            self.isSecret = isSecret
+            self.line = line
         }
     }
 
@@ -42,7 +44,9 @@ package struct ClusterSpec: Sendable {
         package var replicationFactor: Int16?
 
         package init(_ owner: Owner, configs: [String: Setting] = [:], line: Int = 0) {
-            (self.owner, self.configs, self.line) = (owner, configs, line)
+            self.owner = owner
+            self.configs = configs
+            self.line = line
         }
     }
 
@@ -72,7 +76,8 @@ package struct ClusterSpec: Sendable {
         package var line = 0
 
         package init(_ account: Account, iterations: Int32?) {
-            (self.account, self.iterations) = (account, iterations)
+            self.account = account
+            self.iterations = iterations
         }
     }
 

@@ -130,7 +130,8 @@ private struct SpecReader {
         if let value = fields["password"] { password = try self.password(value) }
         for mechanism in mechanisms.isEmpty ? ClusterSpec.Mechanism.allCases : mechanisms {
             var credential = ClusterSpec.Credential(.init(name, mechanism), iterations: iterations)
-            (credential.password, credential.line) = (password, item.line)
+            credential.password = password
+            credential.line = item.line
             try checkUnique("\(credential.account)", item.line)
             spec.credentials.append(credential)
         }
@@ -181,7 +182,9 @@ private struct SpecReader {
     private func setting(_ text: String, _ line: Int) throws(ClusterFileError)
         -> ClusterSpec.Setting
     {
-        var (result, rest, isSecret) = ([UInt8](), Array(text.utf8)[...], false)
+        var result = [UInt8]()
+        var rest = Array(text.utf8)[...]
+        var isSecret = false
         while let byte = rest.first {
             if rest.starts(with: "$${".utf8) {
                 result += "${".utf8
@@ -193,7 +196,8 @@ private struct SpecReader {
                 do throws(ConfigError) {
                     result += try resolve(String(decoding: rest[...end], as: UTF8.self)).utf8
                 } catch { throw .init(line, "\(error)") }
-                (rest, isSecret) = (rest[(end + 1)...], true)
+                rest = rest[(end + 1)...]
+                isSecret = true
             } else {
                 result.append(byte)
                 rest = rest.dropFirst()

@@ -63,7 +63,9 @@ struct YAMLFields {
 
     /// - Throws: for a key that is not one of `keys`.
     init(_ value: YAMLValue, _ what: String, _ keys: [String]) throws(ClusterFileError) {
-        (line, self.what, members) = (value.line, what, try value.members(what))
+        line = value.line
+        self.what = what
+        members = try value.members(what)
         if let unknown = members.first(where: { !keys.contains($0.key) }) {
             throw .init(
                 unknown.line,

@@ -13,7 +13,9 @@ package struct LinkOverview: Sendable {
         package var partitions: [PartitionLinkStatus?]
 
         package init(name: String, state: LinkedTopic, partitions: [PartitionLinkStatus?]) {
-            (self.name, self.state, self.partitions) = (name, state, partitions)
+            self.name = name
+            self.state = state
+            self.partitions = partitions
         }
 
         /// The statuses that the leaders have reported.
@@ -47,7 +49,8 @@ package struct LinkOverview: Sendable {
     package var unreadTopics = 0
 
     package init(name: String, values: [String: String]) {
-        (self.name, self.values) = (name, values)
+        self.name = name
+        self.values = values
     }
 
     package var source: String { values["bootstrap.servers"] ?? "" }
@@ -102,7 +105,8 @@ extension LinkFinding {
     /// failed connection has the broker as its subject, because it may fail only there.
     package static func merged(_ reports: [(broker: Int32, finding: LinkFinding)]) -> [LinkFinding]
     {
-        var (firsts, subjects): ([LinkFinding], [String: Set<String>]) = ([], [:])
+        var firsts: [LinkFinding] = []
+        var subjects: [String: Set<String>] = [:]
         for (broker, finding) in reports {
             let isLocal = finding.subject.isEmpty && finding.kind == .unavailable
             if subjects[finding.message] == nil { firsts.append(finding) }

@@ -47,7 +47,8 @@ extension Admin {
 
     private func linkedTopics() async throws(ClientError) -> [LinkOverview.Topic] {
         let counts = try await describeTopics().compactMapValues { try? $0.get().partitions.count }
-        let (stateKey, reportKey) = (ConfigKey.martletLinkState, ConfigKey.martletLinkReport)
+        let stateKey = ConfigKey.martletLinkState
+        let reportKey = ConfigKey.martletLinkReport
         var topics: [LinkOverview.Topic] = []
         for batch in counts.keys.sorted().map(ConfigResource.topic).batches(of: BulkLimits.topics) {
             let found = try await describeConfigs(batch, names: [stateKey.name, reportKey.name])

@@ -221,7 +221,8 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
     private func connect(_ id: ConnectionID, _ address: BrokerAddress) {
         log.debug("connecting", metadata: ["broker": "\(address)"])
         connecting.insert(id)
-        let (maxFrameBytes, tls) = (network.maxResponseBytes, tls)
+        let maxFrameBytes = network.maxResponseBytes
+        let tls = tls
         let longest = min(network.connectTimeoutMax, .seconds(86_400))
         var bootstrap = ClientBootstrap(group: eventLoop)
             // Set NIO's connect timeout above the client's own, so that the client's expires first.

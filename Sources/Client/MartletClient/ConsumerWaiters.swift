@@ -94,7 +94,8 @@ final class ConsumerWaiters: Sendable {
                 return (false, nil)
             }
             if let deadline, deadline <= ClientLoop<ConsumerCore>.now { return (false, nil) }
-            (state.reader, state.deadline) = (continuation, deadline)
+            state.reader = continuation
+            state.deadline = deadline
             guard let deadline, state.alarm.map({ deadline < $0 }) ?? true else {
                 return (nil, nil)
             }
@@ -109,7 +110,8 @@ final class ConsumerWaiters: Sendable {
     /// expired, or is set again for the wait's later deadline.
     private func set(_ alarm: ClientInstant, _ loop: ClientLoop<ConsumerCore>) {
         loop.at(alarm) { [weak loop] in
-            var (late, next): (CheckedContinuation<Bool, Never>?, ClientInstant?)
+            var late: CheckedContinuation<Bool, Never>?
+            var next: ClientInstant?
             self.state.withLock { state in
                 guard state.alarm == alarm else { return }
                 if state.reader != nil, let deadline = state.deadline {

@@ -51,7 +51,9 @@ package struct RebalanceGoals: Equatable, Sendable {
     package var slackBytes: Int64 = 1 << 20
 
     package init(drained: Set<Int32> = [], filled: Set<Int32> = [], excluded: Set<Int32> = []) {
-        (self.drained, self.filled, self.excluded) = (drained, filled, excluded)
+        self.drained = drained
+        self.filled = filled
+        self.excluded = excluded
     }
 }
 

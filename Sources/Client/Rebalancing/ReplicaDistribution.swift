@@ -78,7 +78,8 @@ struct ReplicaDistribution {
         let receives = all.indices.map {
             takesPart[$0] && (goals.filled.isEmpty || goals.filled.contains(all[$0].id))
         }
-        (isParticipant, isReceiver) = (takesPart, receives)
+        isParticipant = takesPart
+        isReceiver = receives
         participants = all.indices.filter { takesPart[$0] }
         receivers = all.indices.filter { receives[$0] }
         (racks, rackCount) = Self.racks(of: brokers, without: drained)

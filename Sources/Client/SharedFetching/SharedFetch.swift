@@ -37,7 +37,8 @@ package final class SharedFetch: Sendable {
     /// The interval at which partitions without readers are dropped.
     private static let sweepInterval = Duration.seconds(5)
     /// The maximum size in bytes and number of the cached batches of all partitions combined.
-    static let (mostBytes, mostBatches) = (2 << 20, 1000)
+    static let mostBytes = 2 << 20
+    static let mostBatches = 1000
 
     private let settings: @Sendable () throws(ClientError) -> ConsumerSettings
     private let log: Logger
@@ -101,8 +102,10 @@ package final class SharedFetch: Sendable {
 
     private func start() throws(ClientError) -> Consumer {
         var settings = try settings()
-        (settings.group, settings.offsetReset) = (nil, .none)
-        (settings.bufferBytes, settings.fetchMaxBytes) = (1 << 20, 1 << 20)
+        settings.group = nil
+        settings.offsetReset = .none
+        settings.bufferBytes = 1 << 20
+        settings.fetchMaxBytes = 1 << 20
         settings.partitionMaxBytes = 256 << 10
         let consumer = try Consumer(settings, logger: log)
         Task {

@@ -55,7 +55,9 @@ package final class SharingConsumer: Sendable {
     package func close() async {
         state.withLock { state in
             for id in state.shared.keys { fetch.leave(self, id) }
-            (state.shared, state.ready, state.isClosed) = ([:], [], true)
+            state.shared = [:]
+            state.ready = []
+            state.isClosed = true
         }
         await consumer.close()
     }

@@ -11,7 +11,8 @@ package struct TableOverview: Sendable {
         package var endOffset: Int64?
 
         package init(offset: Int64?, endOffset: Int64?) {
-            (self.offset, self.endOffset) = (offset, endOffset)
+            self.offset = offset
+            self.endOffset = endOffset
         }
 
         /// Any client of the group can commit an offset, also a negative one.
@@ -35,7 +36,9 @@ package struct TableOverview: Sendable {
     ///   - status: the topic's report, which is ignored if it is about another table.
     ///   - now: the time in ms since 1970.
     package init(topic: String, table: String, mode: String, status: TableStatus?, now: Int64) {
-        (self.topic, self.table, self.mode) = (topic, table, mode)
+        self.topic = topic
+        self.table = table
+        self.mode = mode
         self.status = status?.table == table ? status : nil
         // A report from the future would hide the end of its writer.
         let isOld = status.map { abs(now - $0.reportedMs) > TableStatus.silenceMs } ?? false

@@ -42,7 +42,8 @@ extension Admin {
     private func tableConfigs(
         of topics: [String]
     ) async throws(ClientError) -> [String: [String: String]] {
-        let (mode, name) = (ConfigKey.martletTableMode.name, ConfigKey.martletTableName.name)
+        let mode = ConfigKey.martletTableMode.name
+        let name = ConfigKey.martletTableName.name
         let omitted: [KafkaError?] = [.unknownTopicOrPartition, .topicAuthorizationFailed]
         var found: [String: [String: String]] = [:]
         for batch in topics.map(ConfigResource.topic).batches(of: BulkLimits.topics) {

@@ -34,8 +34,10 @@ package struct ScrubStatus: Equatable, Sendable {
                 let index = json["partition"]?.int64.flatMap(Int32.init(exactly:))
             else { return nil }
             partition = TopicPartition(topic: topic, partition: index)
-            (self.state, segment) = (state, json["segment"]?.int64 ?? 0)
-            (offsets, reason) = (json["offsets"]?.string ?? "", json["reason"]?.string ?? "")
+            self.state = state
+            segment = json["segment"]?.int64 ?? 0
+            offsets = json["offsets"]?.string ?? ""
+            reason = json["reason"]?.string ?? ""
             obstacle = json["obstacle"]?.string
             bytesTotal = json.count("bytesTotal") ?? 0
             bytesDone = min(json.count("bytesDone") ?? 0, bytesTotal)
@@ -86,10 +88,12 @@ package struct ScrubStatus: Equatable, Sendable {
         guard let own = values.first, let isPending = own["isRequestPending"]?.boolean else {
             return nil
         }
-        (request, isRequestPending) = (own["request"]?.string, isPending)
+        request = own["request"]?.string
+        isRequestPending = isPending
         requestFindings = own.count("requestFindings") ?? 0
         requestFailures = own.count("requestFailures") ?? 0
-        (findings, remainingBytes) = (own.count("findings") ?? 0, own.count("remainingBytes"))
+        findings = own.count("findings") ?? 0
+        remainingBytes = own.count("remainingBytes")
         verifiedMs = own.count("verifiedMs").flatMap { $0 > 0 ? $0 : nil }
         isOverdue = own["isOverdue"]?.boolean ?? false
         damage = values.dropFirst().compactMap(Damage.init)

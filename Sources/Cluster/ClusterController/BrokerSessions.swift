@@ -86,7 +86,8 @@ public struct BrokerSessions: Sendable {
         if session.epoch != epoch { session = Session(epoch: epoch, lastContact: now) }
         if now - session.lastContact >= overdueMs { session.resumed = now }
         if now - session.lastContact >= lateMs {
-            (session.lastLate, session.behindSince) = (now, nil)
+            session.lastLate = now
+            session.behindSince = nil
         }
         if metadataOffset != session.metadataOffset { session.behindSince = nil }
         extended.remove(broker)

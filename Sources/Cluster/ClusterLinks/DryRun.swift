@@ -20,7 +20,9 @@ package final class DryRun {
     }
 
     private init(_ context: LinkContext, _ then: @escaping ([LinkFinding]) -> Void) {
-        (self.context, client, self.then) = (context, SourceClient(context), then)
+        self.context = context
+        client = SourceClient(context)
+        self.then = then
     }
 
     private func connect(attempts: Int) {
@@ -34,7 +36,8 @@ package final class DryRun {
     }
 
     private func checkTopics(_ cluster: SourceCluster) {
-        let (link, controller) = (context.settings, context.host.controller)
+        let link = context.settings
+        let controller = context.host.controller
         let names = TopicPlan.names(in: cluster, link, linked: [:])
         client.configs(of: names) { [self] configs in
             let plan = TopicPlan(link, controller, cluster, configs: configs)

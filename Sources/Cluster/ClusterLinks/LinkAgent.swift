@@ -61,7 +61,8 @@ package final class LinkAgent {
             status.findings = transitions.findings + follower.findings
         }
         status.findings = Array((status.findings + groups.findings).prefix(Self.maxFindings))
-        (status.groupsCopiedMs, status.finalCopy) = (groups.copiedMs, groups.finalPass)
+        status.groupsCopiedMs = groups.copiedMs
+        status.finalCopy = groups.finalPass
         status.finalClamp = clamp.finalPass
         for finding in status.findings where finding.kind != .waiting && !logged.contains(finding) {
             context.log(.warning, "\(finding)")
@@ -95,5 +96,8 @@ struct RoundSchedule {
     /// Returns the time since the last round ended.
     func idleMs(_ now: ClockReading) -> Int64 { endedMs.map { now.monotonicMs - $0 } ?? .max }
 
-    mutating func end(_ now: ClockReading) { (isRunning, endedMs) = (false, now.monotonicMs) }
+    mutating func end(_ now: ClockReading) {
+        isRunning = false
+        endedMs = now.monotonicMs
+    }
 }

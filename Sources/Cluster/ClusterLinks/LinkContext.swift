@@ -20,7 +20,8 @@ final class LinkContext {
     private static let maxPartitions = 5000
 
     init(_ settings: LinkSettings, host: any LinkHost) {
-        (lastSettings, self.host) = (settings, host)
+        lastSettings = settings
+        self.host = host
     }
 
     /// The current settings, or the last ones of a deleted link.
@@ -97,7 +98,8 @@ final class LinkContext {
             images.append(groups)
         }
         let brokers = Set(images.flatMap { $0.partitions.map(\.leader) }).filter { $0 >= 0 }
-        let (name, names) = (settings.name, topics.map(\.image.name))
+        let name = settings.name
+        let names = topics.map(\.image.name)
         gather(names.isEmpty ? [] : brokers.sorted()) { [host] broker, done in
             host.status(at: broker, link: name, topics: names, then: done)
         } then: { (found: [BrokerLinkStatus?]) in
@@ -113,7 +115,8 @@ func gather<Item, Value>(
     then: @escaping ([Value]) -> Void
 ) {
     var results: [Int: Value] = [:]
-    var (next, isStarting) = (0, false)
+    var next = 0
+    var isStarting = false
     func start() {
         // An operation may complete immediately, which must not deepen the stack.
         guard !isStarting else { return }

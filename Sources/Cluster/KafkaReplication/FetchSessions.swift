@@ -118,7 +118,8 @@ public final class FetchSession {
 
     /// The positions of the partitions, in serving order.
     public var inOrder: [Place] {
-        var (all, next) = ([Place](), first)
+        var all = [Place]()
+        var next = first
         all.reserveCapacity(count)
         while let place = next {
             all.append(place)

@@ -13,7 +13,8 @@ extension PartitionReplica {
     }
 
     private var violation: String? {
-        let (start, end) = (log.logStartOffset, log.logEndOffset)
+        let start = log.logStartOffset
+        let end = log.logEndOffset
         guard Offset.zero <= start, start <= highWatermark, highWatermark <= end,
             log.durableOffset <= end
         else {

@@ -79,7 +79,8 @@ final class ComparisonSessions {
     ///
     /// - Parameter differedFrom: the first offset of the partition's recorded differences.
     func serve(_ request: ComparisonRequest, differedFrom: Offset?, _ respond: @escaping Respond) {
-        let (partition, session) = (request.partition, session(of: request))
+        let partition = request.partition
+        let session = session(of: request)
         session?.renewedNs = host.nowNs
         switch (request.step, session) {
         case (.prepare, _):

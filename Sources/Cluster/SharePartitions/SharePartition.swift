@@ -235,7 +235,8 @@ public struct SharePartition {
                 return false
             }
         }
-        let (start, end) = (window.startOffset, batch.offsets.upperBound)
+        let start = window.startOffset
+        let end = batch.offsets.upperBound
         let finishedCount = window.finishedCount
         var next = batches.endOffset
         guard next < end else { return true }
@@ -358,10 +359,12 @@ public struct SharePartition {
     public mutating func acknowledge(
         _ acknowledgements: Acknowledgements, from member: ShareMemberID, now: ClockReading
     ) throws(ShareError) -> Bool {
-        let (settings, nowMs) = (settings, now.monotonicMs)
+        let settings = settings
+        let nowMs = now.monotonicMs
         try acknowledgements.check(
             against: window, member: member, allowsRenewal: settings.allowsRenewal)
-        var (count, lockedAtMs) = (Int64(0), nowMs)
+        var count = Int64(0)
+        var lockedAtMs = nowMs
         for item in acknowledgements.items {
             window.update(item.offsets, in: .only(.acquired)) { run in
                 guard item.kind != .renew else {
@@ -393,7 +396,8 @@ public struct SharePartition {
     /// Applies the result of the write in flight. After a failure, acknowledged records are
     /// acquired again until their original lock expires.
     public mutating func writeFinished(isCommitted: Bool, now: ClockReading) {
-        let (settings, nowMs) = (settings, now.monotonicMs)
+        let settings = settings
+        let nowMs = now.monotonicMs
         for change in writes.finish(isCommitted: isCommitted, nowMs: nowMs) {
             let offsets = change.range.offsets
             if !isCommitted {

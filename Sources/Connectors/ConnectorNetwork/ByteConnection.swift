@@ -179,6 +179,7 @@ public struct ConnectionFailure: Error, CustomStringConvertible {
     public let isUntrusted: Bool
 
     init(_ description: String, isUntrusted: Bool = false) {
-        (self.description, self.isUntrusted) = (description, isUntrusted)
+        self.description = description
+        self.isUntrusted = isUntrusted
     }
 }

@@ -35,7 +35,8 @@ final class Inbox: Sendable {
     private let state = Mutex(State())
 
     init(_ address: ServerAddress, readAhead: Int) {
-        (self.address, self.readAhead) = (address, readAhead)
+        self.address = address
+        self.readAhead = readAhead
     }
 
     var isEmpty: Bool { state.withLock { $0.buffer.readableBytes == 0 } }

@@ -16,7 +16,11 @@ public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
 
     /// Creates the address of a plain TCP server.
     public init(host: String, port: Int) {
-        (scheme, self.host, self.port, path, options) = ("tcp", host, port, "", [:])
+        scheme = "tcp"
+        self.host = host
+        self.port = port
+        path = ""
+        options = [:]
     }
 
     /// Parses a URL.
@@ -42,6 +46,7 @@ public struct ServerAddress: Sendable, Hashable, CustomStringConvertible {
         guard !server.host.isEmpty, !server.host.contains(where: forbidden.contains),
             let number = server.port.map({ Int($0) }) ?? defaultPort, (1...65_535).contains(number)
         else { return nil }
-        (host, port) = (server.host, number)
+        host = server.host
+        port = number
     }
 }

@@ -47,7 +47,8 @@ extension ElasticsearchSink {
     ) async -> [(key: String, error: String)] {
         var settings = settings
         // Unlike a task, validation does not retry, so it allows a slow node more time.
-        (settings.connectTimeout, settings.readTimeout) = (5_000, 20_000)
+        settings.connectTimeout = 5_000
+        settings.readTimeout = 20_000
         let client: SearchClient
         do { client = try SearchClient(settings) } catch {
             return [("elastic.security.protocol", "Cannot set up TLS: \(error)")]

@@ -18,8 +18,11 @@ package struct WriterEnvironment {
         clusterID: String, createdBy: String, now: @escaping () -> Int64,
         uptime: @escaping () -> Int64, random: @escaping () -> UInt64
     ) {
-        (self.clusterID, self.createdBy) = (clusterID, createdBy)
-        (self.now, self.uptime, self.random) = (now, uptime, random)
+        self.clusterID = clusterID
+        self.createdBy = createdBy
+        self.now = now
+        self.uptime = uptime
+        self.random = random
     }
 }
 
@@ -48,8 +51,10 @@ package final class OpenTable {
         _ loaded: LoadedTable, named identifier: TableIdentifier, in catalog: any IcebergCatalog,
         environment: WriterEnvironment
     ) {
-        (self.loaded, self.identifier) = (loaded, identifier)
-        (self.catalog, self.environment) = (catalog, environment)
+        self.loaded = loaded
+        self.identifier = identifier
+        self.catalog = catalog
+        self.environment = environment
         owner = "\(environment.clusterID)/\(loaded.metadata.uuid.lowercased())".stableHash
     }
 

@@ -28,7 +28,8 @@ struct MySQLChanges: AsyncSequence {
         private var mode: SnapshotMode { context.config.capture.snapshotMode }
 
         init(_ context: CaptureContext, _ stored: ConnectMap?) {
-            (self.context, self.stored) = (context, stored)
+            self.context = context
+            self.stored = stored
         }
 
         mutating func next() async throws -> [SourceRecord]? {

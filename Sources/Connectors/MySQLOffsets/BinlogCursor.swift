@@ -32,7 +32,8 @@ package struct BinlogCursor: Sendable {
         from offset: BinlogOffset, tracksGTIDs: Bool, isMariaDB: Bool, includesQuery: Bool = false
     ) {
         committed = offset
-        (self.tracksGTIDs, self.isMariaDB) = (tracksGTIDs, isMariaDB)
+        self.tracksGTIDs = tracksGTIDs
+        self.isMariaDB = isMariaDB
         // MariaDB sends statements only on request, and then Debezium counts them as events.
         resumed = isMariaDB && includesQuery && offset.identity == nil ? nil : offset
         source = SourceFields(file: offset.file, position: offset.position)
@@ -104,7 +105,8 @@ package struct BinlogCursor: Sendable {
     /// - Parameter kind: the kind of the event's statement, if it has one.
     package mutating func enter(_ event: BinlogEvent, _ kind: StatementKind?) -> Bool {
         if let range = event.range {
-            (source.position, end) = (range.lowerBound, range.upperBound)
+            source.position = range.lowerBound
+            end = range.upperBound
             source.serverID = event.serverID
         }
         switch event.body {
@@ -112,11 +114,18 @@ package struct BinlogCursor: Sendable {
             // The first rotation only names the file in which the stream starts. By GTID, that may
             // precede the file of an interrupted transaction, whose offset must stay.
             if hasFile, file != committed.file, resumed?.event ?? 0 == 0 {
-                (committed.file, committed.position, committed.identity) = (file, position, nil)
-                (committed.event, committed.row) = (0, 0)
+                committed.file = file
+                committed.position = position
+                committed.identity = nil
+                committed.event = 0
+                committed.row = 0
             }
-            (source.file, source.position, source.row, end) = (file, position, 0, position)
-            (hasFile, open) = (true, nil)
+            source.file = file
+            source.position = position
+            source.row = 0
+            end = position
+            hasFile = true
+            open = nil
         case .formatDescription:
             fileIdentity = event.identity(of: source.file)
             if committed.file == source.file { committed.identity = fileIdentity }
@@ -152,8 +161,11 @@ package struct BinlogCursor: Sendable {
         let time = ends == true && open != nil ? source.time : nil
         if ends == true {
             committed = afterStatement
-            (open, resumed, gtid) = (nil, nil, nil)
-            (source.thread, source.query) = (nil, nil)
+            open = nil
+            resumed = nil
+            gtid = nil
+            source.thread = nil
+            source.query = nil
         }
         guard event.range != nil else { return time }
         open?.event += 1
@@ -180,9 +192,13 @@ package struct BinlogCursor: Sendable {
 
     private func offset(at position: Int64) -> BinlogOffset {
         var offset = committed
-        (offset.file, offset.position, offset.identity) = (source.file, position, fileIdentity)
-        (offset.event, offset.row) = (0, 0)
-        (offset.serverID, offset.seconds) = (source.serverID, source.time / 1_000_000)
+        offset.file = source.file
+        offset.position = position
+        offset.identity = fileIdentity
+        offset.event = 0
+        offset.row = 0
+        offset.serverID = source.serverID
+        offset.seconds = source.time / 1_000_000
         return offset
     }
 }

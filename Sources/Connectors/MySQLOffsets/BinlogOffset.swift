@@ -32,7 +32,10 @@ package struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
     package var identity: String?
     private var gtidText = ""
 
-    package init(file: String, position: Int64) { (self.file, self.position) = (file, position) }
+    package init(file: String, position: Int64) {
+        self.file = file
+        self.position = position
+    }
 
     /// Parses a source offset. Returns nil if it is invalid.
     package init?(_ offset: ConnectMap) {
@@ -44,10 +47,15 @@ package struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
         self.init(file: file, position: position)
         if let text = offset["gtids"]?.string {
             guard let set = GTIDSet(text) else { return nil }
-            if !set.isEmpty { (gtids, gtidText) = (set, set.description) }
+            if !set.isEmpty {
+                gtids = set
+                gtidText = set.description
+            }
         }
-        (event, row) = (number("event") ?? 0, number("row") ?? 0)
-        (serverID, seconds) = (number("server_id") ?? 0, number("ts_sec") ?? 0)
+        event = number("event") ?? 0
+        row = number("row") ?? 0
+        serverID = number("server_id") ?? 0
+        seconds = number("ts_sec") ?? 0
         let snapshot = offset["snapshot"]
         isInSnapshot =
             (snapshot?.boolean == true || ["true", "INITIAL"].contains(snapshot?.string))
@@ -89,7 +97,9 @@ package struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
     /// server. Unlike a statement's position, it is included in an equal offset.
     package var ofDefinitions: BinlogOffset {
         var position = self
-        (position.isInSnapshot, position.event, position.row) = (true, 0, 0)
+        position.isInSnapshot = true
+        position.event = 0
+        position.row = 0
         return position
     }
 
@@ -106,7 +116,8 @@ package struct BinlogOffset: Sendable, Equatable, CustomStringConvertible {
         -> Bool
     {
         guard let gtids else {
-            let (own, other) = (Self.parts(of: file), Self.parts(of: recorded.file))
+            let own = Self.parts(of: file)
+            let other = Self.parts(of: recorded.file)
             // A record from another series of files is from before the series was renamed.
             return own.base != other.base
                 || (other.number, recorded.position) <= (own.number, position)

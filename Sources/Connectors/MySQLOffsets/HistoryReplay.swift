@@ -27,8 +27,12 @@ package struct HistoryReplay {
         after start: BinlogOffset? = nil,
         upTo end: BinlogOffset, isRelevant: @escaping (String) -> Bool
     ) {
-        (catalog, self.server, self.dialect) = (empty, server, dialect)
-        (self.start, self.end, self.isRelevant) = (start, end, isRelevant)
+        catalog = empty
+        self.server = server
+        self.dialect = dialect
+        self.start = start
+        self.end = end
+        self.isRelevant = isRelevant
     }
 
     /// Applies the next record, unless its statement will be streamed again.
@@ -45,7 +49,10 @@ package struct HistoryReplay {
             start?.includes(position, gtid: gtid, isRelevant) != true
         else { return }
         isFound = true
-        if record.startsSnapshot { (snapshot, adopted) = (position, []) }
+        if record.startsSnapshot {
+            snapshot = position
+            adopted = []
+        }
         // Martlet's positions in the stream have an identity. Its snapshots have the server's own
         // statements, for which both methods have the same result.
         guard position.identity == nil else { return try catalog.replay(record, dialect: dialect) }

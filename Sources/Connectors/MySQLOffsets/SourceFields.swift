@@ -16,6 +16,8 @@ package struct SourceFields: Sendable {
     package var location: String { "\(file):\(position)" }
 
     package init(file: String, position: Int64, time: Int64 = 0) {
-        (self.file, self.position, self.time) = (file, position, time)
+        self.file = file
+        self.position = position
+        self.time = time
     }
 }

@@ -45,7 +45,10 @@ extension SQLTokens {
                 try attribute(&parsed)
             }
         }
-        if isSerial { (parsed.isUnique, parsed.column.isGenerated) = (true, true) }
+        if isSerial {
+            parsed.isUnique = true
+            parsed.column.isGenerated = true
+        }
         parsed.column.isOptional = !parsed.isPrimary && (isOptional ?? !isSerial)
         return parsed
     }
@@ -116,7 +119,8 @@ extension SQLTokens {
         var column = ColumnDefinition(name: name, typeName: words.joined(separator: " "))
         if take("(") { try arguments(of: &column) }
         if column.kind == .decimal {
-            (column.length, column.scale) = (column.length ?? 10, column.scale ?? 0)
+            column.length = column.length ?? 10
+            column.scale = column.scale ?? 0
         }
         if column.isNational { column.charset = "utf8" }
         if column.kind == .bit || column.isNational { column.length = column.length ?? 1 }
@@ -254,7 +258,8 @@ extension SQLTokens {
     {
         let start = self.start
         if let name = try charsetOption(current: charset) {
-            (charset, table.charset) = (name, name)
+            charset = name
+            table.charset = name
         } else if take("COMMENT") {
             take("=")
             table.comment = try name()

@@ -197,7 +197,8 @@ extension TableDefinition {
         for (index, var column) in columns.enumerated() {
             if column.typeName == "SERIAL" { column.typeName = "BIGINT UNSIGNED" }
             if column.kind == .decimal {
-                (column.length, column.scale) = (column.length ?? 10, column.scale ?? 0)
+                column.length = column.length ?? 10
+                column.scale = column.scale ?? 0
             }
             if column.kind == .bit { column.length = column.length ?? 1 }
             if column.kind?.hasCharset != true || column.charset?.uppercased() == "DEFAULT" {

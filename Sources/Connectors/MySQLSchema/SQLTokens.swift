@@ -5,7 +5,8 @@ package struct SQLDialect: Sendable, Equatable {
     package var isMariaDB: Bool
 
     package init(sqlMode: UInt64 = 0, isMariaDB: Bool = false) {
-        (self.sqlMode, self.isMariaDB) = (sqlMode, isMariaDB)
+        self.sqlMode = sqlMode
+        self.isMariaDB = isMariaDB
     }
 
     /// ANSI_QUOTES: double quotes enclose identifiers instead of strings.
@@ -21,7 +22,8 @@ package struct DDLError: Error, Equatable, CustomStringConvertible {
     package let hidesRows: Bool
 
     init(_ description: String, hidesRows: Bool = false) {
-        (self.description, self.hidesRows) = (description, hidesRows)
+        self.description = description
+        self.hidesRows = hidesRows
     }
 }
 
@@ -48,7 +50,10 @@ struct SQLLexer {
     private var index = 0
     private var isInExecutedComment = false
 
-    init(_ bytes: [UInt8], _ dialect: SQLDialect) { (self.bytes, self.dialect) = (bytes, dialect) }
+    init(_ bytes: [UInt8], _ dialect: SQLDialect) {
+        self.bytes = bytes
+        self.dialect = dialect
+    }
 
     mutating func next() -> SQLToken? {
         skipSpace()

@@ -8,7 +8,8 @@ struct StatementParser {
     private var subject: TableID?
 
     init(_ statement: String, database: String, dialect: SQLDialect) {
-        (self.statement, self.database) = (statement, database)
+        self.statement = statement
+        self.database = database
         tokens = SQLTokens(statement, dialect)
     }
 

@@ -66,7 +66,8 @@ package struct TableDefinition: Sendable, Equatable {
     /// Returns the table with the character sets of the server's own definition.
     package func withCharsets(of other: TableDefinition) -> TableDefinition {
         var table = self
-        (table.charset, table.isInherited) = (other.charset, false)
+        table.charset = other.charset
+        table.isInherited = false
         for (index, column) in columns.enumerated() where column.charset != nil {
             table.columns[index].charset =
                 other.index(of: column.name).flatMap { other.columns[$0].charset } ?? column.charset

@@ -9,7 +9,9 @@ package struct GTID: Sendable, Equatable, CustomStringConvertible {
     package let number: UInt64
 
     package init(source: String, serverID: UInt32? = nil, number: UInt64) {
-        (self.source, self.serverID, self.number) = (source, serverID, number)
+        self.source = source
+        self.serverID = serverID
+        self.number = number
     }
 
     /// The part that identifies the server: MySQL's UUID, or MariaDB's `domain-server`.
@@ -155,12 +157,14 @@ package struct GTIDSet: Sendable, Equatable, CustomStringConvertible {
     }
 
     private mutating func insert(_ range: ClosedRange<UInt64>, at index: Int) {
-        var (low, high) = (range.lowerBound, range.upperBound)
+        var low = range.lowerBound
+        var high = range.upperBound
         sources[index].ranges.removeAll { other in
             let isBefore = other.upperBound < low && low - other.upperBound > 1
             let isAfter = other.lowerBound > high && other.lowerBound - high > 1
             guard !isBefore, !isAfter else { return false }
-            (low, high) = (min(low, other.lowerBound), max(high, other.upperBound))
+            low = min(low, other.lowerBound)
+            high = max(high, other.upperBound)
             return true
         }
         let position = sources[index].ranges.firstIndex { $0.lowerBound > high }

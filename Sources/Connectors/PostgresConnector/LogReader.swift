@@ -89,7 +89,8 @@ final class LogReader {
         events = TransactionEvents(settings.capture)
         let version = try await control.query("SHOW server_version_num").first?[0].string
         let messages = Int(version ?? "") ?? 0 >= 140_000 ? ", messages 'true'" : ""
-        let (slot, publication) = (settings.slot, settings.publication)
+        let slot = settings.slot
+        let publication = settings.publication
         let early = try await log.stream(
             """
             START_REPLICATION SLOT \(slot.asName) LOGICAL \(start) \
@@ -234,7 +235,9 @@ final class LogReader {
             if isTransactional {
                 guard isNew(place) else { return }
             } else {
-                (position.place, position.transaction, position.event) = (place, nil, 0)
+                position.place = place
+                position.transaction = nil
+                position.event = 0
                 isSent = false
             }
             guard !settings.capture.skips(.message), settings.messagePrefixes.passes(prefix) else {
@@ -313,7 +316,9 @@ final class LogReader {
     private func take(
         _ signal: (id: String, type: String, data: String?), _ found: inout [SourceRecord]
     ) async throws {
-        let (here, settings, control) = (signalPosition, settings, control)
+        let here = signalPosition
+        let settings = settings
+        let control = control
         found +=
             try await snapshot?.take(id: signal.id, type: signal.type, data: signal.data, at: here)
         {
@@ -351,7 +356,8 @@ final class LogReader {
         _ found: inout [SourceRecord], _ table: TableName?,
         _ build: (ConnectValue) throws -> [ConnectRecord]
     ) throws {
-        let (lsn, fields) = (position.place, source.value(at: position, of: table))
+        let lsn = position.place
+        let fields = source.value(at: position, of: table)
         let built = try settings.eventFailures.converting("the change at \(lsn)", logger) {
             try build(fields)
         }
@@ -365,7 +371,8 @@ final class LogReader {
     /// Adds the transaction metadata to records, if it is enabled.
     private func count(_ made: inout [ConnectRecord], in table: TableName?) {
         guard events != nil, isInTransaction else { return }
-        let (collection, id) = (table?.description ?? MessageRecords.collection, transactionID)
+        let collection = table?.description ?? MessageRecords.collection
+        let id = transactionID
         for index in made.indices { events?.count(&made[index], in: collection, id: id) }
     }
 }

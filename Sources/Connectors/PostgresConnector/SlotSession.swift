@@ -58,7 +58,8 @@ struct SlotSession {
         }
         log = try await PostgresConnection.open(settings.address(), isReplication: true)
         if let slot {
-            (confirmed, snapshotName) = (slot.confirmed, nil)
+            confirmed = slot.confirmed
+            snapshotName = nil
             return
         }
         let rows = try await log.query(
@@ -68,7 +69,8 @@ struct SlotSession {
             throw PostgresError.malformed(
                 "the position of the new replication slot is missing or invalid")
         }
-        (confirmed, snapshotName) = (start, row[2].string)
+        confirmed = start
+        snapshotName = row[2].string
     }
 
     /// Returns whether streaming can resume from the stored offset without a new snapshot.

@@ -97,7 +97,8 @@ struct SnapshotReader: SnapshotSource {
             try await connection.query("CLOSE rows")
             current = nil
         }
-        let (failures, log) = (settings.eventFailures, log)
+        let failures = settings.eventFailures
+        let log = log
         let converted: [TableFormat.Row] = try rows.compactMap { row in
             try failures.converting("a row of the snapshot", log) { try format.row(row) }
         }

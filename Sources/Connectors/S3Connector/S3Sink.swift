@@ -46,8 +46,11 @@ public actor S3Sink: SinkConnector {
         self.settings = settings
         self.task = task
         let plan = try FilePlan(settings)
-        (times, rules, partitioner) = (plan.times, plan.rules, plan.partitioner)
-        (formats, tags) = (plan.files, plan.tags)
+        times = plan.times
+        rules = plan.rules
+        partitioner = plan.partitioner
+        formats = plan.files
+        tags = plan.tags
         projection = SchemaProjection(compatibility: settings.schemaCompatibility)
         memoryLimit = 4 * settings.partSize
         bucket = try await Bucket(settings, task)
@@ -98,7 +101,8 @@ public actor S3Sink: SinkConnector {
         for (index, record) in records.enumerated() {
             if let reason = refused[record.place]?[record.offset] { reasons[index] = reason }
         }
-        (accepted, refused) = ([:], [:])
+        accepted = [:]
+        refused = [:]
         if !reasons.isEmpty { throw RejectedRecords(reasons) }
     }
 
@@ -149,7 +153,8 @@ public actor S3Sink: SinkConnector {
             projected.schema = value.schema
             // The first record of a new file keeps its own schema.
             if !open.rotation.ends(before: projected, now: now) {
-                (entry, stored.value) = (projected, value)
+                entry = projected
+                stored.value = value
             }
         }
         return (entry, try formats.pieces(of: stored))

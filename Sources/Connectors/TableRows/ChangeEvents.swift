@@ -10,7 +10,8 @@ extension Values {
 
     /// Returns the effect of an event. For `row`, the event is replaced by its `after`.
     mutating func unwrap(event: inout Value, _ format: RecordFormat) -> RowOutcome {
-        let (shapes, shape) = (format.shapes, format.shapes[format.root.shape])
+        let shapes = format.shapes
+        let shape = format.shapes[format.root.shape]
         let op = member("op", of: event, shape, in: shapes)
         switch op.kind == .string && op.count == 1 ? Unicode.Scalar(bytes[op.start]) : nil {
         case "c", "r", "u": break

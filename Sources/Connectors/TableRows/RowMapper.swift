@@ -12,7 +12,8 @@ package struct RowMapper {
     private let mode: TableSettings.Mode
     private let isRaw: Bool
     /// The table as it is, and with any missing `KafkaColumns` added.
-    private var (actual, table) = (RowMapper.empty, RowMapper.empty)
+    private var actual = RowMapper.empty
+    private var table = RowMapper.empty
     /// Counts the changes of `table`, which outdate the cached plans.
     private var version = 0
     /// The plan for `KafkaColumns`, and whether `table` differs from `actual`. Nil until the first
@@ -33,7 +34,8 @@ package struct RowMapper {
     ///   - hidesValues: whether the reasons for bad records omit their values, because they are
     ///     logged and shown to users who may not read the topic.
     package init(mode: TableSettings.Mode, isRaw: Bool = false, hidesValues: Bool = false) {
-        (self.mode, self.isRaw) = (mode, isRaw)
+        self.mode = mode
+        self.isRaw = isRaw
         formats = RecordFormats(isChange: mode == .cdc)
         filler.values.hidesContent = hidesValues
     }
@@ -52,7 +54,8 @@ package struct RowMapper {
         let lastID = max(lastColumnID, schema.highestFieldID)
         let new = TableColumns(schema: schema, lastID: lastID, reservedNames: reservedNames)
         guard new != actual else { return }
-        (actual, metadata) = (new, nil)
+        actual = new
+        metadata = nil
         version += 1
     }
 
@@ -83,7 +86,8 @@ package struct RowMapper {
             filler.values[0] = Value(.bytes, input.indices)
             return place(Value(.record, 0..<1), raw, record, partition, &row)
         }
-        var (value, format): (Value, RecordFormat)
+        var value: Value
+        var format: RecordFormat
         do {
             guard let decoded = try formats.decode(input, schemas: schemas, into: &filler.values)
             else { return .delete }

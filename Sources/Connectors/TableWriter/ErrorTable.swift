@@ -46,7 +46,9 @@ final class ErrorTable {
     init(_ owned: OwnedTable?, topicID: KafkaUUID, start: [LogPosition], _ context: WriterContext)
         throws
     {
-        (self.owned, self.topicID, self.context) = (owned, topicID, context)
+        self.owned = owned
+        self.topicID = topicID
+        self.context = context
         memory = MemoryReservation(.index, in: context.memory)
         try owned?.claim()
         guard let table = owned?.table,

@@ -56,8 +56,12 @@ final class Ingestion {
         _ data: OwnedTable, errors: ErrorTable?, topicID: KafkaUUID, start: [LogPosition],
         _ context: WriterContext
     ) {
-        (self.data, self.errors, self.topicID, self.context) = (data, errors, topicID, context)
-        (committed, positions) = (start, start)
+        self.data = data
+        self.errors = errors
+        self.topicID = topicID
+        self.context = context
+        committed = start
+        positions = start
         rows = RowSink(data, terms: context.settings.partitioning, context)
         memory = MemoryReservation(.buffers, in: context.memory)
     }
@@ -70,7 +74,8 @@ final class Ingestion {
     /// Adds the partitions that `extent` has gained, and returns whether there were any.
     func extend(to extent: TopicExtent) -> Bool {
         guard extent.partitions.count > positions.count else { return false }
-        (committed, positions) = (extent.extend(committed), extent.extend(positions))
+        committed = extent.extend(committed)
+        positions = extent.extend(positions)
         return true
     }
 
@@ -86,14 +91,16 @@ final class Ingestion {
 
     /// Adds a record, unless it precedes its partition's position or causes a `halt`.
     func append(_ record: Record, partition: Int32, leaderEpoch: Int32) throws {
-        let (index, offset) = (Int(partition), record.offset.rawValue)
+        let index = Int(partition)
+        let offset = record.offset.rawValue
         guard positions.indices.contains(index), offset >= positions[index].offset else { return }
         let entry = Staged(record: record, partition: partition, previous: positions[index])
         let size = record.headers.reduce(
             128 + (record.key?.count ?? 0) + (record.value?.count ?? 0)
         ) { $0 + 64 + $1.key.utf8.count + ($1.value?.count ?? 0) }
         positions[index] = LogPosition(offset: offset + 1, leaderEpoch: leaderEpoch)
-        (hasProgress, isIntact) = (true, false)
+        hasProgress = true
+        isIntact = false
         bytes += size
         let outcome = map(entry)
         if case .evolve(let schema) = outcome {
@@ -121,7 +128,11 @@ final class Ingestion {
         committed = positions
         errors?.didCommit(committed)
         defer { counts = (0, 0) }
-        (self.sealed, hasProgress, isFull, bytes, checkedBytes) = (nil, false, false, 0, 0)
+        self.sealed = nil
+        hasProgress = false
+        isFull = false
+        bytes = 0
+        checkedBytes = 0
         return counts
     }
 
@@ -170,8 +181,10 @@ final class Ingestion {
     private func writeStaged() throws {
         guard !staged.isEmpty else { return }
         let entries = staged
-        (staged, stagedBytes) = ([], 0)
-        var (written, earlier) = (0, halt)
+        staged = []
+        stagedBytes = 0
+        var written = 0
+        var earlier = halt
         halt = try rows.commitSchema()
         while halt == nil, written < entries.count {
             try write(entries[written], map(entries[written]))

@@ -54,12 +54,16 @@ struct KeyIndex {
 
         /// Moves later slots of the same run into the hole, so that no search ends too early.
         mutating func remove(at index: Int) {
-            var (hole, index) = (index, next(index))
+            var hole = index
+            var index = next(index)
             while slots[index].row.file != 0 {
                 let home = home(slots[index].words.0)
                 let staysBehindHole =
                     hole < index ? hole < home && home <= index : hole < home || home <= index
-                if !staysBehindHole { (slots[hole], hole) = (slots[index], index) }
+                if !staysBehindHole {
+                    slots[hole] = slots[index]
+                    hole = index
+                }
                 index = next(index)
             }
             slots[hole] = Slot()
@@ -88,7 +92,8 @@ struct KeyIndex {
         var second = first
         first.combine(0 as UInt8)
         second.combine(1 as UInt8)
-        let (a, b) = (first.finalize(), second.finalize())
+        let a = first.finalize()
+        let b = second.finalize()
         return Hash(
             shard: (b >> 32) & 63,
             words: (

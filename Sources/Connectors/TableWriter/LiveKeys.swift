@@ -79,7 +79,8 @@ final class LiveKeys {
             guard let key = row.cell(of: columns.identifier) else { continue }
             let source = columns.source(of: row)
             var entry = KeyIndex.Row(partition: source.partition, timestamp: source.timestamp)
-            (entry.file, entry.position) = (file, try Self.narrow(position))
+            entry.file = file
+            entry.position = try Self.narrow(position)
             let hash = index.hash(row.bytes, key.range)
             try index.reserve(hash)
             index.set(entry, for: hash)
@@ -112,7 +113,8 @@ final class LiveKeys {
         guard let location else { return index.remove(change.hash) }
         while batch.count <= location.file { batch.append(number(nil)) }
         var row = change.new
-        (row.file, row.position) = (batch[location.file], try Self.narrow(location.position))
+        row.file = batch[location.file]
+        row.position = try Self.narrow(location.position)
         index.set(row, for: change.hash)
     }
 
@@ -131,7 +133,10 @@ final class LiveKeys {
 
     /// Records that the batch has become the snapshot `id`.
     func didCommit(_ id: Int64) {
-        (snapshotID, isDirty, deleteCount, holdsPositions) = (id, false, 0, false)
+        snapshotID = id
+        isDirty = false
+        deleteCount = 0
+        holdsPositions = false
     }
 
     /// Follows a snapshot of the writer's maintenance. If that is impossible, `snapshotID` stays
@@ -158,7 +163,8 @@ final class LiveKeys {
                 let new = moves[move].position(of: Int(row.position), inSource: source),
                 let position = UInt32(exactly: new)
             else { return isComplete = false }
-            (row.file, row.position) = (target, position)
+            row.file = target
+            row.position = position
         }
         for number in origins.indices where origins[number] != nil {
             files[number] = File()
@@ -225,7 +231,8 @@ struct KafkaColumnScan {
         }
         layout = try IcebergSchema(fields: fields).parquetLayout()
         self.identifier = layout.fields[0].slot
-        (partition, timestamp) = (layout.fields[1].slot, layout.fields[2].slot)
+        partition = layout.fields[1].slot
+        timestamp = layout.fields[2].slot
     }
 
     /// Returns the partition and the timestamp in milliseconds of a row's record; -1 for null.

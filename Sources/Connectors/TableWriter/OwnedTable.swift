@@ -161,7 +161,9 @@ final class OwnedTable {
             if let stored = text.flatMap({ TableOffsets($0) }),
                 stored.origin?.id == pending.snapshot.id
             {
-                (offsetsText, offsets, lineage) = (text, stored, .intact)
+                offsetsText = text
+                offsets = stored
+                lineage = .intact
                 keys?.didCommit(pending.snapshot.id)
                 return
             }

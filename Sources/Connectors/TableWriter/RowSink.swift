@@ -24,7 +24,9 @@ final class RowSink {
 
     /// - Parameter terms: the partitioning; `nil` keeps the table's.
     init(_ owned: OwnedTable, terms: [TableSettings.PartitionTerm]?, _ context: WriterContext) {
-        (self.owned, self.terms, base) = (owned, terms, owned.table.metadata)
+        self.owned = owned
+        self.terms = terms
+        base = owned.table.metadata
         let settings = context.settings
         mapper = RowMapper(
             mode: settings.mode, isRaw: settings.isRaw, hidesValues: settings.stopsAtErrors)

@@ -20,7 +20,10 @@ final class MemoryReservation {
     private let use: MemoryUse
     private(set) var bytes = 0
 
-    init(_ use: MemoryUse, in memory: any TableMemory) { (self.use, self.memory) = (use, memory) }
+    init(_ use: MemoryUse, in memory: any TableMemory) {
+        self.use = use
+        self.memory = memory
+    }
 
     deinit { _ = memory.add(-bytes, to: use) }
 

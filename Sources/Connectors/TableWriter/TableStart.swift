@@ -17,7 +17,8 @@ struct TableStart {
         throws
     {
         guard var offsets = owned.offsets, let origin = offsets.origin else {
-            (stored, positions) = (extent.starts, extent.starts)
+            stored = extent.starts
+            positions = extent.starts
             return
         }
         let name = owned.table.identifier

@@ -9,7 +9,8 @@ package struct LogPosition: Equatable, Sendable {
 
     /// Creates the position that directly follows a batch of `leaderEpoch`.
     package init(offset: Int64, leaderEpoch: Int32 = -1) {
-        (self.offset, self.leaderEpoch) = (offset, leaderEpoch)
+        self.offset = offset
+        self.leaderEpoch = leaderEpoch
     }
 }
 
@@ -21,7 +22,8 @@ package struct TopicExtent: Sendable {
     /// - Parameter partitions: for each partition, its log start offset up to its last stable
     ///   offset.
     package init(topicID: KafkaUUID, partitions: [Range<Int64>]) {
-        (self.topicID, self.partitions) = (topicID, partitions)
+        self.topicID = topicID
+        self.partitions = partitions
     }
 
     /// The log start of each partition.
@@ -72,7 +74,8 @@ struct LogGap {
             description =
                 "The topic \(topic) was deleted and created again: its ID is \(extent.topicID), "
                 + "but the table has the records of \(id)."
-            (resume, hasDiverged) = (extent.starts, false)
+            resume = extent.starts
+            hasDiverged = false
             return
         }
         guard positions.count <= extent.partitions.count else {
@@ -81,7 +84,9 @@ struct LogGap {
                 "The brokers report \(extent.partitions.count) partitions of \(topic), but the "
                     + "table has offsets for \(positions.count).")
         }
-        var (positions, reasons, hasDiverged) = (extent.extend(positions), [String](), false)
+        var positions = extent.extend(positions)
+        var reasons = [String]()
+        var hasDiverged = false
         for (partition, range) in extent.partitions.enumerated() {
             let position = positions[partition]
             let end = try Self.end(of: Int32(partition), range, seenFrom: position, in: log)
@@ -103,7 +108,8 @@ struct LogGap {
         description =
             reasons.prefix(Self.maxNamed).joined(separator: " ")
             + (more > 0 ? " Further partitions with a gap: \(more)." : "")
-        (resume, self.hasDiverged) = (positions, hasDiverged)
+        resume = positions
+        self.hasDiverged = hasDiverged
     }
 
     /// Returns the offset up to which the log can be the one that was read up to `position`.

@@ -60,10 +60,15 @@ package final class TopicTableWriter {
         guard settings != context.settings else { return }
         discard()
         if settings.fullName != report.table {
-            (data, errorTable, report.table, report.committed) = (nil, nil, settings.fullName, [])
+            data = nil
+            errorTable = nil
+            report.table = settings.fullName
+            report.committed = []
         }
         context.settings = settings
-        (problem, failures, resumeAt) = (nil, 0, .min)
+        problem = nil
+        failures = 0
+        resumeAt = .min
     }
 
     /// Does the work that is due: opening, indexing, checking the log, committing and maintenance.
@@ -128,7 +133,8 @@ package final class TopicTableWriter {
     /// Reports that the consumer found an offset out of range, a truncation or another topic ID.
     /// A later step finds out which, and stops the table or seeks.
     package func checkLog() {
-        (suspectsLog, needsSeek) = (true, true)
+        suspectsLog = true
+        needsSeek = true
         resumeAt = max(resumeAt, now + Self.backoff.delay(after: 1))
     }
 
@@ -147,7 +153,10 @@ package final class TopicTableWriter {
             }
         }
         report = status
-        (ingestion, data, errorTable, isClosed) = (nil, nil, nil, true)
+        ingestion = nil
+        data = nil
+        errorTable = nil
+        isClosed = true
     }
 
     /// The writer's state and progress.
@@ -159,7 +168,8 @@ package final class TopicTableWriter {
             status.state = problem.kind == .stop || problem.kind == .memory ? .stopped : .retrying
             status.error = problem.description
         } else if !report.committed.isEmpty {
-            (status.state, status.error) = (.running, warning)
+            status.state = .running
+            status.error = warning
         }
         guard let data else { return status }
         let metadata = data.table.metadata
@@ -201,7 +211,8 @@ package final class TopicTableWriter {
         // After the load, so that no writer's offsets are beyond it.
         let extent = try log.extent()
         let start = try TableStart(data, extent: extent, log: log, context)
-        (self.extent, report.committed) = (extent, start.stored)
+        self.extent = extent
+        report.committed = start.stored
         if let failure = start.failure { throw failure }
         let metadata = data.table.metadata
         if data.keys?.snapshotID != metadata.currentSnapshot?.id || settings.mode == .append {
@@ -223,9 +234,14 @@ package final class TopicTableWriter {
         let ingestion = Ingestion(
             data, errors: try openErrors(extent.topicID, start.positions), topicID: extent.topicID,
             start: start.positions, context)
-        (self.ingestion, report.committed, backlog) = (ingestion, start.positions, extent)
-        (needsSeek, suspectsLog, maintainAt) = (true, false, now)
-        (checkAt, reloadAt) = (now + Self.checkMs, now + Self.reloadMs)
+        self.ingestion = ingestion
+        report.committed = start.positions
+        backlog = extent
+        needsSeek = true
+        suspectsLog = false
+        maintainAt = now
+        checkAt = now + Self.checkMs
+        reloadAt = now + Self.reloadMs
         commitAt = now + settings.commitIntervalMs
         if extent.lag(of: start.positions) == 0 {
             backlog = nil
@@ -265,7 +281,8 @@ package final class TopicTableWriter {
             throw error
         }
         guard keys.isLoaded else { return false }
-        (checkAt, reloadAt) = (now, now)
+        checkAt = now
+        reloadAt = now
         return true
     }
 
@@ -282,9 +299,11 @@ package final class TopicTableWriter {
             if gap.hasDiverged { throw failure }
             ingestion.halt = failure
         } else if !ingestion.isSealed, ingestion.extend(to: extent) {
-            (needsSeek, report.committed) = (true, ingestion.committed)
+            needsSeek = true
+            report.committed = ingestion.committed
         }
-        (suspectsLog, checkAt) = (false, now + Self.checkMs)
+        suspectsLog = false
+        checkAt = now + Self.checkMs
         if now >= reloadAt, !ingestion.isSealed {
             try ingestion.data.table.reload()
             try ingestion.data.verify()
@@ -316,7 +335,8 @@ package final class TopicTableWriter {
         // The pause is limited, because that commit may have waited out a long stall.
         let pause = min((now - started) / 2, Self.checkMs)
         commitAt = max(started + context.settings.commitIntervalMs, now + pause)
-        (reloadAt, maintainAt) = (now + Self.reloadMs, now)
+        reloadAt = now + Self.reloadMs
+        maintainAt = now
         if ingestion.halt == nil { recover() }
         try ingestion.data.verify()
     }
@@ -335,7 +355,8 @@ package final class TopicTableWriter {
 
     private func recover() {
         if problem != nil { note("The table \(report.table) is being written again.") }
-        (problem, failures) = (nil, 0)
+        problem = nil
+        failures = 0
     }
 
     private func fail(_ failure: WriterFailure) {

@@ -57,7 +57,8 @@ struct WriterFailure: Error, CustomStringConvertible {
     let description: String
 
     init(_ kind: Kind, _ description: String) {
-        (self.kind, self.description) = (kind, description)
+        self.kind = kind
+        self.description = description
     }
 
     /// Classifies any error of the catalog, the store or the log.

@@ -70,9 +70,8 @@ struct GroupReports {
     /// Returns the others, which have moved or are shut down.
     func removeDisabled(_ closed: [String: TableProgress]) throws -> [String: TableProgress] {
         guard !closed.isEmpty else { return [:] }
-        let (key, resources) = (
-            ConfigKey.martletTableMode.name, closed.keys.map(ConfigResource.topic)
-        )
+        let key = ConfigKey.martletTableMode.name
+        let resources = closed.keys.map(ConfigResource.topic)
         let configs = try queries.call { try await $0.describeConfigs(resources, names: [key]) }
         // Without DESCRIBE_CONFIGS, the offsets stay until they expire.
         let disabled = closed.filter { topic, _ in

@@ -28,8 +28,10 @@ struct TableProgress {
         // The configs may have changed during the turn.
         guard writer.table == status.table else { return nil }
         if !writer.committed.isEmpty { offsets = writer.committed }
-        (status.lastCommitMs, status.commits) = (writer.lastCommitMs, writer.commits)
-        (status.records, status.badRecords) = (writer.records, writer.badRecords)
+        status.lastCommitMs = writer.lastCommitMs
+        status.commits = writer.commits
+        status.records = writer.records
+        status.badRecords = writer.badRecords
         updateLag(now: now)
         let state: TableStatus.State =
             switch writer.state {

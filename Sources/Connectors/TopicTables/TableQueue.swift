@@ -23,7 +23,8 @@ final class TableQueue: @unchecked Sendable {
         var run: TableRun?
 
         init(topic: String, node: Int32) {
-            (self.topic, dueMs) = (topic, Clocks.monotonic)
+            self.topic = topic
+            dueMs = Clocks.monotonic
             progress = TableProgress(table: topic, node: node)
         }
 
@@ -42,7 +43,10 @@ final class TableQueue: @unchecked Sendable {
     private var closed: [String: TableProgress] = [:]
     private var isStopped = false
 
-    init(node: Int32, threads: Int) { (self.node, self.threads) = (node, threads) }
+    init(node: Int32, threads: Int) {
+        self.node = node
+        self.threads = threads
+    }
 
     private func locked<Value>(_ body: () -> Value) -> Value {
         condition.lock()
@@ -77,7 +81,10 @@ final class TableQueue: @unchecked Sendable {
         let deadline = Deadline(milliseconds: timeoutMs)
         locked {
             isStopped = true
-            for entry in entries.values { (entry.order, entry.dueMs) = (nil, 0) }
+            for entry in entries.values {
+                entry.order = nil
+                entry.dueMs = 0
+            }
             condition.broadcast()
             while !entries.isEmpty, !deadline.hasPassed { wait(ms: 100) }
         }
@@ -97,7 +104,8 @@ final class TableQueue: @unchecked Sendable {
                     wait(ms: min(next?.dueMs ?? .max, now + 10_000) - now)
                     continue
                 }
-                (next.takenMs, next.dueMs) = (now, .max)
+                next.takenMs = now
+                next.dueMs = .max
                 // Another thread must now watch for the next table that is due.
                 condition.signal()
                 return (next, next.order, next.view)
@@ -118,7 +126,8 @@ final class TableQueue: @unchecked Sendable {
             entry.takenMs = nil
             entry.dueMs = min(entry.dueMs, max(dueMs, Clocks.monotonic))
             if entry.order == nil, entry.run == nil {
-                (entries[entry.topic], closed[entry.topic]) = (nil, entry.progress)
+                entries[entry.topic] = nil
+                closed[entry.topic] = entry.progress
                 condition.broadcast()
             }
             return result

@@ -25,9 +25,14 @@ package final class TableContext: TableMemory, Sendable {
         nodeID: Int32, clusterID: String, version: String, memoryMax: Int, network: NetworkSettings,
         catalog: any IcebergCatalog & Sendable, schemas: any SchemaSource, log: Logger
     ) {
-        (self.nodeID, self.clusterID, limit, self.network) = (nodeID, clusterID, memoryMax, network)
+        self.nodeID = nodeID
+        self.clusterID = clusterID
+        limit = memoryMax
+        self.network = network
         self.version = version
-        (self.catalog, self.schemas, self.log) = (catalog, GuardedSchemas(schemas), log)
+        self.catalog = catalog
+        self.schemas = GuardedSchemas(schemas)
+        self.log = log
     }
 
     package func add(_ bytes: Int, to use: MemoryUse) -> Int {
@@ -63,7 +68,8 @@ final class TableRun {
 
     init(topic: String, _ settings: TableSettings, _ context: TableContext, _ queries: TopicQueries)
     {
-        (self.topic, self.context) = (topic, context)
+        self.topic = topic
+        self.context = context
         log = WatchedLog(topic: topic, queries)
         schemas = TableSchemas(topic: topic, context.schemas)
         writer = TopicTableWriter(
@@ -90,7 +96,8 @@ final class TableRun {
         } while isReadable && Clocks.monotonic >= retryMs && read()
             && Clocks.monotonic < end
         printNotices()
-        let (now, next) = (Clocks.monotonic, writer.nextStepMs)
+        let now = Clocks.monotonic
+        let next = writer.nextStepMs
         let committed = writer.status.committed.map { Optional($0.offset) }
         // The writer looks for maintenance every second, which is too often for idle tables.
         if log.isIdle, committed == log.view?.ends, next > now + 500 { return now + Self.idleMs }
@@ -131,7 +138,10 @@ final class TableRun {
         // The writer has checked the epochs of these positions, and does so after each election.
         let positions = seek.map { LogPosition(offset: $0.offset, leaderEpoch: -1) }
         cursor = TopicCursor(topicID: id, positions: positions, maxBatchBytes: context.limit / 4)
-        if !isReadable { (readError, failingSinceMs) = (nil, nil) }
+        if !isReadable {
+            readError = nil
+            failingSinceMs = nil
+        }
     }
 
     /// Passes one response to the writer. Returns whether to continue at once.
@@ -150,7 +160,8 @@ final class TableRun {
                 let reason = "the log does not continue at the table's offsets"
                 throw ClientError.broker(.offsetNotAvailable, message: reason)
             }
-            (readError, failingSinceMs) = (nil, nil)
+            readError = nil
+            failingSinceMs = nil
             delays.reset()
             if outcome == .interrupted { retryMs = Clocks.monotonic + 10 }
             return outcome == .advanced
@@ -160,7 +171,8 @@ final class TableRun {
             if (error as? ClientError)?.isTransient != true || now - since > Self.graceMs {
                 readError = "Cannot read topic \(topic): \(error.cause)"
             }
-            (failingSinceMs, retryMs) = (since, now + delays.next())
+            failingSinceMs = since
+            retryMs = now + delays.next()
             return false
         }
     }

@@ -47,10 +47,16 @@ final class TableSchemas: SchemaLookup {
     private var invalid: [Int32: String] = [:]
     private var firstLookupMs: Int64?
 
-    init(topic: String, _ source: GuardedSchemas) { (self.topic, self.source) = (topic, source) }
+    init(topic: String, _ source: GuardedSchemas) {
+        self.topic = topic
+        self.source = source
+    }
 
     /// Forgets the unknown IDs, which may be registered before the next records are written.
-    func willFetch() { (invalid, firstLookupMs) = ([:], nil) }
+    func willFetch() {
+        invalid = [:]
+        firstLookupMs = nil
+    }
 
     func schema(id: Int32) -> SchemaLookupResult {
         if let reason = invalid[id] { return .invalid(reason) }
@@ -117,9 +123,11 @@ package struct ExternalSchemas: SchemaSource {
             let body: [UInt8]
             do throws(HTTPFailure) {
                 var call = try HTTPCall(method, url: url, headers: headers)
-                (call.maxResponseBytes, call.tls) = (16 << 20, context)
+                call.maxResponseBytes = 16 << 20
+                call.tls = context
                 let reply = try await call.send()
-                (status, body) = (reply.status, reply.body)
+                status = reply.status
+                body = reply.body
             } catch {
                 throw RegistryUnavailableError(
                     "no response from the schema registry \(url): \(error)")

@@ -39,7 +39,8 @@ package final class TableService: Sendable {
     package init(
         _ context: TableContext, send: @escaping @Sendable (TableReport) -> Void
     ) throws(ClientError) {
-        (self.context, self.send) = (context, send)
+        self.context = context
+        self.send = send
         queue = TableQueue(node: context.nodeID, threads: Self.threads)
         reports = Mutex(GroupReports(try TopicQueries(context.network, log: context.log)))
         for _ in 0..<Self.threads {
@@ -57,7 +58,8 @@ package final class TableService: Sendable {
 
     private static func loop(_ name: String, _ body: @escaping @Sendable () -> Void) {
         let thread = Thread { while true { body() } }
-        (thread.name, thread.stackSize) = (name, 8 << 20)
+        thread.name = name
+        thread.stackSize = 8 << 20
         thread.start()
     }
 
@@ -85,9 +87,8 @@ package final class TableService: Sendable {
     private func takeTurn(_ queries: TopicQueries) {
         let (entry, order, view) = queue.take()
         setActive(true, entry.topic)
-        var (dueMs, problem) = (
-            Int64.max, order?.suspension.map { (TableStatus.State.failing, $0) }
-        )
+        var dueMs = Int64.max
+        var problem = order?.suspension.map { (TableStatus.State.failing, $0) }
         var settings: TableSettings?
         do throws(ConfigError) {
             if let order, problem == nil {
@@ -98,13 +99,15 @@ package final class TableService: Sendable {
         if let settings {
             let current = run ?? TableRun(topic: entry.topic, settings, context, queries)
             current.writer.reconfigure(settings)
-            (run, dueMs) = (current, current.turn(view, queries))
+            run = current
+            dueMs = current.turn(view, queries)
         } else {
             run?.close(queries)
         }
         entry.run = settings == nil ? nil : run
         let (error, status, isNews) = queue.finish(entry, dueMs: dueMs) { entry in
-            let (old, now) = (entry.progress, Clocks.wall)
+            let old = entry.progress
+            let now = Clocks.wall
             entry.observe(run?.view)
             var error = run.flatMap {
                 entry.progress.update($0.writer.status, readError: $0.readError, now: now)

@@ -30,7 +30,9 @@ package struct TopicCursor {
 
     /// - Parameter maxBatchBytes: the size limit of a batch after decompression.
     package init(topicID: KafkaUUID, positions: [LogPosition], maxBatchBytes: Int) {
-        (self.topicID, self.positions, self.maxBatchBytes) = (topicID, positions, maxBatchBytes)
+        self.topicID = topicID
+        self.positions = positions
+        self.maxBatchBytes = maxBatchBytes
     }
 
     /// Returns whether a view is of the same topic, and no position is beyond its end.
@@ -114,12 +116,14 @@ package struct TopicCursor {
         _ bytes: RawSpan, of part: FetchResponse.PartitionData,
         _ take: (Record, Int32, Int32) -> Bool, _ passed: (Int32, LogPosition) -> Void
     ) throws(BatchError) -> Bool {
-        let (partition, index) = (part.partitionIndex, Int(part.partitionIndex))
+        let partition = part.partitionIndex
+        let index = Int(part.partitionIndex)
         var aborts = (part.abortedTransactions ?? []).sorted { $0.firstOffset > $1.firstOffset }
         var aborted: Set<Int64> = []
         var batches = BatchIterator(bytes)
         while let batch = try batches.next() {
-            let (header, start) = (batch.header, positions[index].offset)
+            let header = batch.header
+            let start = positions[index].offset
             try RecordBatchHeader.verifyCRC(bytes, at: batch.range.lowerBound, header: header)
             while let abort = aborts.last, abort.firstOffset <= header.lastOffset.rawValue {
                 aborted.insert(aborts.removeLast().producerID)

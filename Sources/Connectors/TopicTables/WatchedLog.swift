@@ -16,7 +16,10 @@ final class WatchedLog: TopicLog {
     /// The last extent, and its view.
     private(set) var last: (view: TopicView, extent: TopicExtent)?
 
-    init(topic: String, _ queries: TopicQueries) { (self.topic, self.queries) = (topic, queries) }
+    init(topic: String, _ queries: TopicQueries) {
+        self.topic = topic
+        self.queries = queries
+    }
 
     /// Keeps a view, unless it is older than the current one.
     func update(_ new: TopicView?) {
@@ -35,7 +38,8 @@ final class WatchedLog: TopicLog {
             $0..<max($0, $1 ?? 0)
         }
         let extent = TopicExtent(topicID: current.topic.id, partitions: ranges)
-        (view, last) = (current, (current, extent))
+        view = current
+        last = (current, extent)
         return extent
     }
 

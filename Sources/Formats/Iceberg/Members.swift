@@ -11,7 +11,8 @@ struct Members {
         guard let object = json.object else {
             throw DataError("\(subject) must be a JSON object, not \(json.kind)")
         }
-        (self.object, self.subject) = (object, subject)
+        self.object = object
+        self.subject = subject
     }
 
     /// Returns a member, or nil if it is absent.
@@ -130,7 +131,8 @@ extension JSONReader {
     mutating func object(
         streaming large: String, _ read: (inout JSONReader) throws(DataError) -> Void
     ) throws(DataError) -> JSONValue {
-        var (others, isFirst) = (JSONObject(), true)
+        var others = JSONObject()
+        var isFirst = true
         try open(.brace)
         while try next(until: .closingBrace, isFirst: &isFirst) {
             let name = try name()

@@ -116,7 +116,8 @@ package struct ParquetRow: Sendable, Equatable {
         guard slot.fixedLength > 0 else {
             return add(integer: Int64(truncatingIfNeeded: decimal), slot, repetition: repetition)
         }
-        let (start, unused) = (bytes.count, 16 - slot.fixedLength)
+        let start = bytes.count
+        let unused = 16 - slot.fixedLength
         bytes.append(fixed: (decimal &<< Int128(unused * 8)).byteSwapped)
         bytes.removeLast(unused)
         addBytes(from: start, slot, repetition: repetition)
@@ -129,7 +130,8 @@ package struct ParquetRow: Sendable, Equatable {
 
     /// Adds a value that is already in `bytes`.
     package mutating func addBytes(in range: Range<Int>, _ slot: ParquetSlot, repetition: Int = 0) {
-        let (start, column) = (Int64(range.lowerBound), slot.columns.lowerBound)
+        let start = Int64(range.lowerBound)
+        let column = slot.columns.lowerBound
         add(start, length: range.count, column: column, repetition, slot.definition)
     }
 

@@ -5,7 +5,10 @@ package indirect enum ParquetType: Sendable, Equatable {
         package let name: String
         package let type: ParquetType
 
-        package init(_ name: String, _ type: ParquetType) { (self.name, self.type) = (name, type) }
+        package init(_ name: String, _ type: ParquetType) {
+            self.name = name
+            self.type = type
+        }
     }
 
     case boolean, int8, int16, int32, int64, float, double, string, bytes

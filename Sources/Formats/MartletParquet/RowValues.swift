@@ -86,7 +86,8 @@ extension ParquetRow {
             columns[cell.column - first].append(cell)
         }
         func take(_ node: ParquetNode) -> ParquetValue {
-            let (slot, column) = (node.slot, node.slot.columns.lowerBound - first)
+            let slot = node.slot
+            let column = node.slot.columns.lowerBound - first
             guard let cell = columns[column].first else { return .null }
             if case .group = node.type, cell.definition >= slot.definition {
                 return .group(node.children.map(take))

@@ -43,7 +43,8 @@ public final class Gateway: Sendable {
         let api = RESTService(settings, access, registry, log: log)
         let console = GatewayPart.console(api)
         let parts = [registry, console]
-        (self.api, self.parts) = (api, parts)
+        self.api = api
+        self.parts = parts
         catalog = CatalogService(api)
         let responder = GatewayResponder(settings, prefix, parts, catalog, api, log)
         let tls = settings.tls.map { tls in { @Sendable in tls.context(log) } }

@@ -82,7 +82,8 @@ final class GatewayPart: Sendable {
     }
 
     static func console(_ api: RESTService) -> GatewayPart {
-        let (settings, access) = (api.settings, api.access)
+        let settings = api.settings
+        let access = api.access
         return GatewayPart(owns: ConsoleResponder.owns, isShared: !access.authenticatesUsers) {
             user, path in
             // Managing connectors requires ALTER on the cluster, except for requests without

@@ -32,7 +32,8 @@ final class KnownCodecs: Sendable {
     func keep(_ codec: SchemaCodec, as key: String, bytes: Int) {
         state.withLock { state in
             if state.codecs.count >= Self.limit || state.codecBytes + bytes > Self.maxBytes {
-                (state.codecs, state.codecBytes) = ([:], 0)
+                state.codecs = [:]
+                state.codecBytes = 0
             }
             state.codecBytes += bytes
             state.codecs[key] = codec
@@ -45,7 +46,9 @@ final class KnownCodecs: Sendable {
             if state.position != position || state.registrations.count >= Self.limit
                 || state.registrationBytes + bytes > Self.maxBytes
             {
-                (state.registrations, state.registrationBytes, state.position) = ([:], 0, position)
+                state.registrations = [:]
+                state.registrationBytes = 0
+                state.position = position
             }
             state.registrationBytes += bytes
             state.registrations[key] = registration

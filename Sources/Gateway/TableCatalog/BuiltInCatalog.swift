@@ -26,7 +26,9 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
 
     init(_ log: any CatalogLog, _ storage: TableStorage, warn: @escaping @Sendable (String) -> Void)
     {
-        (self.log, self.storage, self.warn) = (log, storage, warn)
+        self.log = log
+        self.storage = storage
+        self.warn = warn
     }
 
     package var isBuiltIn: Bool { true }
@@ -45,7 +47,8 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
     func load(_ pointer: CatalogState.Table, in state: CatalogState) throws(CatalogError)
         -> LoadedTable
     {
-        let (files, file) = (try files(state), pointer.metadataLocation)
+        let files = try files(state)
+        let file = pointer.metadataLocation
         if let known = cache.withLock({ $0[pointer.uuid] }), known.file == file {
             return LoadedTable(metadata: known.metadata, metadataLocation: file, files: files)
         }
@@ -89,7 +92,8 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
 
     /// Returns the warehouse's files. The first table claims the warehouse for the cluster.
     private func files(_ state: CatalogState) throws(CatalogError) -> any TableFiles {
-        let (clusterID, location) = (try log.clusterID(), storage.settings.location)
+        let clusterID = try log.clusterID()
+        let location = storage.settings.location
         guard let claim = state.claim, claim.location == location else {
             try state.checkMayClaim(location)
             if state.claim == nil { try checkNotLost(clusterID) }

@@ -23,8 +23,11 @@ package struct CatalogCall: Sendable {
         _ route: CatalogRoute, query: [String: String], body: [UInt8], user: any CatalogUser,
         _ catalog: BuiltInCatalog
     ) {
-        (self.route, self.query, self.body) = (route, query, body)
-        (self.user, self.catalog) = (user, catalog)
+        self.route = route
+        self.query = query
+        self.body = body
+        self.user = user
+        self.catalog = catalog
     }
 
     private var levels: [String] { route.table.namespace }

@@ -52,7 +52,8 @@ package struct CatalogRoute: Sendable {
                 "the catalog does not serve \(method) \(path); GET /iceberg/v1/config lists its endpoints"
             )
         }
-        (operation, isHead) = (match.operation, method == "HEAD")
+        operation = match.operation
+        isHead = method == "HEAD"
         table = TableIdentifier(
             namespace: match.path.hasPrefix(Self.namespacePath) ? Self.levels(parts[2]) : [],
             name: match.path.hasPrefix(Self.tablePath) ? parts[4] : "")
@@ -90,7 +91,10 @@ package struct CatalogResponse: Error {
     /// JSON, or empty.
     package let body: [UInt8]
 
-    package init(status: Int = 200, body: [UInt8]) { (self.status, self.body) = (status, body) }
+    package init(status: Int = 200, body: [UInt8]) {
+        self.status = status
+        self.body = body
+    }
 
     /// Creates an error response.
     ///

@@ -247,7 +247,8 @@ extension CatalogTopic.Replay {
         let span = bytes.span.bytes
         var batches = BatchIterator(span)
         while let batch = try batches.next() {
-            let (header, content) = (batch.header, span.extracting(batch.range))
+            let header = batch.header
+            let content = span.extracting(batch.range)
             guard header.nextOffset.rawValue > position else { continue }
             try RecordBatchHeader.verifyCRC(content, header: header)
             let records = try BatchReader.records(content, limit: 16 << 20)
@@ -262,7 +263,8 @@ extension CatalogTopic.Replay {
             } else {
                 replay(records)
             }
-            (position, epoch) = (header.nextOffset.rawValue, header.partitionLeaderEpoch)
+            position = header.nextOffset.rawValue
+            epoch = header.partitionLeaderEpoch
         }
         markers.removeFirst(max(0, markers.count - Self.maxMarkers))
     }

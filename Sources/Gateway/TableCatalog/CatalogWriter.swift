@@ -61,7 +61,10 @@ final class CatalogWriter: CatalogLog {
     /// Held by the thread that writes, also on behalf of the others.
     private let writing = NSLock()
 
-    init(_ topic: CatalogTopic, _ log: Logger) { (self.topic, self.log) = (topic, log) }
+    init(_ topic: CatalogTopic, _ log: Logger) {
+        self.topic = topic
+        self.log = log
+    }
 
     func close() async { await topic.close() }
 
@@ -104,7 +107,8 @@ final class CatalogWriter: CatalogLog {
         until deadline: ContinuousClock.Instant = .now + timeout,
         _ body: (_ fencings: Int) throws(ClientError) -> Value
     ) throws(CatalogError) -> Value {
-        var (attempts, fencings) = (0, 0)
+        var attempts = 0
+        var fencings = 0
         while true {
             do { return try body(fencings) } catch {
                 let isFenced = Self.fencingErrors.contains { $0 == error.kafkaError }
@@ -112,7 +116,8 @@ final class CatalogWriter: CatalogLog {
                     isFenced || error.isRetriable || error.kafkaError == .concurrentTransactions
                 guard isTransient, .now < deadline else { throw Self.failure(error, isTransient) }
                 log.debug("Retrying an operation on \(CatalogTopic.name): \(error)")
-                (attempts, fencings) = (attempts + 1, fencings + (isFenced ? 1 : 0))
+                attempts += 1
+                fencings = fencings + (isFenced ? 1 : 0)
                 Self.pause(upTo: Backoff(first: 20, longest: 320).delay(after: attempts))
             }
         }
@@ -184,7 +189,8 @@ final class CatalogWriter: CatalogLog {
     static func decide(_ changes: [Change], _ state: CatalogState) -> (
         [CatalogRecord], [Outcome]
     ) {
-        var (state, all) = (state, [CatalogRecord]())
+        var state = state
+        var all = [CatalogRecord]()
         let outcomes = changes.map { change in
             Outcome { () throws(CatalogError) in
                 try state.check()
@@ -293,7 +299,8 @@ final class CatalogWriter: CatalogLog {
     /// attempt succeeded. Once it is readable, every process sees the change.
     private func commit(_ turn: Turn, markerAt offset: Int64) -> Bool? {
         let deadline = ContinuousClock.now + Self.timeout
-        var (isEnded, hasFailed) = (false, false)
+        var isEnded = false
+        var hasFailed = false
         repeat {
             do throws(ClientError) {
                 do throws(ClientError) {

@@ -19,7 +19,10 @@ package struct CatalogRecord: Sendable, Equatable {
     /// The size in bytes of the key and the value.
     package var size: Int { key.count + (value?.count ?? 0) }
 
-    package init(key: [UInt8], value: [UInt8]?) { (self.key, self.value) = (key, value) }
+    package init(key: [UInt8], value: [UInt8]?) {
+        self.key = key
+        self.value = value
+    }
 
     private init(_ key: [UInt8], _ members: KeyValuePairs<String, JSONValue>) {
         let all =

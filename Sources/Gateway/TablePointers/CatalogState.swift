@@ -15,7 +15,8 @@ package struct CatalogState: Sendable {
         package let properties: JSONObject
 
         package init(levels: [String], properties: JSONObject = JSONObject()) {
-            (self.levels, self.properties) = (levels, properties)
+            self.levels = levels
+            self.properties = properties
         }
     }
 
@@ -45,7 +46,9 @@ package struct CatalogState: Sendable {
 
     /// Applies a record. One that is not understood makes `check` fail until it is replaced.
     package mutating func replay(key: [UInt8], value: [UInt8]?) {
-        (namespaces[key], tables[key], unreadable[key]) = (nil, nil, nil)
+        namespaces[key] = nil
+        tables[key] = nil
+        unreadable[key] = nil
         if key == CatalogRecord.warehouseKey { claim = nil }
         guard let value else { return }
         do { try insert(key, value) } catch { unreadable[key] = error.description }
@@ -55,7 +58,8 @@ package struct CatalogState: Sendable {
         guard key.count + bytes.count <= CatalogRecord.maxBytes else {
             throw DataError("it has more than \(CatalogRecord.maxBytes) bytes")
         }
-        let (name, value) = (try JSONValue(parsing: key), try JSONValue(parsing: bytes))
+        let name = try JSONValue(parsing: key)
+        let value = try JSONValue(parsing: bytes)
         guard value["version"]?.integer == CatalogRecord.version else {
             throw DataError("its version is not \(CatalogRecord.version)")
         }

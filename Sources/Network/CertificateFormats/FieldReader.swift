@@ -22,7 +22,8 @@ struct FieldReader {
 
     /// Reads all remaining bytes as a list.
     func items<Item>(_ read: (inout FieldReader) throws -> Item) throws -> [Item] {
-        var (reader, items) = (self, [Item]())
+        var reader = self
+        var items = [Item]()
         while !reader.rest.isEmpty { items.append(try read(&reader)) }
         return items
     }

@@ -59,7 +59,8 @@ package struct PasswordEncrypted: Sendable {
             cipher = scheme.1
             parameters = try algorithm.child(1)
         } else if type == "1.2.840.113549.1.5.13" {
-            let (function, encryption) = (try algorithm.child(1, 0), try algorithm.child(1, 1))
+            let function = try algorithm.child(1, 0)
+            let encryption = try algorithm.child(1, 1)
             let functionType = try function.child(0).objectID()
             let cipherType = try encryption.child(0).objectID()
             guard functionType == "1.2.840.113549.1.5.12" else {

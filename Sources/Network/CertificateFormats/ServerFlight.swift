@@ -13,7 +13,8 @@ package struct CertificateRequest {
 
     /// Parses the body of the handshake message (RFC 8446, 4.3.2; RFC 5246, 7.4.4).
     fileprivate init(_ body: [UInt8], isTLS13: Bool) throws {
-        let (schemesType, authoritiesType) = (13, 47)
+        let schemesType = 13
+        let authoritiesType = 47
         var reader = FieldReader(body)
         // Skip the request's context, or the certificate types of TLS 1.2.
         _ = try reader.part(1)

@@ -53,7 +53,8 @@ private struct Attribute {
     ]
 
     init(_ pair: ASN1Value) throws {
-        let (type, encoded) = (try pair.child(0).objectID(), try pair.child(1))
+        let type = try pair.child(0).objectID()
+        let encoded = try pair.child(1)
         keyword = Self.keywords[type] ?? type
         value = try Self.string(encoded)
         if keyword != type, let value {

@@ -87,8 +87,10 @@ package struct IdentityProvider: Sendable {
         var target = endpoint
         for _ in 0...Self.redirectLimit {
             var call = HTTPCall(method, target, headers: headers, body: body)
-            (call.timeout, call.connectTimeout) = (timeout, connectTimeout)
-            (call.tls, call.proxy) = (tls, properties.proxy(for: target))
+            call.timeout = timeout
+            call.connectTimeout = connectTimeout
+            call.tls = tls
+            call.proxy = properties.proxy(for: target)
             let reply = try await call.send()
             let redirects = body.isEmpty ? [301, 302, 303, 307, 308] : [307, 308]
             guard redirects.contains(reply.status), let location = reply.header("Location") else {

@@ -39,7 +39,8 @@ extension OAuthClientSettings.Assertion {
 
 extension AssertionTemplate {
     fileprivate func sign() throws(DataError) -> String {
-        var (header, payload) = (JSONObject(), claims)
+        var header = JSONObject()
+        var payload = claims
         if let templateFile {
             let bytes = try CredentialFile.read(templateFile)
             guard let template = (try? JSONValue(parsing: bytes))?.object else {

@@ -112,7 +112,8 @@ private final class KerberosSession: @unchecked Sendable {
         // `gss_key_value_set_desc` is a count and a pointer to pairs of C strings.
         var strings = store.flatMap { [strdup($0.0), strdup($0.1)] }
         defer { for string in strings { free(string) } }
-        var (minor, handle): (KerberosLibrary.Status, KerberosLibrary.Handle?) = (0, nil)
+        var minor: KerberosLibrary.Status = 0
+        var handle: KerberosLibrary.Handle?
         let major = strings.withUnsafeMutableBytes { pairs in
             var set = (count: UInt32(store.count), pairs: pairs.baseAddress)
             return withUnsafeMutablePointer(to: &set) {
@@ -148,7 +149,8 @@ private final class KerberosSession: @unchecked Sendable {
     private func step(
         _ message: [UInt8], expecting status: KerberosLibrary.Status
     ) throws(DataError) -> [UInt8] {
-        var (minor, handle): (KerberosLibrary.Status, KerberosLibrary.Handle?) = (0, context)
+        var minor: KerberosLibrary.Status = 0
+        var handle: KerberosLibrary.Handle? = context
         let (major, response) = library.receiving { output in
             library.lending(message) { input in
                 library.initiate(
@@ -164,7 +166,8 @@ private final class KerberosSession: @unchecked Sendable {
     private func name(
         _ text: String, type: KerberosLibrary.Handle
     ) throws(DataError) -> KerberosLibrary.Handle? {
-        var (minor, name): (KerberosLibrary.Status, KerberosLibrary.Handle?) = (0, nil)
+        var minor: KerberosLibrary.Status = 0
+        var name: KerberosLibrary.Handle?
         let major = library.lending(Array(text.utf8)) {
             library.importName(&minor, $0, type, &name)
         }

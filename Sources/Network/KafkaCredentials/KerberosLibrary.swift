@@ -221,7 +221,8 @@ package struct KerberosLibrary: @unchecked Sendable {
     package func reason(_ major: Status, _ minor: Status) -> String {
         // Status type 1 is a GSS-API error, and 2 is a Kerberos error.
         [(major, Int32(1)), (minor, Int32(2))].filter { $0.0 != 0 }.map { code, kind in
-            var (ignored, more): (Status, UInt32) = (0, 0)
+            var ignored: Status = 0
+            var more: UInt32 = 0
             let (_, text) = receiving { displayStatus(&ignored, code, kind, nil, &more, $0) }
             return String(decoding: text, as: UTF8.self)
         }.joined(separator: ": ")

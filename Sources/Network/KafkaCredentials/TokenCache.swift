@@ -63,9 +63,11 @@ actor TokenCache {
         case .success(let new):
             let delay = policy.delayMs(lifetimeMs: new.lifetimeMs, random: .random(in: 0...1))
             current = (new.token, .now + .milliseconds(new.lifetimeMs))
-            (nextRequest, lastFailure) = (.now + .milliseconds(delay), nil)
+            nextRequest = .now + .milliseconds(delay)
+            lastFailure = nil
         case .failure(let error):
-            (nextRequest, lastFailure) = (.now + Self.failureBackoff, error)
+            nextRequest = .now + Self.failureBackoff
+            lastFailure = error
             if let validToken {
                 reportFailure("\(error)")
                 outcome = .success(validToken)

@@ -45,7 +45,10 @@ package struct JSONWebToken: Sendable {
 
     /// Counts the colons outside of strings. Returns `nil` beyond `depthLimit`.
     private static func countMembers(in bytes: [UInt8]) -> Int? {
-        var (count, depth, isInString, isEscaped) = (0, 0, false, false)
+        var count = 0
+        var depth = 0
+        var isInString = false
+        var isEscaped = false
         for byte in bytes {
             switch Unicode.Scalar(byte) {
             case _ where isEscaped: isEscaped = false

@@ -93,7 +93,8 @@ struct ScramClient: Sendable {
             throw .unacceptableChallenge("the SCRAM message has no iteration count")
         }
         guard ScramHash.iterations.contains(count) else {
-            let (low, high) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
+            let low = ScramHash.iterations.lowerBound
+            let high = ScramHash.iterations.upperBound
             throw .unacceptableChallenge("SCRAM needs \(low) to \(high) iterations, not \(count)")
         }
         let binding = Base64.encode(Array(Self.bindingHeader.utf8))

@@ -41,7 +41,8 @@ final class HTTPConnection: ChannelInboundHandler, RemovableChannelHandler, @unc
 
     /// - Parameter allowsFiles: whether the channel can use `sendfile`, which TLS cannot.
     init(_ channel: any Channel, allowsFiles: Bool) {
-        (self.channel, self.allowsFiles) = (channel, allowsFiles)
+        self.channel = channel
+        self.allowsFiles = allowsFiles
     }
 
     /// Closes the connection unless a request is sent within this time. Must be called on the

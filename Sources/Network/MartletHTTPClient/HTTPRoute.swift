@@ -87,7 +87,8 @@ package struct HTTPRoute: Sendable {
 
     /// Requests a tunnel from the proxy, if an `https` URL has one (RFC 9110, section 9.3.6).
     private func openTunnel(on channel: any Channel, timeout: TimeAmount) -> EventLoopFuture<Void> {
-        let (loop, authority) = (channel.eventLoop, endpoint.authority)
+        let loop = channel.eventLoop
+        let authority = endpoint.authority
         guard let proxy, endpoint.isEncrypted else { return loop.makeSucceededVoidFuture() }
         let head = HTTPRequestHead(
             version: .http1_1, method: .CONNECT, uri: authority,

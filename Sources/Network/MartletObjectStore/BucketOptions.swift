@@ -28,7 +28,9 @@ package struct BucketOptions: Sendable {
     package var sendsDigest = false
 
     package init(name: String, region: String, endpoint: ServiceAddress) {
-        (self.name, self.region, self.endpoint) = (name, region, endpoint)
+        self.name = name
+        self.region = region
+        self.endpoint = endpoint
     }
 
     /// The headers of every request that reads or writes object data.

@@ -19,7 +19,10 @@ package struct BucketRequest: Sendable {
         _ method: String, _ key: String, query: [(String, String)] = [],
         headers: [(String, String)] = []
     ) {
-        (self.method, self.key, self.query, self.headers) = (method, key, query, headers)
+        self.method = method
+        self.key = key
+        self.query = query
+        self.headers = headers
     }
 }
 

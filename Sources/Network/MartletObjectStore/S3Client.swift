@@ -104,7 +104,8 @@ package struct S3Client: Sendable {
         _ key: String, with tags: [(key: String, value: String)]
     ) async throws(ObjectStoreError) {
         let list = tags.map { tag in
-            let (key, value) = (XMLContent.escaped(tag.key), XMLContent.escaped(tag.value))
+            let key = XMLContent.escaped(tag.key)
+            let value = XMLContent.escaped(tag.value)
             return "<Tag><Key>\(key)</Key><Value>\(value)</Value></Tag>"
         }
         let body = Array("<Tagging><TagSet>\(list.joined())</TagSet></Tagging>".utf8)

@@ -38,18 +38,23 @@ package struct CredentialSearch {
                 "the environment and the profile \(profileName) provide none, and "
                 + "AWS_EC2_METADATA_DISABLED is true"
         case .environment:
-            (found, remedy) = (keys, "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set")
+            found = keys
+            remedy = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set"
         case .webIdentity(let arn, let name, let file):
             found = try webIdentity(arn: arn, sessionName: name, tokenFile: file)
             remedy = "AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE are not set"
         case .profile:
-            (found, remedy) = (try profile(profileName), "the profile \(profileName) has none")
+            found = try profile(profileName)
+            remedy = "the profile \(profileName) has none"
         case .container:
             found = try container()
             remedy = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI and its _FULL_URI are not set"
-        case .instance: (found, remedy) = (instance, "AWS_EC2_METADATA_DISABLED is true")
+        case .instance:
+            found = instance
+            remedy = "AWS_EC2_METADATA_DISABLED is true"
         case .containerOrInstance:
-            (found, remedy) = (try container() ?? instance, "AWS_EC2_METADATA_DISABLED is true")
+            found = try container() ?? instance
+            remedy = "AWS_EC2_METADATA_DISABLED is true"
         }
         guard let found else {
             throw ObjectStoreError(.noCredentials, "no AWS credentials were found: \(remedy)")

@@ -47,7 +47,9 @@ package struct Role: Sendable, Equatable {
     package var region: String?
 
     package init(arn: String, sessionName: String? = nil, externalID: String? = nil) {
-        (self.arn, self.sessionName, self.externalID) = (arn, sessionName, externalID)
+        self.arn = arn
+        self.sessionName = sessionName
+        self.externalID = externalID
     }
 
     /// Returns the form-encoded body of AssumeRole or, with a token, AssumeRoleWithWebIdentity.

@@ -23,7 +23,8 @@ package struct ObjectStoreError: Error, Equatable, CustomStringConvertible {
     package let description: String
 
     package init(_ kind: Kind, _ description: String) {
-        (self.kind, self.description) = (kind, description)
+        self.kind = kind
+        self.description = description
     }
 
     /// Whether a later attempt may succeed without a change of configuration.

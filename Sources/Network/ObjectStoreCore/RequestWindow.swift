@@ -23,7 +23,10 @@ package struct RequestWindow: Sendable {
     /// Counts the decreases. The requests that started before one cannot cause another.
     private var round = 0
 
-    package init(maxLimit: Int) { (limit, self.maxLimit) = (maxLimit, maxLimit) }
+    package init(maxLimit: Int) {
+        limit = maxLimit
+        self.maxLimit = maxLimit
+    }
 
     /// Starts a request and returns the value to pass to `end`, or `nil` if it must wait.
     package mutating func start() -> Int? {
@@ -36,11 +39,13 @@ package struct RequestWindow: Sendable {
     package mutating func end(_ started: Int, _ outcome: Outcome) {
         if outcome == .throttled, started == round {
             limit = max(Self.minLimit, min(limit, inFlight) / 2)
-            (round, served) = (round + 1, 0)
+            round += 1
+            served = 0
         } else if outcome == .served {
             served += 1
             if served == Self.requestsPerIncrease {
-                (limit, served) = (min(maxLimit, limit + 1), 0)
+                limit = min(maxLimit, limit + 1)
+                served = 0
             }
         }
         inFlight -= 1

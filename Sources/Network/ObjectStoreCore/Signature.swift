@@ -16,7 +16,9 @@ package struct AWSRequest: Sendable {
     package var signsBody = true
 
     package init(method: String, host: String, path: String) {
-        (self.method, self.host, self.path) = (method, host, path)
+        self.method = method
+        self.host = host
+        self.path = path
     }
 
     /// The percent-encoded path and query.
@@ -39,7 +41,9 @@ package struct Signature: Sendable {
 
     /// - Parameter service: the service's signing name, such as `s3` or `sts`.
     package init(credentials: AWSCredentials, region: String, service: String) {
-        (self.credentials, self.region, self.service) = (credentials, region, service)
+        self.credentials = credentials
+        self.region = region
+        self.service = service
     }
 
     /// Returns all headers of the request, including the signature.

@@ -23,6 +23,9 @@ package struct StoredObject: Sendable {
     }
 
     package init(key: String, size: Int, tag: String, modified: Int64? = nil) {
-        (self.key, self.size, self.tag, self.modified) = (key, size, tag, modified)
+        self.key = key
+        self.size = size
+        self.tag = tag
+        self.modified = modified
     }
 }

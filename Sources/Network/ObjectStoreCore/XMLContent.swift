@@ -11,7 +11,8 @@ package struct XMLContent: Sendable {
 
     /// Returns the content of the elements with the given name, in document order.
     package func elements(_ name: String, atMost limit: Int = .max) -> [XMLContent] {
-        let (open, close) = (Array("<\(name)>".utf8), Array("</\(name)>".utf8))
+        let open = Array("<\(name)>".utf8)
+        let close = Array("</\(name)>".utf8)
         var found: [XMLContent] = []
         var position = bytes.startIndex
         while found.count < limit, let start = index(of: open, from: position),

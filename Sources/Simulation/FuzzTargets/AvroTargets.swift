@@ -7,7 +7,8 @@ let avroTargets = [FuzzTarget("avro-container", fuzzContainer)]
 /// Checks that the blocks do not depend on how a file arrives, and decodes them as if uncompressed.
 private func fuzzContainer(_ bytes: RawSpan) {
     let file = bytes.toArray()
-    var (whole, parts) = (AvroContainer(), AvroContainer())
+    var whole = AvroContainer()
+    var parts = AvroContainer()
     guard let blocks = try? whole.blocks(in: file, isLast: true) else { return }
     let first = try? parts.blocks(in: Array(file[..<(file.count / 2)]), isLast: false)
     let second = try? parts.blocks(in: Array(file[(file.count / 2)...]), isLast: true)

@@ -31,8 +31,12 @@ private final class FuzzHost: CacheHost {
 /// read and lookup must end, with an error or with batches that end after the requested offset.
 private func fuzzSegment(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
-    let (flags, start, timestamp) = (input.byte(), Offset(Int64(input.byte())), input.number())
-    let (offsets, times, aborts) = (input.piece(), input.piece(), input.piece())
+    let flags = input.byte()
+    let start = Offset(Int64(input.byte()))
+    let timestamp = input.number()
+    let offsets = input.piece()
+    let times = input.piece()
+    let aborts = input.piece()
     var batches = input.rest()
     if flags & 1 == 1 { repairBatches(&batches) }
     let middle = offsets.count + times.count
@@ -52,7 +56,8 @@ private func fuzzSegment(_ bytes: RawSpan) {
         catalog: catalog, store: flags & 2 == 2 ? .source : .own,
         offsets: start..<catalog.endOffset, deadlineMs: 1000)
     request.listsAborted = flags & 4 == 4
-    let (host, scheduler) = (FuzzHost(), StoreScheduler(monotonicMs: 0, wallMs: 0))
+    let host = FuzzHost()
+    let scheduler = StoreScheduler(monotonicMs: 0, wallMs: 0)
     let settings = CacheSettings(capacity: 1 << 30, readAheadBytes: 4096, minBlockBytes: 64)
     let reader = RemoteReader(settings, scheduler, host: host)
     var results = 0

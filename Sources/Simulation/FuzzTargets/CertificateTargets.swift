@@ -25,7 +25,8 @@ private func fuzzCertificate(_ bytes: RawSpan) {
 private func fuzzServerFlight(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     let records = input.rest()
-    var (whole, split) = (ServerFlight(), ServerFlight())
+    var whole = ServerFlight()
+    var split = ServerFlight()
     whole.append(records)
     split.append(Array(records.prefix(records.count / 2)))
     split.append(Array(records.dropFirst(records.count / 2)))

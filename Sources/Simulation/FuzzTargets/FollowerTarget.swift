@@ -45,7 +45,8 @@ private func fuzzFollower(_ bytes: RawSpan) {
         }
         check(replica)
     }
-    let (start, end) = (replica.log.logStartOffset, replica.log.logEndOffset)
+    let start = replica.log.logStartOffset
+    let end = replica.log.logEndOffset
     guard (try? replica.log.close(clean: true)) != nil else { return }
     guard let again = try? open(disk, from: start) else {
         return require(false, "cannot open a follower's log after a crash")

@@ -9,7 +9,8 @@ let javaTargets = [
 /// Checks that the messages do not depend on how the bytes are split into reads.
 private func fuzzHostMessages(_ bytes: RawSpan) {
     let bytes = bytes.toArray()
-    var (whole, split) = (HostMessageReader(maxBytes: 4096), HostMessageReader(maxBytes: 4096))
+    var whole = HostMessageReader(maxBytes: 4096)
+    var split = HostMessageReader(maxBytes: 4096)
     let cut = Int(bytes.last ?? 0) % (bytes.count + 1)
     let expected = try? whole.read(bytes[...])
     let found = try? split.read(bytes[..<cut]) + split.read(bytes[cut...])

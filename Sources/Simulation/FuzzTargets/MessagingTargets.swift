@@ -44,7 +44,8 @@ protocol StreamParser {
 extension StreamParser {
     /// Returns the elements that a copy of the parser finds before its first error.
     func parse(_ bytes: [UInt8], pieceSize: Int = .max) -> [Element] {
-        var (parser, rest) = (self, bytes[...])
+        var parser = self
+        var rest = bytes[...]
         var found: [Element] = []
         while !rest.isEmpty {
             parser.append(Array(rest.prefix(pieceSize)))

@@ -12,7 +12,8 @@ let mysqlTargets = [
 /// of the handshake and of results.
 private func fuzzPackets(_ bytes: RawSpan) {
     let bytes = bytes.toArray()
-    var (whole, pieces) = (PacketSplitter(), PacketSplitter())
+    var whole = PacketSplitter()
+    var pieces = PacketSplitter()
     let payloads = (try? whole.take(bytes)) ?? []
     require(
         payloads == bytes.flatMap { (try? pieces.take([$0])) ?? [] },

@@ -46,7 +46,8 @@ private func fuzzScan(_ file: [UInt8]) {
         var scan = try? ParquetScan(size: file.count, as: layout, memoryLimit: memoryLimit) {
             Array(file[$0])
         }
-        var (row, rows) = (ParquetRow(), [ParquetRow]())
+        var row = ParquetRow()
+        var rows = [ParquetRow]()
         while rows.count < 50, (try? scan?.next(into: &row)) == true { rows.append(row) }
         return rows
     }

@@ -10,7 +10,8 @@ let postgresTargets = [
 /// of the handshake, of results and of logical replication.
 private func fuzzMessages(_ bytes: RawSpan) {
     let bytes = bytes.toArray()
-    var (whole, pieces) = (MessageSplitter(), MessageSplitter())
+    var whole = MessageSplitter()
+    var pieces = MessageSplitter()
     var messages: [ServerMessage] = []
     for byte in bytes {
         guard let more = try? pieces.take([byte]) else { break }
@@ -58,7 +59,9 @@ private func fuzzText(_ bytes: RawSpan) {
     _ = (
         ColumnText.hstore(text), ColumnText.bytes(text), LSN(String(decoding: text, as: UTF8.self))
     )
-    var (timestamp, time, interval) = (TimeText(text), TimeText(text), TimeText(text))
+    var timestamp = TimeText(text)
+    var time = TimeText(text)
+    var interval = TimeText(text)
     _ = (timestamp.epochDay(), timestamp.time(), time.time() - time.zone())
     _ = (interval.intervalText(), interval.interval())
 }

@@ -24,7 +24,8 @@ private func fuzzRows(_ bytes: RawSpan) {
     let language = input.pick(SchemaLanguage.allCases)
     let text = String(decoding: input.piece(), as: UTF8.self)
     let registry = OneSchema(schema: try? ParsedSchema(language, text, checks: .structure))
-    var (row, rows) = (ParquetRow(), [Record]())
+    var row = ParquetRow()
+    var rows = [Record]()
     for _ in 0..<8 where !input.isAtEnd {
         let record = Record(key: [], value: input.piece())
         var outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)

@@ -58,7 +58,8 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
 
     /// Creates the catalog without sending a request.
     package init(_ settings: RESTSettings, _ storage: TableStorage) {
-        (self.settings, self.storage) = (settings, storage)
+        self.settings = settings
+        self.storage = storage
         session = RESTSession(settings, warn: storage.warn)
     }
 
@@ -240,7 +241,8 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
             _ = try fetch(table)
             grant = grants.withLock { $0[table] }
         }
-        let (properties, config) = (try service().properties, grant?.config(for: location) ?? [:])
+        let properties = try service().properties
+        let config = grant?.config(for: location) ?? [:]
         guard config["s3.acl"] ?? properties["s3.acl"] == nil else {
             throw DataError("the catalog requires s3.acl, which is not supported")
         }

@@ -74,7 +74,8 @@ final class RESTSession: Sendable {
                 authority.hasSuffix(usual) ? String(authority.dropLast(usual.count)) : authority
             // Services other than S3 sign the path encoded twice.
             var request = AWSRequest(method: method, host: host, path: resource.path)
-            (request.query, request.body) = (query, body ?? [])
+            request.query = query
+            request.body = body ?? []
             request.headers = fields.map { ($0 == "authorization" ? "original-" + $0 : $0, $1) }
             fields = Signature(
                 credentials: credentials, region: signing.region, service: signing.service

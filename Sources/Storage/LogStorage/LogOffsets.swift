@@ -15,8 +15,10 @@ struct LogOffsets {
     private var firstSegment: Offset
 
     init(start: Offset, firstSegment: Offset, flushed: Offset, end: Offset) {
-        (self.start, self.firstSegment) = (start, firstSegment)
-        (self.flushed, self.end) = (flushed, end)
+        self.start = start
+        self.firstSegment = firstSegment
+        self.flushed = flushed
+        self.end = end
         localStart = max(start, firstSegment)
     }
 
@@ -35,13 +37,15 @@ struct LogOffsets {
     /// Advances the start. Returns `false` if it has already reached `offset`.
     mutating func raiseStart(to offset: Offset) -> Bool {
         guard offset > start else { return false }
-        (start, localStart) = (offset, max(offset, firstSegment))
+        start = offset
+        localStart = max(offset, firstSegment)
         return true
     }
 
     /// Derives the local start from the base offset of the first segment.
     mutating func segmentsChanged(first: Offset) {
-        (firstSegment, localStart) = (first, max(start, first))
+        firstSegment = first
+        localStart = max(start, first)
     }
 
     /// Records that the log's records below `offset` are synced.
@@ -52,7 +56,8 @@ struct LogOffsets {
 
     /// Applies a truncation or a restart. No other offset stays above the new end.
     mutating func reset(start: Offset, end: Offset) {
-        (self.start, self.end) = (min(start, end), end)
+        self.start = min(start, end)
+        self.end = end
         localStart = max(self.start, firstSegment)
         lowerFlushed(to: end)
     }

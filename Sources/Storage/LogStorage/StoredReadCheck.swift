@@ -21,7 +21,8 @@ struct StoredReadCheck {
 
     /// - Parameter index: the index of the segment that was read.
     init(_ log: PartitionLog, segment index: Int, aborted: [AbortedTransaction]?) {
-        (self.log, self.index) = (log, index)
+        self.log = log
+        self.index = index
         self.aborted = aborted.map { Dictionary(grouping: $0, by: \.producerID) }
     }
 
@@ -47,8 +48,11 @@ struct StoredReadCheck {
 
     /// Returns the position at which the batches with a correct CRC end.
     private mutating func intactEnd(of slice: FileSlice) throws(FileError) -> Int {
-        let (segment, end) = (log.segments[index], slice.position + slice.count)
-        var (position, wanted, bytes) = (slice.position, Self.chunkBytes, [UInt8]())
+        let segment = log.segments[index]
+        let end = slice.position + slice.count
+        var position = slice.position
+        var wanted = Self.chunkBytes
+        var bytes = [UInt8]()
         while position < end {
             let count = min(wanted, end - position)
             if bytes.count < count { bytes = [UInt8](repeating: 0, count: count) }
@@ -79,7 +83,8 @@ struct StoredReadCheck {
 
     /// Follows the transactions that are still open at `position` to their markers.
     private mutating func findMarkers(from position: Int) throws(FileError) {
-        var (start, budget) = (position, Self.lookAheadBytes)
+        var start = position
+        var budget = Self.lookAheadBytes
         for segment in log.segments[index...].prefix(Self.lookAheadSegments) {
             guard !open.isEmpty, budget > 0 else { return }
             let limit = min(segment.size, start + budget)
@@ -93,7 +98,8 @@ struct StoredReadCheck {
                 let slice = FileSlice(file: file, position: start, count: limit - start)
                 throw segment.access.miss(slice, of: segment.path(.log))
             }
-            (start, budget) = (0, budget - (limit - start))
+            budget -= limit - start
+            start = 0
         }
     }
 

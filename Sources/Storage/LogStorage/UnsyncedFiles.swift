@@ -24,7 +24,8 @@ struct UnsyncedFiles {
 
     /// Adds the partition directory, with its `partition.metadata` if it has one.
     mutating func addDirectory(hasMetadata: Bool) {
-        (directory, metadata) = (true, hasMetadata)
+        directory = true
+        metadata = hasMetadata
         namesChanged()
     }
 
@@ -58,6 +59,9 @@ struct UnsyncedFiles {
         precondition(ticket.generation == generation, "the flush started before a truncation")
         segments.removeAll { ticket.segments.contains($0.baseOffset) }
         syncedNameCount = max(syncedNameCount, ticket.nameCount)
-        if !ticket.directories.isEmpty { (directory, metadata) = (false, false) }
+        if !ticket.directories.isEmpty {
+            directory = false
+            metadata = false
+        }
     }
 }

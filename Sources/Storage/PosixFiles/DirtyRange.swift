@@ -18,7 +18,8 @@ struct DirtyRange {
         if written.lowerBound == range.upperBound, now - since < 750 {
             range = range.lowerBound..<written.upperBound
         } else {
-            (range, since) = (written, now)
+            range = written
+            since = now
         }
     }
 

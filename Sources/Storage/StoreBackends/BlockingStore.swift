@@ -33,7 +33,8 @@ package final class BlockingStore {
     ///   - timeoutMs: the time without any result after which a call fails while requests are in
     ///     flight; `nil` for no limit beyond that of each request.
     package init(_ store: any RemoteStore, timeoutMs: Int64? = nil) {
-        (self.store, self.timeoutMs) = (store, timeoutMs)
+        self.store = store
+        self.timeoutMs = timeoutMs
         setTime()
     }
 

@@ -14,7 +14,8 @@ package struct RetryingStore: RemoteStore {
     /// - Parameter backoffMs: the maximum delay before the second attempt, which then doubles. With
     ///   the defaults, the delays add up to 10 to 20 seconds.
     package init(_ base: any RemoteStore, maxAttempts: Int = 10, backoffMs: Int = 100) {
-        (self.base, self.maxAttempts) = (base, maxAttempts)
+        self.base = base
+        self.maxAttempts = maxAttempts
         backoff = Backoff(first: Int64(backoffMs), longest: Self.maxBackoffMs)
     }
 

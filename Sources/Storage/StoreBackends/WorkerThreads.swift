@@ -14,7 +14,10 @@ final class WorkerThreads: @unchecked Sendable {
     private var idleThreads = 0
     private var isStopping = false
 
-    init(name: String, maxThreads: Int) { (self.name, self.maxThreads) = (name, maxThreads) }
+    init(name: String, maxThreads: Int) {
+        self.name = name
+        self.maxThreads = maxThreads
+    }
 
     /// Runs `work` after all previously submitted work has started.
     func submit(_ work: @escaping @Sendable () -> Void) {

@@ -102,7 +102,8 @@ struct BucketFiles: TableFiles, Sendable {
         private var isOpen = true
 
         init(_ files: BucketFiles, _ location: String) {
-            (self.files, self.location) = (files, location)
+            self.files = files
+            self.location = location
         }
 
         func append(_ bytes: [UInt8]) throws(TableFileError) {
@@ -110,7 +111,8 @@ struct BucketFiles: TableFiles, Sendable {
             guard buffer.count > BucketFiles.maxBufferedBytes else { return }
             let full = exchange(&buffer, with: [])
             do {
-                let (file, size) = (try spooled?.file ?? Self.spoolFile(), spooled?.count ?? 0)
+                let file = try spooled?.file ?? Self.spoolFile()
+                let size = spooled?.count ?? 0
                 try file.write(full.span.bytes, at: size)
                 spooled = FileSlice(file: file, position: 0, count: size + full.count)
             } catch {
@@ -141,7 +143,11 @@ struct BucketFiles: TableFiles, Sendable {
             _ = try files.perform(location) { .put($0, parts) }
         }
 
-        func abandon() { (isOpen, buffer, spooled) = (false, [], nil) }
+        func abandon() {
+            isOpen = false
+            buffer = []
+            spooled = nil
+        }
     }
 }
 

@@ -155,7 +155,10 @@ struct DirectoryFiles: TableFiles, Sendable {
         private var isOpen = true
 
         init(_ files: DirectoryFiles, _ file: any StorageFile, from: String, to: String) {
-            (self.files, self.file, temporary, path) = (files, file, from, to)
+            self.files = files
+            self.file = file
+            temporary = from
+            path = to
         }
 
         deinit { abandon() }

@@ -20,7 +20,8 @@ package final class TableStorage: Sendable {
 
     /// Creates nothing and sends no request.
     package init(_ settings: WarehouseSettings, warn: @escaping @Sendable (String) -> Void) {
-        (self.settings, self.warn) = (settings, warn)
+        self.settings = settings
+        self.warn = warn
         stores = BucketStores(warn: warn)
     }
 

@@ -181,7 +181,8 @@ final class LMDBStorage: StateStorage {
         if let reader { mdb_txn_abort(reader) }
         let isSynced = mdb_env_sync(environment, 1) == 0
         mdb_env_close(environment)
-        (environment, reader) = (nil, nil)
+        environment = nil
+        reader = nil
         use.end(isSynced: isSynced)
     }
 }

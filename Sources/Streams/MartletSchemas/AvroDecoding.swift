@@ -33,13 +33,15 @@ struct AvroDecoding: Decoder {
         _ value: JSONValue, _ type: AvroType, _ schema: AvroSchema, _ wanted: AvroType?,
         _ own: AvroSchema, _ path: [any CodingKey]
     ) {
-        var (value, type) = (value, type)
+        var value = value
+        var type = type
         if case .union(let branches) = type {
             // Default values have no branch tag; they use the first branch.
             if let member = value.object?.members.first, value.object?.members.count == 1,
                 let branch = branches.first(where: { $0.name == member.name })
             {
-                (value, type) = (member.value, branch)
+                value = member.value
+                type = branch
             } else if value != .null, let first = branches.first {
                 type = first
             }
@@ -50,8 +52,10 @@ struct AvroDecoding: Decoder {
         } else {
             self.wanted = wanted
         }
-        (self.value, self.type) = (value, type)
-        (self.schema, self.own) = (schema, own)
+        self.value = value
+        self.type = type
+        self.schema = schema
+        self.own = own
         codingPath = path
     }
 

@@ -28,7 +28,8 @@ extension Format where Value: Codable & SendableMetatype {
         do {
             rules = try JSONSchema(found.text, imports: found.schemaImports, checks: .structure)
         } catch { throw FormatError("schema \(found.id) is not a valid JSON Schema: \(error)") }
-        let (id, prefix) = (found.id, MessagePrefix(schemaID: found.id).bytes)
+        let id = found.id
+        let prefix = MessagePrefix(schemaID: found.id).bytes
         return Format(
             encodingVersion: Int64(id),
             write: { value, bytes in

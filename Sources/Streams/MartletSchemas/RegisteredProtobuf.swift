@@ -44,7 +44,8 @@ extension Format where Value: Codable & SendableMetatype {
         in registry: SchemaRegistry
     ) async throws -> Format {
         let registered = try await RegisteredMessage(subject, schema, message, registry)
-        let (codec, name) = (ProtobufCodec(registered.schema), registered.name)
+        let codec = ProtobufCodec(registered.schema)
+        let name = registered.name
         return registered.format(
             { value in
                 let json = try registryJSON(value, allowsNonFinite: true)

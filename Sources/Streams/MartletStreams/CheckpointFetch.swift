@@ -24,7 +24,10 @@ final class CheckpointFetch: @unchecked Sendable {
         _ id: TaskID, _ copy: CheckpointCopy, _ storage: any StateStorage, from sources: [PeerCall],
         _ log: Logger
     ) {
-        (self.id, self.copy, self.storage, self.log) = (id, copy, storage, log)
+        self.id = id
+        self.copy = copy
+        self.storage = storage
+        self.log = log
         work = Task { [self] in
             do { try await fetch(from: sources) } catch {
                 log.notice(
@@ -65,7 +68,8 @@ final class CheckpointFetch: @unchecked Sendable {
     }
 
     private func firstPage(of sources: [PeerCall]) async throws -> (PeerCall, [UInt8]) {
-        var (sources, failure) = (sources, QueryError.unassigned(id))
+        var sources = sources
+        var failure = QueryError.unassigned(id)
         for attempt in 0..<Self.attempts where !sources.isEmpty {
             if attempt > 0 { try await Task.sleep(for: Self.backoff) }
             for source in sources {

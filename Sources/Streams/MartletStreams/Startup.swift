@@ -17,7 +17,8 @@ struct Startup: Sendable {
     ///
     /// - Throws: `TopologyError`; `ClientError` for a non-retriable error.
     func prepare() async throws -> Topology? {
-        var (timeout, nextReport) = (WorkerWatch.reportDelay, ContinuousClock.now)
+        var timeout = WorkerWatch.reportDelay
+        var nextReport = ContinuousClock.now
         while !control.isStopping {
             let problem: String
             do {
@@ -155,7 +156,8 @@ struct Startup: Sendable {
         guard let standbys = settings.standbys,
             declared.parts.contains(where: { !$0.changelogs.isEmpty })
         else { return }
-        let (group, key) = (ConfigResource.group(declared.name), "streams.num.standby.replicas")
+        let group = ConfigResource.group(declared.name)
+        let key = "streams.num.standby.replicas"
         do throws(ClientError) {
             let known = try await admin.describeConfigs([group], names: [key])[group]?.get()
             // Never override a value set by the operator.

@@ -31,7 +31,8 @@ struct StreamsMetrics: Sendable {
 
     /// Sets the gauges for task counts, restoration progress and state store memory.
     func report(_ tasks: [TaskStatus]) {
-        var (restoring, remaining) = (0, 0)
+        var restoring = 0
+        var remaining = 0
         for case .restoring(let count) in tasks.map(\.role) {
             restoring += 1
             remaining += count ?? 0

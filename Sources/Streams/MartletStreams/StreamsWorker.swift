@@ -69,9 +69,13 @@ final class StreamsWorker {
     init(_ application: StreamsApplication, processID: String, number: Int) throws(ClientError) {
         // Read the generation first: a topology is replaced before the generation changes.
         generation = application.control.generation
-        (topology, settings, log) = (application.topology, application.settings, application.log)
-        (metrics, control) = (application.metrics, application.control)
-        (registry, peers) = (application.registry, application.peers)
+        topology = application.topology
+        settings = application.settings
+        log = application.log
+        metrics = application.metrics
+        control = application.control
+        registry = application.registry
+        peers = application.peers
         self.number = number
         globals = GlobalStates(topology)
         globalReader = globals.topics.isEmpty ? nil : try StateReader(settings, log)
@@ -232,7 +236,8 @@ final class StreamsWorker {
     /// Pauses partitions whose queued records are waiting for other partitions.
     private func pauseLongQueues() throws {
         let full = owners.filter { id, task in task.use { $0.waiting(id) } > Self.queueLimit }.keys
-        let (new, free) = (Set(full).subtracting(paused), paused.subtracting(full))
+        let new = Set(full).subtracting(paused)
+        let free = paused.subtracting(full)
         paused = Set(full)
         if !new.isEmpty { try consumer.pause(Array(new)) }
         if !free.isEmpty { try consumer.resume(Array(free)) }

@@ -6,7 +6,8 @@ import StreamsCore
 extension StreamsApplication {
     /// Runs a worker, and replaces it after a transient failure or a change of the matching topics.
     func work(_ number: Int, _ processID: String) async throws {
-        var (nextReport, rejections) = (ContinuousClock.now, 0)
+        var nextReport = ContinuousClock.now
+        var rejections = 0
         while control.wants(worker: number) {
             let worker = try StreamsWorker(self, processID: processID, number: number)
             var waiting: String?

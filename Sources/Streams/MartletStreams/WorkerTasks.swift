@@ -218,8 +218,14 @@ extension StreamsWorker {
         // This fails only if the consumer is closed; its tasks are closed regardless.
         let followed = (try? follower.remove(follower.all)) ?? []
         for task in Array(tasks.values) + followed { close(task) }
-        (tasks, owners, committed, paused, lastActive) = ([:], [:], [:], [], [:])
-        (target, fetches, drain) = (MemberTasks(), [:], nil)
+        tasks = [:]
+        owners = [:]
+        committed = [:]
+        paused = []
+        lastActive = [:]
+        target = MemberTasks()
+        fetches = [:]
+        drain = nil
     }
 
     /// Checkpoints the changelog end offsets in the tasks' on-disk stores, so that a restart reads

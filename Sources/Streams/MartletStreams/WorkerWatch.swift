@@ -56,7 +56,8 @@ final class WorkerWatch: Sendable {
             let (wait, silentSince) = state.withLock { ($0.wait, $0.silentSince) }
             let waited = wait.map { ContinuousClock.now - $0.since } ?? .zero
             let isSilent = silentSince.map { .now - $0 >= Self.reportDelay } ?? false
-            var (problem, isHopeless) = (String?.none, isSilent)
+            var problem = String?.none
+            var isHopeless = isSilent
             if isSilent {
                 problem = "no broker responds; \(settings.network.connectionAdvice)"
             } else if waited >= Self.reportDelay, case .topic(let topic)? = wait?.what {

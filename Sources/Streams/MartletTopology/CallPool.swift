@@ -221,7 +221,10 @@ final class TaskCalls<Input: Sendable, Output: Sendable>: CallRunner, @unchecked
             notify = nil
             guard !calls.isEmpty else { return [] }
             pool.busyTasks -= 1
-            (calls, followers, incomplete, saturatedKeys) = ([], [:], 0, 0)
+            calls = []
+            followers = [:]
+            incomplete = 0
+            saturatedKeys = 0
             return pool.removeCalls(of: self)
         }
         for task in running { task.cancel() }

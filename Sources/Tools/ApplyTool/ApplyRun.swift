@@ -157,7 +157,8 @@ struct ApplyRun {
     /// Waits until a broker reports the new state, so that the next command finds it.
     private func awaitVisibility() throws {
         var options = options
-        (options.updatesSecrets, options.passwordMatches) = (false, [:])
+        options.updatesSecrets = false
+        options.passwordMatches = [:]
         let deadline = Deadline(milliseconds: ClusterConnection.propagationTimeout)
         while true {
             let rest = ClusterPlan(from: try read(), to: wanted, options)

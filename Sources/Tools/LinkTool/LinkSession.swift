@@ -22,7 +22,8 @@ struct LinkSession {
     private static let progressMs = 2000
 
     init(_ invocation: Invocation, _ console: Console) throws {
-        (options, self.console) = (invocation.options, console)
+        options = invocation.options
+        self.console = console
         name = invocation.verb == "list" ? "" : try options.required("--name")
         pattern = try options.value("--topics").map(TopicPattern.init)
         deadline = Deadline(milliseconds: try options.integer("--timeout-ms", 0...1 << 40) ?? 0)
@@ -135,7 +136,8 @@ struct LinkSession {
         remedy: String = "The brokers continue. Repeat the command to wait for them.",
         _ obstacle: (LinkOverview) throws -> String?
     ) throws -> LinkOverview {
-        var (shown, quiet) = ("", Deadline(milliseconds: Self.progressMs))
+        var shown = ""
+        var quiet = Deadline(milliseconds: Self.progressMs)
         while true {
             let start = Clocks.monotonic
             let found: LinkOverview?
@@ -152,7 +154,8 @@ struct LinkSession {
             if deadline.hasPassed { throw Failure("Timed out. \(reason)", remedy: remedy) }
             if reason != shown, quiet.hasPassed {
                 warn("Waiting. \(reason)")
-                (shown, quiet) = (reason, Deadline(milliseconds: Self.progressMs))
+                shown = reason
+                quiet = Deadline(milliseconds: Self.progressMs)
             }
             // The queries of a large cluster take long, and must not keep its brokers busy.
             Clocks.pause(milliseconds: max(Self.pollMs, min(5000, Int(Clocks.monotonic - start))))

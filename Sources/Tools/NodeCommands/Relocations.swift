@@ -8,7 +8,8 @@
     func unmapRelocations() {
         guard let start = dynamicEntry(DT_RELA), let size = dynamicEntry(DT_RELASZ) else { return }
         let page = UInt(getpagesize())
-        let (first, end) = ((start + page - 1) / page * page, (start + size) / page * page)
+        let first = (start + page - 1) / page * page
+        let end = (start + size) / page * page
         guard first < end else { return }
         madvise(UnsafeMutableRawPointer(bitPattern: first), Int(end - first), MADV_DONTNEED)
     }

@@ -114,7 +114,8 @@ package struct ScramArgument {
     private static func iterations(
         _ text: String?, _ mechanism: String
     ) throws(Failure) -> Int {
-        let (minimum, maximum) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
+        let minimum = ScramHash.iterations.lowerBound
+        let maximum = ScramHash.iterations.upperBound
         guard let text else { return minimum }
         guard let count = Int32(text).map({ Int($0) }) else {
             throw Failure("Failed to parse iterations count: \(text)")

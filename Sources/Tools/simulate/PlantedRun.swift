@@ -36,7 +36,10 @@ struct PlantedRun {
         /// Returns the scenario that exposes the bug, unless the command line specifies one.
         private func way(of bug: PlantedBug) -> Way {
             var way = way
-            if bug.needsDamage { (way.shape, way.hasDamage) = (.any, true) }
+            if bug.needsDamage {
+                way.shape = .any
+                way.hasDamage = true
+            }
             if let shape = SimulatedShape(exposing: bug) { way.shape = shape }
             guard way.shape == .any, !way.hasOperators else { return way }
             switch bug {

@@ -276,7 +276,9 @@ private struct Arguments {
                 way.faults = numbers
             case "--minimise": minimises = true
             case "--trace": way.isTraced = true
-            case "--dump": (way.dump, way.isTraced) = (try value(word), true)
+            case "--dump":
+                way.dump = try value(word)
+                way.isTraced = true
             case "--verbose": way.isVerbose = true
             case "--operators": way.hasOperators = true
             case "--swift-clients": way.hasSwiftClients = true

@@ -24,8 +24,10 @@ extension GroupConfigs {
             if let problem { throw .conflict(problem) }
         }
         for type in groupTypes {
-            let (session, heartbeat) = (type.sessionTimeout, type.heartbeatInterval)
-            let (timeout, interval) = (numbers[session.group.name], numbers[heartbeat.group.name])
+            let session = type.sessionTimeout
+            let heartbeat = type.heartbeatInterval
+            let timeout = numbers[session.group.name]
+            let interval = numbers[heartbeat.group.name]
             guard timeout != nil || interval != nil else { continue }
             try require(
                 timeout ?? broker.number(session.broker) > interval
@@ -43,7 +45,8 @@ extension GroupConfigs {
             }
         }
         for type in groupTypes {
-            let (session, heartbeat) = (type.sessionTimeout.broker, type.heartbeatInterval.broker)
+            let session = type.sessionTimeout.broker
+            let heartbeat = type.heartbeatInterval.broker
             if broker.number(session) > broker.number(heartbeat) { continue }
             problems.append("\(session) must be greater than \(heartbeat)")
         }
@@ -80,10 +83,10 @@ extension GroupConfigs {
         let parts = key.split(separator: ".", maxSplits: 1)
         guard parts.count == 2 else { return nil }
         let subject = parts[1].hasPrefix("num.") ? parts[1].dropFirst(4) : parts[1]
-        let (minKey, maxKey) = (
-            "group.\(parts[0]).min.\(subject)", "group.\(parts[0]).max.\(subject)"
-        )
-        let (low, high) = (broker.value(named: minKey)?.number, broker.value(named: maxKey)?.number)
+        let minKey = "group.\(parts[0]).min.\(subject)"
+        let maxKey = "group.\(parts[0]).max.\(subject)"
+        let low = broker.value(named: minKey)?.number
+        let high = broker.value(named: maxKey)?.number
         if number >= low ?? number, number <= high ?? number { return nil }
         let rule =
             switch (low, high) {

@@ -56,7 +56,8 @@ package struct TableSettings: Sendable, Equatable {
             "martlet.table.mode=cdc must decode each event, which martlet.table.format=raw "
                 + "prevents. Use format auto, or mode upsert.")
         self.mode = mode
-        (namespace, name) = (parts.dropLast(), parts[parts.count - 1])
+        namespace = parts.dropLast()
+        name = parts[parts.count - 1]
         commitIntervalMs = values.number(.martletTableCommitIntervalMs)
         stopsAtErrors = values.text(.martletTableErrors) == "stop"
     }

@@ -72,7 +72,8 @@ extension TopicConfigs {
             ("ms", .retentionMs, .localRetentionMs, .remoteCopyLagMs),
         ]
         for (unit, totalKey, localKey, lagKey) in limits {
-            let (total, local) = (values.number(totalKey), values.number(localKey))
+            let total = values.number(totalKey)
+            let local = values.number(localKey)
             try checkLocalRetention(unit, local: local, total: total)
             try checkCopyLag(unit, lag: values.number(lagKey), local: local == -2 ? total : local)
             if values.flag(.remoteLogCopyDisable), local != -2, local != total {

@@ -34,7 +34,9 @@ struct RecordScanner {
 
     /// - Parameter bounds: the timestamps that the topic accepts.
     init(_ header: RecordBatchHeader, rules: BatchValidator, bounds: ClosedRange<Int64>) {
-        (self.header, self.rules, self.bounds) = (header, rules, bounds)
+        self.header = header
+        self.rules = rules
+        self.bounds = bounds
     }
 
     private var isBetweenRecords: Bool { field == .length && varint.count == 0 && bytesToSkip == 0 }
@@ -84,7 +86,8 @@ struct RecordScanner {
             }
             if bytesToSkip > 0 {
                 let count = min(bytesToSkip, bytes.byteCount - position)
-                (position, bytesToSkip) = (position + count, bytesToSkip - count)
+                position += count
+                bytesToSkip -= count
             } else {
                 try read(bytes.load(UInt8.self, at: position))
                 position += 1
@@ -163,7 +166,8 @@ struct RecordScanner {
     private static func varint(
         _ bytes: RawSpan, _ position: inout Int, _ end: Int, maxBytes: Int = 4
     ) -> Int? {
-        var (value, shift) = (0, 0)
+        var value = 0
+        var shift = 0
         while position < end, shift < 7 &* maxBytes {
             // The loop condition has checked the bounds, and positions only increase.
             let byte = unsafe bytes.unsafeLoad(fromUncheckedByteOffset: position, as: UInt8.self)
@@ -198,10 +202,16 @@ struct RecordScanner {
             throw malformed("its \(field) \(value) is negative")
         }
         switch field {
-        case .length: (remainingBytes, field) = (value, .attributes)
+        case .length:
+            remainingBytes = value
+            field = .attributes
         case .attributes: field = .timestampDelta
-        case .timestampDelta: (fields.timestampDelta, field) = (Int64(value), .offsetDelta)
-        case .offsetDelta: (fields.offsetDelta, field) = (value, .keyLength)
+        case .timestampDelta:
+            fields.timestampDelta = Int64(value)
+            field = .offsetDelta
+        case .offsetDelta:
+            fields.offsetDelta = value
+            field = .keyLength
         case .keyLength:
             fields.hasKey = value >= 0
             try skip(value, before: .valueLength)
@@ -209,7 +219,8 @@ struct RecordScanner {
         case .headerCount:
             summary.headerCount += value
             guard summary.headerCount <= rules.headerLimit else { throw tooLarge }
-            (remainingHeaders, field) = (value, .headerKeyLength)
+            remainingHeaders = value
+            field = .headerKeyLength
         case .headerKeyLength: try skip(value, before: .headerValueLength)
         case .headerValueLength:
             remainingHeaders -= 1
@@ -228,7 +239,8 @@ struct RecordScanner {
             throw malformed("its \(field) is \(length), but only \(remainingBytes) bytes remain")
         }
         bytesToSkip = max(0, length)
-        (remainingBytes, field) = (remainingBytes - bytesToSkip, next)
+        remainingBytes -= bytesToSkip
+        field = next
     }
 
     private func malformed(_ reason: String) -> BatchError {

@@ -18,7 +18,8 @@ package struct BrokerLinkStatus: Equatable, Sendable {
         package var shards: [Int32]
 
         package init(fingerprint: Int64, shards: [Int32]) {
-            (self.fingerprint, self.shards) = (fingerprint, shards)
+            self.fingerprint = fingerprint
+            self.shards = shards
         }
 
         fileprivate var value: JSONValue {

@@ -33,7 +33,9 @@ package struct LinkCommand: Equatable, Sendable {
     package var partitions: [Int32]
 
     package init(_ action: Action, topics: [String] = [], partitions: [Int32] = []) {
-        (self.action, self.topics, self.partitions) = (action, topics, partitions)
+        self.action = action
+        self.topics = topics
+        self.partitions = partitions
     }
 
     /// The command as a JSON object. It must not exceed `JSONFields.maxBytes`.

@@ -7,7 +7,9 @@ package struct OpenLinkTransaction: Equatable, Sendable {
     package var firstOffset: Int64
 
     package init(partition: Int32, producerID: Int64, firstOffset: Int64) {
-        (self.partition, self.producerID, self.firstOffset) = (partition, producerID, firstOffset)
+        self.partition = partition
+        self.producerID = producerID
+        self.firstOffset = firstOffset
     }
 
     var row: [Int64] { [Int64(partition), producerID, firstOffset] }
@@ -29,7 +31,10 @@ package struct LinkReport: Equatable, Sendable {
         package var broker: Int32
 
         package init(partition: Int32, start: Int64, end: Int64, broker: Int32) {
-            (self.partition, self.start, self.end, self.broker) = (partition, start, end, broker)
+            self.partition = partition
+            self.start = start
+            self.end = end
+            self.broker = broker
         }
 
         fileprivate var row: [Int64] { [Int64(partition), start, end, Int64(broker)] }

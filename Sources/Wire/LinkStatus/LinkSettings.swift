@@ -61,7 +61,9 @@ package struct LinkSettings: Sendable {
                 reason: "The metadata is not encrypted, so store the secret in a file on each "
                     + "broker and refer to it as ${provider:path:key}")
         }
-        (self.name, self.values, self.parsed) = (name, values, parsed)
+        self.name = name
+        self.values = values
+        self.parsed = parsed
         patterns = try Self.patterns(parsed)
         bootstrapServers = try Self.servers(parsed["bootstrap.servers"]?.list ?? [])
         startTimestamp = try Self.start(parsed["start"]?.text ?? "")

@@ -69,8 +69,11 @@ package struct LinkedTopic: Equatable, Sendable {
         link: String, linkID: KafkaUUID, phase: Phase, sourceClusterID: String,
         sourceTopicID: KafkaUUID
     ) {
-        (self.link, self.linkID, self.phase) = (link, linkID, phase)
-        (self.sourceClusterID, self.sourceTopicID) = (sourceClusterID, sourceTopicID)
+        self.link = link
+        self.linkID = linkID
+        self.phase = phase
+        self.sourceClusterID = sourceClusterID
+        self.sourceTopicID = sourceTopicID
     }
 
     /// Returns the records that a partition may lose now; `nil` if it must keep all.
@@ -104,12 +107,15 @@ package struct LinkedTopic: Equatable, Sendable {
         self.init(
             link: link, linkID: linkID, phase: phase, sourceClusterID: cluster, sourceTopicID: topic
         )
-        (revision, generation) = (fields.number("revision") ?? 0, fields.number("generation") ?? 1)
-        (syncedMs, startOffsets) = (fields.number("syncedMs") ?? 0, fields.numbers("startOffsets"))
+        revision = fields.number("revision") ?? 0
+        generation = fields.number("generation") ?? 1
+        syncedMs = fields.number("syncedMs") ?? 0
+        startOffsets = fields.numbers("startOffsets")
         alignment = fields.choice("alignment")
         alignedPartitions = fields.numbers("alignedPartitions")
         sharedPartitions = fields.number("sharedPartitions")
-        (drainedEnds, isForced) = (fields.number("drainedEnds"), fields.flag("isForced"))
+        drainedEnds = fields.number("drainedEnds")
+        isForced = fields.flag("isForced")
         producerIDLimit = fields.number("producerIDLimit") ?? 0
     }
 }

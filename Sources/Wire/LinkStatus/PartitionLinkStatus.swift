@@ -33,7 +33,8 @@ package struct PartitionLinkStatus: Equatable, Sendable {
     package var maxProducerID: Int64?
 
     package init(_ partition: TopicPartition, phase: LinkedTopic.Phase) {
-        (self.partition, self.phase) = (partition, phase)
+        self.partition = partition
+        self.phase = phase
     }
 
     /// The number of the source's offsets that are not committed here; `nil` if it is unknown.
@@ -61,13 +62,17 @@ package struct PartitionLinkStatus: Equatable, Sendable {
             let phase: LinkedTopic.Phase = fields.choice("phase")
         else { return nil }
         self.init(TopicPartition(topic: topic, partition: index), phase: phase)
-        (revision, leader) = (fields.number("revision") ?? 0, fields.number("leader") ?? 0)
+        revision = fields.number("revision") ?? 0
+        leader = fields.number("leader") ?? 0
         leaderEpoch = fields.number("leaderEpoch") ?? 0
         logStartOffset = fields.number("logStartOffset") ?? 0
-        (highWatermark, isSettled) = (fields.number("highWatermark") ?? 0, fields.flag("isSettled"))
+        highWatermark = fields.number("highWatermark") ?? 0
+        isSettled = fields.flag("isSettled")
         sourceEndOffset = fields.number("sourceEndOffset")
-        (contactMs, lagMs) = (fields.number("contactMs"), fields.number("lagMs") ?? 0)
-        (syncedMs, copiedBytes) = (fields.number("syncedMs"), fields.number("copiedBytes") ?? 0)
+        contactMs = fields.number("contactMs")
+        lagMs = fields.number("lagMs") ?? 0
+        syncedMs = fields.number("syncedMs")
+        copiedBytes = fields.number("copiedBytes") ?? 0
         problem = LinkFinding(JSONFields(value: fields["problem"]))
         let range: [Int64] = fields.numbers("setAside")
         if range.count == 2, range[0] <= range[1] { setAside = range[0]..<range[1] }

@@ -98,7 +98,8 @@ package struct DigestBuilder {
         hash.absorb(Array(batch.dropFirst(16)))
         let sum = hash.finish().low
         for (index, range) in query.ranges.enumerated() {
-            let (first, end) = (header.baseOffset, header.nextOffset)
+            let first = header.baseOffset
+            let end = header.nextOffset
             let shared = min(end, range.upperBound) - max(first, range.lowerBound)
             if shared > 0 { digests[index].add(sum, records: shared) }
         }

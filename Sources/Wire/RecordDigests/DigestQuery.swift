@@ -50,7 +50,10 @@ package struct RangeDigest: Hashable, Sendable {
     package private(set) var sum: UInt64
 
     /// The default is the digest of no records.
-    package init(count: Int64 = 0, sum: UInt64 = 0) { (self.count, self.sum) = (count, sum) }
+    package init(count: Int64 = 0, sum: UInt64 = 0) {
+        self.count = count
+        self.sum = sum
+    }
 
     /// Adds a hash that stands for `records` records.
     mutating func add(_ hash: UInt64, records: Int64 = 1) {

@@ -46,7 +46,10 @@ package struct TableStatus: Equatable, Sendable {
     /// Counts since the writer's process started, or since the table was assigned to it.
     package var records: Int64 = 0, badRecords: Int64 = 0, commits: Int64 = 0, errors: Int64 = 0
 
-    package init(table: String, node: Int32) { (self.table, self.node) = (table, node) }
+    package init(table: String, node: Int32) {
+        self.table = table
+        self.node = node
+    }
 
     /// Returns nil unless the string is a report of a known version, of at most `maxBytes`.
     package init?(json: String) {
@@ -56,12 +59,19 @@ package struct TableStatus: Equatable, Sendable {
             let node = value["node"]?.integer.flatMap({ Int32(exactly: $0) })
         else { return nil }
         func number(_ name: String) -> Int64? { value[name]?.int64.flatMap { $0 < 0 ? nil : $0 } }
-        (self.table, self.state, self.node) = (table, state, node)
-        (reportedMs, lastCommitMs) = (number("reportedMs") ?? 0, number("lastCommitMs"))
-        (lastError, lastErrorMs) = (value["lastError"]?.string, number("lastErrorMs"))
-        (lagRecords, behindSinceMs) = (number("lagRecords") ?? 0, number("behindSinceMs"))
-        (records, badRecords) = (number("records") ?? 0, number("badRecords") ?? 0)
-        (commits, errors) = (number("commits") ?? 0, number("errors") ?? 0)
+        self.table = table
+        self.state = state
+        self.node = node
+        reportedMs = number("reportedMs") ?? 0
+        lastCommitMs = number("lastCommitMs")
+        lastError = value["lastError"]?.string
+        lastErrorMs = number("lastErrorMs")
+        lagRecords = number("lagRecords") ?? 0
+        behindSinceMs = number("behindSinceMs")
+        records = number("records") ?? 0
+        badRecords = number("badRecords") ?? 0
+        commits = number("commits") ?? 0
+        errors = number("errors") ?? 0
     }
 
     /// The report as one line of JSON. An error that exceeds `maxBytes` loses its middle, because
@@ -74,7 +84,8 @@ package struct TableStatus: Equatable, Sendable {
         var kept = Self.maxBytes / 2
         while text.utf8.count > Self.maxBytes, kept > 0 {
             kept = min(kept, error.count / 2) * 3 / 4
-            let (start, end) = (Substring(error.prefix(kept)), Substring(error.suffix(kept)))
+            let start = Substring(error.prefix(kept))
+            let end = Substring(error.suffix(kept))
             text = json(error: "\(start)…\(end)")
         }
         return text
@@ -96,6 +107,7 @@ package struct TableStatus: Equatable, Sendable {
 
     /// Records an error that occurred at a time.
     package mutating func note(_ error: String, atMs now: Int64) {
-        (lastError, lastErrorMs) = (error, now)
+        lastError = error
+        lastErrorMs = now
     }
 }

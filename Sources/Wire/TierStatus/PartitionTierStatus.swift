@@ -51,6 +51,7 @@ package struct PartitionTierStatus: Equatable, Sendable {
         self.copyBytes = copyBytes
         problem = object["problem"]?.string
         remoteBytes = number("remoteBytes")
-        (lagBytes, lagMs) = (number("lagBytes") ?? 0, number("lagMs") ?? 0)
+        lagBytes = number("lagBytes") ?? 0
+        lagMs = number("lagMs") ?? 0
     }
 }

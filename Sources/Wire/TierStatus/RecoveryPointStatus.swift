@@ -48,8 +48,10 @@ package struct RecoveryPointStatus: Equatable, Sendable {
             return nil
         }
         func number(_ name: String) -> Int64 { min(max(0, object[name]?.int64 ?? 0), 1 << 50) }
-        (ageMs, intervalMs) = (number("ageMs"), number("intervalMs"))
-        (pendingPartitions, pendingBytes) = (number("pendingPartitions"), number("pendingBytes"))
+        ageMs = number("ageMs")
+        intervalMs = number("intervalMs")
+        pendingPartitions = number("pendingPartitions")
+        pendingBytes = number("pendingBytes")
         hasPoint = object["hasPoint"]?.boolean == true
         isBackedUp = object["isBackedUp"]?.boolean == true
         problem = object["problem"]?.string

@@ -17,7 +17,8 @@ import Testing
 
     @Test func eachWatchReceivesSignalsUntilCancelled() async {
         await #expect(processExitsWith: .success) {
-            let (first, second) = (watching(), watching())
+            let first = watching()
+            let second = watching()
             kill(getpid(), SIGTERM)
             try #require(comes(first.heard) && comes(second.heard))
             first.watch.cancel()

@@ -14,7 +14,9 @@ import Testing
         of stream: [UInt8], limit: Int, _ random: inout SplitMix64
     ) throws -> (frames: [[UInt8]], readInPlace: Int) {
         var buffer = FrameBuffer(limit: limit)
-        var (rest, frames, readInPlace) = (stream[...], [[UInt8]](), 0)
+        var rest = stream[...]
+        var frames = [[UInt8]]()
+        var readInPlace = 0
         func take(_ frame: RawSpan) -> Bool {
             frames.append(frame.withUnsafeBytes { Array($0) })
             return true

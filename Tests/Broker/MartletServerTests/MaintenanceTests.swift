@@ -64,7 +64,8 @@ import Testing
     }
 
     @Test func everyChangeIsSeenByALaterRun() throws {
-        let (thread, pool) = (MaintenanceThread(), IOThreads(count: 2))
+        let thread = MaintenanceThread()
+        let pool = IOThreads(count: 2)
         let changes = Mutex(0)
         let seen = Mutex(-1)
         let job = MaintenanceThread.Job(task: .moves, delay: .microseconds(10), period: nil) {

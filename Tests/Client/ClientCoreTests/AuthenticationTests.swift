@@ -83,7 +83,8 @@ import Testing
         _ = driver.append("a")
         try driver.run { driver.delivered.count == 1 }
         let connections = driver.connections
-        let (begin, attempts) = (driver.now, cluster.sasl.attempts.count)
+        let begin = driver.now
+        let attempts = cluster.sasl.attempts.count
         try driver.run(for: .seconds(20)) { cluster.sasl.attempts.count > attempts }
         let passed = driver.now - begin
         #expect(passed > .seconds(8) && passed <= .milliseconds(9_500))

@@ -22,7 +22,8 @@ import Testing
                 partition: Self.partition, generation: 1, frame: frame,
                 range: 1..<frame.count - 1, fetchOffset: Offset(offset),
                 aborted: aborted.map { (ProducerID($0), Offset($1)) }), settings)
-        var (values, next): ([String], [Int64]) = ([], [])
+        var values: [String] = []
+        var next: [Int64] = []
         while let batch = try reader.next() {
             values += batch.records.map { String(decoding: $0.value ?? [], as: UTF8.self) }
             next.append(batch.nextOffset.rawValue)
@@ -77,7 +78,8 @@ import Testing
                 fetchOffset: .zero, aborted: []),
             ConsumerSettings(network: NetworkSettings(bootstrap: [])))
         let batch = try #require(try reader.next())
-        let (first, second) = (batch.records[0], batch.records[1])
+        let first = batch.records[0]
+        let second = batch.records[1]
         #expect(first.key == nil && first.keySize == nil)
         #expect(first.value == Array("v".utf8) && first.valueSize == 1)
         #expect(first.headers == headers && first.timestamp == 7)

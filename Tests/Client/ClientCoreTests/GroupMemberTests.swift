@@ -166,7 +166,8 @@ import Testing
     @Test func streamsMemberReceivesTasks() throws {
         let driver = driver(.streams)
         try driver.run { received.heartbeats.count == 3 }
-        let (first, second) = (received.heartbeats[0], received.heartbeats[1])
+        let first = received.heartbeats[0]
+        let second = received.heartbeats[1]
         #expect(first.memberEpoch == 0 && first.rebalanceTimeoutMs == 9_000)
         #expect(first.topology?.epoch == 7 && first.activeTasks == [])
         #expect(second.memberEpoch == 3 && second.rebalanceTimeoutMs == -1)

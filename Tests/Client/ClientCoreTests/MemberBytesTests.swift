@@ -39,7 +39,8 @@ import Testing
         var reader = WireReader(bytes.span.bytes)
         _ = try reader.readInt16()
         var body = try ConsumerProtocolSubscription(from: &reader, version: 2)
-        (body.ownedPartitions, body.generationID) = ([], -1)
+        body.ownedPartitions = []
+        body.generationID = -1
         var writer = WireWriter()
         writer.write(Int16(0))
         try body.encode(to: &writer, version: 0)

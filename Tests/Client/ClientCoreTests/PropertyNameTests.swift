@@ -69,7 +69,9 @@ import Testing
         var reason: String
         var testDescription: String { "\(key)=\(value)" }
         init(_ key: String, _ value: String, _ reason: String) {
-            (self.key, self.value, self.reason) = (key, value, reason)
+            self.key = key
+            self.value = value
+            self.reason = reason
         }
     }
 

@@ -115,7 +115,8 @@ final class ScriptedShareGroup {
     func read(
         _ count: Int = 1, renews: Bool = false, timeout: Duration = .seconds(10)
     ) throws -> [AcquiredRecord] {
-        let (id, seen) = (takeID(), driver.outputs.count)
+        let id = takeID()
+        let seen = driver.outputs.count
         driver.core.wait(.init(count: count, renews: renews), id: id, until: driver.now + timeout)
         var found: Result<[AcquiredRecord], ClientError>?
         try driver.run(for: timeout + .seconds(2)) {
@@ -143,7 +144,9 @@ final class ScriptedShareGroup {
     private func call(
         _ start: (inout ShareConsumerCore, UInt64, ClientInstant) -> Void
     ) throws -> ClientError? {
-        let (id, now, seen) = (takeID(), driver.now, driver.outputs.count)
+        let id = takeID()
+        let now = driver.now
+        let seen = driver.outputs.count
         start(&driver.core, id, now)
         var results: [ClientError?] = []
         try driver.run(for: .seconds(60)) {

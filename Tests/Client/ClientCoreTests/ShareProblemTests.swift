@@ -26,7 +26,8 @@ import Testing
         #expect(try reports(group, after: 3).sorted() == refused)
         #expect(try reports(group, after: 25).count == 2)
         #expect(try reports(group, after: 5).count == 4)
-        (group.driver.unreachable, group.available[0]) = ([], 0..<1)
+        group.driver.unreachable = []
+        group.available[0] = 0..<1
         #expect(try group.read().offsets == [0])
         #expect(try reports(group, after: 2).count { $0.hasSuffix("ended") } == 2)
     }
@@ -42,7 +43,8 @@ import Testing
 
     @Test func reportsAWrongAdvertisedAddress() throws {
         let group = ScriptedShareGroup()
-        (group.cluster.brokers, group.driver.unreachable) = ([7], [7])
+        group.cluster.brokers = [7]
+        group.driver.unreachable = [7]
         #expect(try reports(group, after: 6) == ["broker b7:9092: refused"])
     }
 
@@ -65,7 +67,8 @@ import Testing
         let group = ScriptedShareGroup()
         group.cluster.topics[0].errorCode = KafkaError.unknownTopicOrPartition.code
         #expect(try reports(group, after: 5) == ["topic t: it does not exist"])
-        (group.cluster.topics[0].errorCode, group.available[0]) = (0, 0..<1)
+        group.cluster.topics[0].errorCode = 0
+        group.available[0] = 0..<1
         #expect(try group.read().offsets == [0])
         #expect(try reports(group, after: 2).last == "topic t: ended")
     }

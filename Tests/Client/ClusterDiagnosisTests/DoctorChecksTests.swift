@@ -87,9 +87,8 @@ import Testing
     }
 
     @Test func blamesTheBrokerThatFailsWithMostPeers() {
-        let (asLeader, asFollower): ([(Int32, Int32)], [(Int32, Int32)]) = (
-            [(1, 3), (2, 3)], [(3, 1), (3, 2)]
-        )
+        let asLeader: [(Int32, Int32)] = [(1, 3), (2, 3)]
+        let asFollower: [(Int32, Int32)] = [(3, 1), (3, 2)]
         for links in [asLeader, asFollower, asLeader + asFollower] {
             #expect(Set(findings(links.map { ($0.0, $0.1) }).map(\.subject)) == ["broker 3"])
         }

@@ -20,7 +20,9 @@ import Testing
         )
         let partitions = (0..<Int32(2)).map { index in
             var status = PartitionLinkStatus(.init(topic: "t", partition: index), phase: .copying)
-            (status.leader, status.sourceEndOffset, status.lagMs) = (index + 1, 7, lagMs)
+            status.leader = index + 1
+            status.sourceEndOffset = 7
+            status.lagMs = lagMs
             status.problem = kind.map { LinkFinding($0, "", "Correct it.") }
             return status
         }

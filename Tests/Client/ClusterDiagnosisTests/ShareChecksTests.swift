@@ -17,7 +17,12 @@ import Testing
         Plant("blocked-key") { block(&$0) { $0.oldestState = .backoff } },
         Plant("blocked-key") { block(&$0) { $0.oldestAgeMs = 60_000 } },
         Plant("blocked-key") { block(&$0) { $0.oldestDeliveryCount = 2 } },
-        Plant("blocked-key") { block(&$0) { ($0.oldestState, $0.limit) = (.delayed, .lookAhead) } },
+        Plant("blocked-key") {
+            block(&$0) {
+                $0.oldestState = .delayed
+                $0.limit = .lookAhead
+            }
+        },
         Plant("dead-letter-topic") { configure(&$0, [deadLetterKey: "dlq.missing"]) },
         Plant("dead-letter-topic") { configure(&$0, [deadLetterKey: "orders"]) },
         Plant("dead-letter-topic") {
@@ -73,7 +78,9 @@ import Testing
         _ snapshot: inout ClusterSnapshot, _ change: (inout SharePartitionStatus) -> Void
     ) {
         var status = SharePartitionStatus(topic: "orders", partition: 0)
-        (status.startOffset, status.blockedByKey, status.oldestState) = (17, 3, .acquired)
+        status.startOffset = 17
+        status.blockedByKey = 3
+        status.oldestState = .acquired
         change(&status)
         let groups = [ClusterSnapshot.ShareGroup(id: "workers", statuses: [orders: status])]
         snapshot.now.shareGroups = groups
@@ -89,7 +96,9 @@ import Testing
     @Test func rangeLimitHasARemedyThatExists() throws {
         var snapshot = DoctorChecksTests.healthy
         Self.block(&snapshot) {
-            ($0.oldestState, $0.limit, $0.blockedByKey) = (.delayed, .storedRanges, 0)
+            $0.oldestState = .delayed
+            $0.limit = .storedRanges
+            $0.blockedByKey = 0
         }
         let remedy = try #require(DoctorReport(snapshot).findings.first).finding.remedy
         #expect(remedy.hasPrefix("add partitions") && remedy.contains("--skip-record orders:0:17"))
@@ -97,7 +106,10 @@ import Testing
 
     @Test func namesTheBlockingRecord() throws {
         var snapshot = DoctorChecksTests.healthy
-        Self.block(&snapshot) { ($0.oldestState, $0.oldestDeliveryCount) = (.backoff, 2) }
+        Self.block(&snapshot) {
+            $0.oldestState = .backoff
+            $0.oldestDeliveryCount = 2
+        }
         #expect(SnapshotQueries.needsSecondSample(snapshot))
         let finding = try #require(DoctorReport(snapshot).findings.first).finding
         #expect(

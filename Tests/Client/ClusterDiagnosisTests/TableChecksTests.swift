@@ -29,7 +29,8 @@ import Testing
     ) -> TableOverview {
         let now = DoctorChecksTests.healthy.now.time
         var status = TableStatus(table: name, node: 1)
-        (status.state, status.reportedMs) = (state, now - ageMs)
+        status.state = state
+        status.reportedMs = now - ageMs
         return .init(topic: "orders", table: "kafka.orders", mode: "cdc", status: status, now: now)
     }
 

@@ -18,13 +18,16 @@ import TierStatus
 
     private static func point(ageMs: Int64, intervalMs: Int64 = 60_000) -> RecoveryPointStatus {
         var status = RecoveryPointStatus()
-        (status.hasPoint, status.ageMs, status.intervalMs) = (true, ageMs, intervalMs)
+        status.hasPoint = true
+        status.ageMs = ageMs
+        status.intervalMs = intervalMs
         return status
     }
 
     private static func delay(_ snapshot: inout ClusterSnapshot, _ number: Int32, byMs lag: Int64) {
         var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: number))
-        (status.lagBytes, status.lagMs) = (1_000_000, lag)
+        status.lagBytes = 1_000_000
+        status.lagMs = lag
         snapshot.tiers[status.partition] = status
     }
 
@@ -69,7 +72,10 @@ import TierStatus
     @Test func statusSurvivesItsEncoding() {
         var status = PartitionTierStatus(TopicPartition(topic: "orders", partition: 7))
         #expect(PartitionTierStatus(json: status.json) == status)
-        (status.remoteBytes, status.copyBytes, status.lagBytes, status.lagMs) = (1 << 50, 2, 3, 4)
+        status.remoteBytes = 1 << 50
+        status.copyBytes = 2
+        status.lagBytes = 3
+        status.lagMs = 4
         #expect(PartitionTierStatus(json: status.json) == status)
         status.copyBytes = 1 << 50 + 1
         for text in [status.json, "", "[]", #"{"topic":"t","partition":-1,"copyBytes":0}"#] {

@@ -98,7 +98,8 @@ private func fault(_ yaml: String) -> String {
         let wanted = "{topics: [{name: a}], brokers: [{id: default}], users: [], acls: []}"
         #expect(try plan(current, wanted) { _ in }.changes.isEmpty)
         let pruned = try plan(current, wanted) {
-            ($0.pruning, $0.user) = (Set(ClusterPlan.Pruning.allCases), "me")
+            $0.pruning = Set(ClusterPlan.Pruning.allCases)
+            $0.user = "me"
         }
         #expect(
             lines(pruned) == [

@@ -16,7 +16,8 @@ import Testing
 
     @Test func createsDescribesExpandsAndDeletesTopics() async throws {
         let cluster = try testCluster()
-        let (birds, more) = (cluster.newTopic("birds"), cluster.newTopic("more"))
+        let birds = cluster.newTopic("birds")
+        let more = cluster.newTopic("more")
         let admin = try admin()
         let created = try await admin.createTopic(
             birds, partitions: 2, replicationFactor: 1, configs: ["retention.ms": "1000"])
@@ -106,7 +107,8 @@ import Testing
     func describesResetsAndDeletesGroups(kind: GroupProtocol) async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
-        let (group, none) = (cluster.group(), cluster.name("none"))
+        let group = cluster.group()
+        let none = cluster.name("none")
         let admin = try admin()
         try await produce(10, to: topic)
         let consumer = try Consumer(bootstrap: cluster.bootstrap) {
@@ -137,7 +139,8 @@ import Testing
     @Test func listsTransactionsAndFencesProducers() async throws {
         let cluster = try testCluster()
         let topic = try await cluster.topic(partitions: 1)
-        let (bird, nobody) = (cluster.name("bird"), cluster.name("nobody"))
+        let bird = cluster.name("bird")
+        let nobody = cluster.name("nobody")
         let admin = try admin()
         let producer = try Producer(bootstrap: cluster.bootstrap) { $0.transactionalID = bird }
         let open = try await producer.beginTransaction()

@@ -25,7 +25,8 @@ import Testing
     @Test func commitAfterMovesBackOnlyAfterASeek() async throws {
         let topic = try await NumberedTopic(count: 20, batch: 10)
         let consumer = try topic.reader { $0.group?.commitsAutomatically = false }
-        let (first, second) = (try await consumer.nextBatch(), try await consumer.nextBatch())
+        let first = try await consumer.nextBatch()
+        let second = try await consumer.nextBatch()
         for batch in [second, first] { #expect(try await consumer.commit(after: batch)) }
         #expect(try await topic.committed() == 20)
         try consumer.seek(topic.partitions[0], to: .zero)
@@ -204,7 +205,8 @@ import Testing
 
     @Test func anOffsetResetIsLogged() async throws {
         let topic = try await NumberedTopic(count: 300)
-        let (id, admin) = (topic.partitions[0], try Admin(bootstrap: topic.cluster.bootstrap))
+        let id = topic.partitions[0]
+        let admin = try Admin(bootstrap: topic.cluster.bootstrap)
         _ = try await admin.deleteRecords(before: [id: Offset(100)])[id]?.get()
         let consumer = try topic.reader { $0.offsetReset = .latest }
         try consumer.seek(id, to: Offset(50))
@@ -214,7 +216,8 @@ import Testing
     }
 
     @Test func aSubscriptionReplacesAPatternAndTheReverse() async throws {
-        let (first, second) = (try await NumberedTopic("a"), try await NumberedTopic("b"))
+        let first = try await NumberedTopic("a")
+        let second = try await NumberedTopic("b")
         let consumer = try first.member(.consumer)
         for _ in 0..<2 {
             try consumer.subscribe(pattern: first.name, matching: { $0 == first.name })
@@ -354,7 +357,8 @@ import Testing
         let producer = try Producer(bootstrap: topic.cluster.bootstrap) {
             $0.transactionalID = topic.group
         }
-        let (lost, kept) = (try await consumer.nextBatch(), try await consumer.nextBatch())
+        let lost = try await consumer.nextBatch()
+        let kept = try await consumer.nextBatch()
         try consumer.assign([kept.partition])
         try await producer.withTransaction { transaction in
             try await transaction.sendOffsets(after: lost, of: consumer)

@@ -173,7 +173,8 @@ import Testing
         _ = try await admin.createTopic(
             topic, partitions: 1, configs: ["max.message.bytes": "1000"])
         let producer = try Producer(bootstrap: cluster.bootstrap, logger: LogLines().logger)
-        let (enqueued, flushed) = (Shared(0), Shared(0))
+        let enqueued = Shared(0)
+        let flushed = Shared(0)
         let tasks = (0..<10).map { index in
             Task {
                 let value = String(repeating: "x", count: 2000)

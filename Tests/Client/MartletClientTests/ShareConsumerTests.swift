@@ -15,10 +15,12 @@ import Testing
 
         init(_ values: [String]) async throws {
             let cluster = try #require(TestCluster.current)
-            (bootstrap, group) = (cluster.bootstrap, cluster.group())
+            bootstrap = cluster.bootstrap
+            group = cluster.group()
             topic = try await cluster.topic(partitions: 1)
             let admin = try Admin(bootstrap: bootstrap)
-            let (resource, key) = (ConfigResource.group(group), "share.auto.offset.reset")
+            let resource = ConfigResource.group(group)
+            let key = "share.auto.offset.reset"
             try await admin.alterConfigs([resource: [key: .set("earliest")]])[resource]?.get()
             try await eventually {
                 try await admin.describeConfigs([resource], names: [key])[resource]?.get().first?

@@ -34,7 +34,8 @@ import Testing
 
     @Test func tieredPartitionsMoveFirstAndCostOnlyTheirTails() {
         var partitions = (0..<4).map { partition($0, [1], size: 100 << 20) }
-        (partitions[0].tailBytes, partitions[1].tailBytes) = (1000, 3000)
+        partitions[0].tailBytes = 1000
+        partitions[1].tailBytes = 3000
         let layout = ClusterLayout(brokers: brokers(1, 2), partitions: partitions)
         let plan = RebalancePlanner.plan(layout, RebalanceGoals(filled: [2]))
         #expect(plan.changes.map(\.movedBytes) == [1000, 3000])

@@ -56,7 +56,8 @@ import Testing
     @Test func eachReaderGetsEachRecordOnce() async throws {
         try await write(1, to: a)
         try await write(1, to: b)
-        let (first, second) = (try await reader(of: a, b), try await reader(of: a))
+        let first = try await reader(of: a, b)
+        let second = try await reader(of: a)
         async let early = read(8, first)
         try await write(5, to: a)
         try await write(3, to: b)
@@ -73,7 +74,8 @@ import Testing
 
     @Test func laggingReaderFetchesSeparatelyThenSharesAgain() async throws {
         try await write(1, to: a)
-        let (quick, slow) = (try await reader(of: a), try await reader(of: a))
+        let quick = try await reader(of: a)
+        let slow = try await reader(of: a)
         try await write(2, to: a)
         #expect(try await read(2, slow) == ["a1", "a2"])
         _ = try await read(2, quick)

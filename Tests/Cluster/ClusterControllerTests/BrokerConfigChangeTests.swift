@@ -180,9 +180,8 @@ import Testing
 
     @Test func describesStoredSecurityConfigsAndHidesPasswords() throws {
         var cluster = try TestCluster()
-        let (location, password) = (
-            "listener.name.s.ssl.keystore.location", "listener.name.s.ssl.keystore.password"
-        )
+        let location = "listener.name.s.ssl.keystore.location"
+        let password = "listener.name.s.ssl.keystore.password"
         cluster.controller.settings.staticConfigs = [location: "/old", "ssl.client.auth": "none"]
         let result = try set(&cluster, .broker(1), [location: "/new", password: "secret"])
         expectError(result.errorCode, result.errorMessage, is: .none)

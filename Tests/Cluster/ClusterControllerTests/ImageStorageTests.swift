@@ -59,7 +59,8 @@ import Testing
     @Test(arguments: [0, 1, 16, 17, 256, 257])
     func partitionListSortsPartitionsThatArriveInAnyOrder(count: Int) {
         var random = SplitMix64(seed: 3)
-        var (ordered, shuffled): (PartitionList, PartitionList) = ([], [])
+        var ordered: PartitionList = []
+        var shuffled: PartitionList = []
         for id in 0..<count { ordered.put(partition(id)) }
         for id in (0..<count).shuffled(using: &random) {
             #expect(shuffled.partition(Int32(id)) == nil)

@@ -156,7 +156,8 @@ import Testing
             try cluster.create("a", partitions: 40, replicas: 3).topicID,
             try cluster.create("b", partitions: 3, replicas: 4).topicID,
         ]
-        var (single, expected) = (cluster.image, MetadataDelta())
+        var single = cluster.image
+        var expected = MetadataDelta()
         var records: [MetadataRecord] = []
         for _ in 0..<100 {
             let id = ids[Int.random(in: 0..<10, using: &random) / 9]
@@ -171,7 +172,8 @@ import Testing
             records.append(.partitionChangeRecord(change))
             try single.replay(.partitionChangeRecord(change), noting: &expected)
         }
-        var (batched, delta) = (cluster.image, MetadataDelta())
+        var batched = cluster.image
+        var delta = MetadataDelta()
         try batched.replay(records, noting: &delta)
         #expect(batched == single)
         #expect(delta == expected)

@@ -90,7 +90,8 @@ private struct Outage {
 
     mutating func electUnclean() throws -> Int32 {
         var request = ElectLeadersRequest()
-        (request.electionType, request.topicPartitions) = (1, nil)
+        request.electionType = 1
+        request.topicPartitions = nil
         try cluster.apply(cluster.controller.electLeaders(request, logs: logs, now: now))
         return try cluster.partition("t").leader
     }
@@ -98,7 +99,8 @@ private struct Outage {
     /// Replaces the controller with one that starts from a snapshot.
     mutating func failOver() throws {
         let records = cluster.image.snapshotRecords()
-        (cluster.controller.image, logs) = (.empty, ReportedLogs())
+        cluster.controller.image = .empty
+        logs = ReportedLogs()
         try cluster.append(records)
     }
 

@@ -59,7 +59,8 @@ import Testing
                 name: "new", numPartitions: 1, replicationFactor: 1,
                 configs: [.init(name: RestoredTopic.key, value: "old:\(Self.id):1")])
         ])
-        var (context, generator) = (cluster.context(7), SplitMix64(seed: 1))
+        var context = cluster.context(7)
+        var generator = SplitMix64(seed: 1)
         context.allows = { operation, _, _, _ in operation != .alter }
         let decision = cluster.controller.createTopics(request, context: context, using: &generator)
         #expect(decision.response.topics[0].errorCode == KafkaError.clusterAuthorizationFailed.code)

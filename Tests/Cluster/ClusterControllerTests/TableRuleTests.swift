@@ -89,7 +89,8 @@ import Testing
     }
 
     @Test func eachTableHasOneWriterAndANewWriterTakesOnlyItsShare() throws {
-        var (two, three) = (try cluster(writers: [1, 2]), try cluster(writers: [1, 2, 3]))
+        var two = try cluster(writers: [1, 2])
+        var three = try cluster(writers: [1, 2, 3])
         let names = (0..<30).map { "t\($0)" }
         for name in names {
             try two.create(name, configs: [mode: "append"])

@@ -19,7 +19,8 @@ import Testing
 
     @Test func copiesOffsetsEpochsAndConfigs() throws {
         let broker = try copied()
-        let (image, log) = (broker.controller.image, try #require(broker.replica?.log))
+        let image = broker.controller.image
+        let log = try #require(broker.replica?.log)
         #expect(log.logEndOffset == Offset(5) && log.latestEpoch == LeaderEpoch(40))
         #expect(image.topics[broker.source.topicID]?[0]?.leaderEpoch == 140)
         #expect(image.configs[.topic("orders")]["retention.ms"] == "77")
@@ -110,13 +111,20 @@ import Testing
         let broker = try copied()
         switch cause {
         case .diverged: broker.source.truncate(to: 3)
-        case .expired: (broker.source.start, broker.source.end) = (7, 7)
+        case .expired:
+            broker.source.start = 7
+            broker.source.end = 7
         case .compacted:
-            (broker.source.end, broker.source.isCompacted) = (7, true)
+            broker.source.end = 7
+            broker.source.isCompacted = true
             broker.replica?.log.config.compact = true
             broker.replica?.log.config.deleteRetentionMs = 0
-        case .recreated: (broker.source.topicID.low, broker.source.epoch) = (8, 0)
-        default: (broker.source.clusterID, broker.source.epoch) = ("other", 0)
+        case .recreated:
+            broker.source.topicID.low = 8
+            broker.source.epoch = 0
+        default:
+            broker.source.clusterID = "other"
+            broker.source.epoch = 0
         }
         try broker.source.append(4)
         broker.run(ms: 5000)
@@ -203,7 +211,9 @@ import Testing
     @Test func anAlignedPartitionIgnoresALateRoutingProblem() throws {
         let broker = try copied()
         var state = try #require(broker.state)
-        (state.phase, state.alignment, state.alignedPartitions) = (.aligning, .truncate, [1])
+        state.phase = .aligning
+        state.alignment = .truncate
+        state.alignedPartitions = [1]
         let leader = LocalLeader(
             partition: .init(topic: "orders", partition: 0), topicID: broker.source.topicID,
             epoch: LeaderEpoch(140))

@@ -27,7 +27,8 @@ final class LinkedBroker: LinkHost {
 
     init(_ settings: [String: String] = [:], nextProducerID: Int64 = 0) throws {
         var broker = RegisterBrokerRecord()
-        (broker.brokerID, broker.fenced) = (1, false)
+        broker.brokerID = 1
+        broker.fenced = false
         broker.features = [.init(name: SupportedFeatures.links, maxSupportedVersion: 1)]
         try controller.image.replay(
             BootstrapRecords.records(at: .latestProduction) + [
@@ -48,7 +49,8 @@ final class LinkedBroker: LinkHost {
 
     /// Drops everything that the link has in memory.
     func restartAgent() {
-        (timers, published) = ([], BrokerLinkStatus(link: ""))
+        timers = []
+        published = BrokerLinkStatus(link: "")
         agent = catalog.links["east"].map { LinkAgent($0, host: self) { self.published = $0 } }
     }
 
@@ -197,9 +199,13 @@ struct ScriptedSource {
         .metadata: 11, .fetch: 12, .listOffsets: 6, .offsetForLeaderEpoch: 4, .describeConfigs: 4,
     ]
 
-    var (clusterID, topicID) = ("there", KafkaUUID(high: 7, low: 7))
-    var (start, end, epoch) = (Int64(0), Int64(0), Int32(0))
-    var (isDown, isCompacted) = (false, false)
+    var clusterID = "there"
+    var topicID = KafkaUUID(high: 7, low: 7)
+    var start = Int64(0)
+    var end = Int64(0)
+    var epoch = Int32(0)
+    var isDown = false
+    var isCompacted = false
     var batches: [(offset: Int64, epoch: Int32, bytes: [UInt8])] = []
 
     /// Appends batches, which belong to an open transaction if they have a producer.
@@ -228,7 +234,8 @@ struct ScriptedSource {
     /// Holds an unclean election that loses the records from `offset`.
     mutating func truncate(to offset: Int64) {
         batches.removeAll { $0.offset >= offset }
-        (end, epoch) = (offset, epoch + 1)
+        end = offset
+        epoch += 1
     }
 
     private func end(of last: Int32) -> Int64 { batches.first { $0.epoch > last }?.offset ?? end }

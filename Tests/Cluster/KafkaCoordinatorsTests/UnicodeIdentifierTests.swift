@@ -25,7 +25,8 @@ private let decomposed = "Jose\u{301}"
 
     @Test func sessionsOfEquivalentMembersExpireSeparately() {
         let harness = GroupHarness(["t": 2])
-        var (silent, active) = (StubConsumer(composed), StubConsumer(decomposed))
+        var silent = StubConsumer(composed)
+        var active = StubConsumer(decomposed)
         silent.beat(harness)
         for _ in 0..<3 {
             active.beat(harness)

@@ -249,7 +249,8 @@ private final class IsolatedMember {
             { $0.errorCode = KafkaError.snapshotNotFound.rawValue },
             { $0.errorCode = KafkaError.kafkaStorageError.rawValue },
             {
-                ($0.size, $0.position) = (Int64(bytes.count), 4)
+                $0.size = Int64(bytes.count)
+                $0.position = 4
                 $0.unalignedRecords = .bytes(bytes)
             },
             {

@@ -156,7 +156,8 @@ import Testing
 
     @Test func snapshotMustContinueRegistrationsAndProducerIDs() {
         func state(epoch: Int64, producers: Int64) -> ClusterIdentifiers {
-            var (broker, block) = (RegisterBrokerRecord(), ProducerIDsRecord())
+            var broker = RegisterBrokerRecord()
+            var block = ProducerIDsRecord()
             broker.brokerEpoch = epoch
             broker.incarnationID = KafkaUUID(high: 1, low: UInt64(epoch))
             block.nextProducerID = producers

@@ -87,7 +87,8 @@ extension VoterScenario {
     @Test(arguments: UInt64(0)..<2, [true, false])
     func onlySnapshotIsFetchedAgain(seed: UInt64, knowsItsEnd: Bool) throws {
         let test = try VoterScenario(seed: seed)
-        let (leader, node) = (test.voters[0], test.voters[1])
+        let leader = test.voters[0]
+        let node = test.voters[1]
         let path = try test.snapshot(leader)
         test.stop([node])
         node.disk = try #require(test.formatted[node.id])
@@ -112,7 +113,9 @@ extension VoterScenario {
     /// The leader has committed a record with this voter's copy, but has not notified it yet.
     @Test(arguments: UInt64(0)..<2) func lostAcknowledgementStillCounts(seed: UInt64) throws {
         let test = try VoterScenario(seed: seed)
-        let (leader, node, lagging) = (test.voters[0], test.voters[1], test.voters[2])
+        let leader = test.voters[0]
+        let node = test.voters[1]
+        let lagging = test.voters[2]
         test.stop([lagging, test.broker])
         let offset = try #require(try test.quorum.append("new", on: leader))
         try test.quorum.run(ms: 1000) { leader.appliedEnd > offset }
@@ -148,7 +151,8 @@ extension VoterScenario {
 
     @Test(arguments: UInt64(0)..<2) func voterWithAnUnknownVoteAbstains(seed: UInt64) throws {
         let test = try VoterScenario(seed: seed)
-        let (leader, node) = (test.voters[0], test.voters[1])
+        let leader = test.voters[0]
+        let node = test.voters[1]
         test.stop([leader, node])
         try node.disk.replaceFile(VoterScenario.path + "/quorum-state", with: [])
         try test.quorum.start(node)

@@ -183,7 +183,10 @@ import Testing
     @Test func retainsDataWithinLimits() throws {
         for unlimited in [false, true] {
             let (quorum, ends) = try snapshots(5, on: try makeDisk()) {
-                if unlimited { ($0.retentionBytes, $0.retentionMs) = (-1, -1) }
+                if unlimited {
+                    $0.retentionBytes = -1
+                    $0.retentionMs = -1
+                }
             }
             #expect(ends == [3, 5, 7, 9, 11])
             #expect(quorum.log.startOffset == .zero)

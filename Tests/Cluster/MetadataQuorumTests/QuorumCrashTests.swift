@@ -21,7 +21,9 @@ import Testing
 
     @Test(arguments: Script.allCases)
     func recoversFromPowerLossAtAnyCall(_ script: Script) throws {
-        var (calls, cases, complete) = (0, 0, 0)
+        var calls = 0
+        var cases = 0
+        var complete = 0
         while true {
             let life = try QuorumScenario()
             life.files.fail(.init(after: calls, isPermanent: true, partialBytes: .max))

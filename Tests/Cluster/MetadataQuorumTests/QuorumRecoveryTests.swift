@@ -31,14 +31,16 @@ private func recover(_ node: SimulatedQuorum.Node, from others: [SimulatedQuorum
     /// The broker's log is ahead of the surviving voter's, and the lost voters' are ahead of both.
     @Test(arguments: UInt64(0)..<4) func formerVotersJoinTheRecoveredQuorum(seed: UInt64) throws {
         let test = try VoterScenario(seed: seed)
-        let (returning, survivor) = (test.voters[0], test.voters[2])
+        let returning = test.voters[0]
+        let survivor = test.voters[2]
         test.stop([survivor])
         try test.commit("kept")
         test.quorum.island = [test.broker.id]
         try test.quorum.resign(returning)
         try test.commit("lost")
         test.stop(test.voters)
-        let (tail, own) = (try test.log(of: returning), try test.log(of: survivor))
+        let tail = try test.log(of: returning)
+        let own = try test.log(of: survivor)
         let id = try recover(survivor, from: [test.broker])
         #expect(try recover(survivor, from: [test.broker]) == id)
         if survivor.isStatic {
@@ -63,7 +65,8 @@ private func recover(_ node: SimulatedQuorum.Node, from others: [SimulatedQuorum
         let log = try surviving(try VoterScenario(seed: 0).broker.disk)
         let recovery = try QuorumRecovery(from: log, among: [log])
         var partition = PartitionRecord()
-        (partition.leaderEpoch, partition.partitionEpoch) = (.max - QuorumRecovery.epochGap, 5)
+        partition.leaderEpoch = .max - QuorumRecovery.epochGap
+        partition.partitionEpoch = 5
         let block = ProducerIDsRecord(brokerID: 1, brokerEpoch: 1, nextProducerID: 3000)
         let records = try recovery.contents(
             of: [.partitionRecord(partition), .producerIDsRecord(block)], voter: nil
@@ -101,7 +104,8 @@ private func recover(_ node: SimulatedQuorum.Node, from others: [SimulatedQuorum
         try test.replace(2, with: test.formatted)
         try test.quorum.run(ms: 8000)
         for _ in 0..<records { try test.commit("new") }
-        let (old, new) = (try surviving(test.broker.disk), try surviving(test.voters[0].disk))
+        let old = try surviving(test.broker.disk)
+        let new = try surviving(test.voters[0].disk)
         #expect(old.conflict(with: new) != nil && new.conflict(with: old) != nil)
     }
 
@@ -109,9 +113,9 @@ private func recover(_ node: SimulatedQuorum.Node, from others: [SimulatedQuorum
         let test = try VoterScenario(seed: 1)
         let node = test.voters[1]
         test.stop(test.quorum.sorted)
-        let (original, bytes, end) = (
-            node.disk, try test.log(of: node), try surviving(node.disk).end
-        )
+        let original = node.disk
+        let bytes = try test.log(of: node)
+        let end = try surviving(node.disk).end
         for step in 0... {
             node.disk = original.afterKill()
             node.disk.fail(.init(after: step, isPermanent: true))

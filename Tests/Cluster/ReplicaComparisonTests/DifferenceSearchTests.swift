@@ -46,7 +46,8 @@ private func compare(
         }
         return Dictionary(uniqueKeysWithValues: zip((1...).lazy.map { BrokerID($0) }, all))
     }
-    var (search, queries) = (DifferenceSearch(Array(extents(after: 0).values)), 0)
+    var search = DifferenceSearch(Array(extents(after: 0).values))
+    var queries = 0
     while let query = search.nextQuery(extents(after: queries), secret: 1) {
         let results = logs.enumerated().map { index, log in
             (BrokerID(Int32(index + 1)), log.digests(query, number: queries, hasKeys: hasKeys))

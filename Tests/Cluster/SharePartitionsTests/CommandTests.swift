@@ -7,7 +7,11 @@ import Testing
 /// An operator skips or retries one record.
 @Suite struct CommandTests {
     @Test func skipFreesTheKeyOnceItIsStored() {
-        let queue = Queue { ($0.ordersByKey, $0.backoffMs, $0.deadLetterTopic) = (true, 9000, "d") }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.backoffMs = 9000
+            $0.deadLetterTopic = "d"
+        }
         queue.append(keys: [7, 7, 7])
         queue.fetch(1)
         queue.release(1, 0...0)
@@ -40,7 +44,10 @@ import Testing
     }
 
     @Test func skipStaysWithinTheRangeBudget() {
-        let queue = Queue { ($0.isFair, $0.maxStoredRanges) = (true, 2) }
+        let queue = Queue {
+            $0.isFair = true
+            $0.maxStoredRanges = 2
+        }
         queue.append(9)
         #expect(queue.perform(.skip, 2) == "" && queue.perform(.skip, 4) == "")
         #expect(queue.perform(.skip, 6).contains("limit of stored offset ranges"))
@@ -48,7 +55,11 @@ import Testing
     }
 
     @Test func retryEndsOneWaitAndKeepsTheOrder() {
-        let queue = Queue { ($0.ordersByKey, $0.backoffMs, $0.maxHeaderDelayMs) = (true, 900, 900) }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.backoffMs = 900
+            $0.maxHeaderDelayMs = 900
+        }
         queue.append(keys: [7, 8, 7, 9], delays: [0, 0, 0, 900])
         #expect(queue.perform(.retry, 3).contains("has not been read"))
         #expect(queue.fetch(1) == "0-1 #1" && queue.perform(.retry, 0).contains("is held"))

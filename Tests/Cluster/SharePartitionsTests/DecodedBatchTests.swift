@@ -24,7 +24,8 @@ import Testing
         let stored = try batch(compression)
         let decoded = try DecodedBatch([0, 0] + stored, at: 2, limit: 1000)
         var settings = ShareSettings()
-        (settings.ordersByKey, settings.maxHeaderDelayMs) = (true, 5000)
+        settings.ordersByKey = true
+        settings.maxHeaderDelayMs = 5000
         var invalid = 0
         let records = decoded.inspect(settings, seed: 1, invalidHeaders: &invalid)
         #expect(records.map(\.offset) == [10, 12, 14, 16, 18])

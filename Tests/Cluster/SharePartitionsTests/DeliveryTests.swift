@@ -276,7 +276,10 @@ import Testing
 
     /// KAFKA-20672
     @Test func deadLettersSurviveALeaderChange() {
-        let queue = Queue { ($0.deadLetterTopic, $0.deliveryCountLimit) = ("dlq.t", 2) }
+        let queue = Queue {
+            $0.deadLetterTopic = "dlq.t"
+            $0.deliveryCountLimit = 2
+        }
         queue.append(2)
         queue.fetch(1)
         queue.acknowledge(1, [(0...0, .reject), (1...1, .release)])

@@ -9,7 +9,9 @@ import Testing
 @Suite struct ExtensionTests {
     @Test func backoffGrowsToItsCap() {
         let queue = Queue {
-            ($0.backoffMs, $0.maxBackoffMs, $0.deliveryCountLimit) = (1000, 3000, 9)
+            $0.backoffMs = 1000
+            $0.maxBackoffMs = 3000
+            $0.deliveryCountLimit = 9
         }
         queue.append(1)
         queue.fetch(1)
@@ -37,7 +39,10 @@ import Testing
     }
 
     @Test func waitingRecordDoesNotCloseTheWindow() {
-        let queue = Queue { ($0.backoffMs, $0.maxRecordLocks) = (1000, 100) }
+        let queue = Queue {
+            $0.backoffMs = 1000
+            $0.maxRecordLocks = 100
+        }
         queue.append(100, 100, 100)
         queue.fetch(1)
         queue.acknowledge(1, [(0...0, .release), (1...99, .accept)])
@@ -62,7 +67,10 @@ import Testing
     }
 
     @Test func deadLetterHoldsItsKeyUntilItIsArchived() {
-        let queue = Queue { ($0.ordersByKey, $0.deadLetterTopic) = (true, "dlq.t") }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.deadLetterTopic = "dlq.t"
+        }
         queue.append(keys: [7, 7])
         queue.fetch(1)
         queue.acknowledge(1, [(0...0, .reject)])
@@ -148,7 +156,10 @@ import Testing
     }
 
     @Test func delayedRecordHoldsItsKey() {
-        let queue = Queue { ($0.ordersByKey, $0.maxHeaderDelayMs) = (true, 10_000) }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.maxHeaderDelayMs = 10_000
+        }
         queue.append(keys: [7, 7, 8, 8], delays: [1000, 0, 0, 5000])
         #expect(queue.fetch(1) == "2 #1")
         queue.accept(1, 2...2)
@@ -162,7 +173,10 @@ import Testing
 
     @Test(arguments: [(99, nil), (100, .lookAhead)] as [(Int, SharePartitionStatus.Limit?)])
     func lookAheadHidesLaterKeys(hot: Int, limit: SharePartitionStatus.Limit?) {
-        let queue = Queue { ($0.ordersByKey, $0.lookAheadRecords) = (true, 100) }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.lookAheadRecords = 100
+        }
         queue.append(keys: Array(repeating: 7, count: hot))
         queue.append(keys: [8])
         #expect(queue.fetch(1) == (limit == nil ? "0 #1, 99 #1" : "0 #1"))
@@ -170,7 +184,10 @@ import Testing
     }
 
     @Test func memoryShortageShrinksTheLookAhead() {
-        let queue = Queue { ($0.ordersByKey, $0.maxRecordLocks) = (true, 100) }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.maxRecordLocks = 100
+        }
         queue.append(keys: Array(repeating: 7, count: 100))
         queue.append(keys: [8])
         queue.change { $0.isMemoryShort = true }
@@ -180,7 +197,10 @@ import Testing
     }
 
     @Test func fairnessLimitsWhatAMemberHolds() {
-        let queue = Queue { ($0.isFair, $0.maxRecordLocks) = (true, 100) }
+        let queue = Queue {
+            $0.isFair = true
+            $0.maxRecordLocks = 100
+        }
         queue.append(1000)
         queue.change { $0.join(2) }
         #expect(queue.fetch(1) == "0-49 #1" && queue.fetch(1) == "")
@@ -224,10 +244,12 @@ import Testing
 
     @Test func statusSurvivesItsEncoding() {
         var status = SharePartitionStatus(topic: "t", partition: 3)
-        (status.startOffset, status.ready, status.oldestAgeMs) = (.max, 2, 5)
-        (status.limit, status.oldestState, status.deadLetterError) = (
-            .memory, .deadLetter, "a \"b\""
-        )
+        status.startOffset = .max
+        status.ready = 2
+        status.oldestAgeMs = 5
+        status.limit = .memory
+        status.oldestState = .deadLetter
+        status.deadLetterError = "a \"b\""
         #expect(SharePartitionStatus(json: status.json) == status)
         #expect(SharePartitionStatus(json: "{\"topic\":\"t\"}") == nil)
     }

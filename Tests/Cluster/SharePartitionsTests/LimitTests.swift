@@ -58,7 +58,10 @@ import Testing
 
     /// The first record awaits its retry, which takes one range, and the others await their key.
     @Test(arguments: [false, true]) func recordsWaitForTheirKeyUpToTheLimit(alternates: Bool) {
-        let queue = Queue { ($0.ordersByKey, $0.backoffMs) = (true, 1000) }
+        let queue = Queue {
+            $0.ordersByKey = true
+            $0.backoffMs = 1000
+        }
         let (pattern, count): ([UInt64], Int) = alternates ? ([1, 0], 39_999) : ([1], 50_000)
         for done in stride(from: 0, to: count, by: 100) {
             queue.append(
@@ -81,7 +84,10 @@ import Testing
     }
 
     @Test func recordsBecomeDueInAnyOrderAtTheLimit() {
-        let queue = Queue { ($0.maxHeaderDelayMs, $0.maxStoredRanges) = (Self.day, 100) }
+        let queue = Queue {
+            $0.maxHeaderDelayMs = Self.day
+            $0.maxStoredRanges = 100
+        }
         queue.append(50, of: [Self.day, 0, 1000, 0])
         #expect(queue.work() == 100)
         queue.changeLeader()
@@ -109,7 +115,10 @@ import Testing
     }
 
     @Test func disablingTheExtensionsDoesNotDoubleTheRanges() {
-        let queue = Queue { ($0.maxHeaderDelayMs, $0.maxRecordLocks) = (Self.day, 100) }
+        let queue = Queue {
+            $0.maxHeaderDelayMs = Self.day
+            $0.maxRecordLocks = 100
+        }
         queue.append(1000, of: [Self.day, 0])
         queue.work()
         var settings = queue.core.settings
@@ -126,8 +135,11 @@ import Testing
         var random = SplitMix64(seed: seed)
         func number(_ end: Int64) -> Int64 { .random(in: 0..<max(1, end), using: &random) }
         let queue = Queue {
-            ($0.maxHeaderDelayMs, $0.backoffMs, $0.maxStoredRanges) = (Self.day, 300, 20)
-            ($0.ordersByKey, $0.lookAheadRecords) = (true, 100)
+            $0.maxHeaderDelayMs = Self.day
+            $0.backoffMs = 300
+            $0.maxStoredRanges = 20
+            $0.ordersByKey = true
+            $0.lookAheadRecords = 100
         }
         for _ in 0..<80 {
             switch number(8) {

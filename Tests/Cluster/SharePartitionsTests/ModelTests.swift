@@ -59,7 +59,9 @@ private final class ModelRun {
     init(seed: UInt64) {
         random = SplitMix64(seed: seed)
         queue = Queue {
-            ($0.maxRecordLocks, $0.lockDurationMs, $0.backoffMultiplier) = (40, 500, 1)
+            $0.maxRecordLocks = 40
+            $0.lockDurationMs = 500
+            $0.backoffMultiplier = 1
             $0.ordersByKey = seed & 1 != 0
             $0.backoffMs = seed & 2 != 0 ? 100 : 0
             $0.maxHeaderDelayMs = seed & 4 != 0 ? 1000 : 0
@@ -125,7 +127,8 @@ private final class ModelRun {
     }
 
     private func fetch(_ member: ShareMemberID) throws {
-        let (count, strict) = (number(1...15), number(0...1) == 0)
+        let count = number(1...15)
+        let strict = number(0...1) == 0
         let lowest = entries.indices.first { isFree($0) && entries[$0].latestDueMs <= nowMs }
         let hasRoom = queue.core.freeLocks > 0
         let parts = queue.take(member, count, batchSize: number(1...15), strict: strict)
@@ -171,7 +174,8 @@ private final class ModelRun {
     }
 
     private func finish(_ index: Int) {
-        (entries[index].holder, entries[index].isFinished) = (nil, true)
+        entries[index].holder = nil
+        entries[index].isFinished = true
     }
 
     private func fail(_ index: Int) {

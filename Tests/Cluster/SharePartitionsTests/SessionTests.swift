@@ -34,10 +34,8 @@ import Testing
         let first = try sessions.open(key, partitions: entries(0...1), loop: 0, connection: 1)
         let second = try sessions.open(key, partitions: entries([1]), loop: 1, connection: 1)
         #expect(second.member == first.member && second.removed.map(\.partition) == [0])
-        let (old, new) = (
-            sessions.disconnect(key, loop: 0, connection: 1),
-            sessions.disconnect(key, loop: 1, connection: 1)
-        )
+        let old = sessions.disconnect(key, loop: 0, connection: 1)
+        let new = sessions.disconnect(key, loop: 1, connection: 1)
         #expect(old == nil && new == first.member && sessions.count == 0)
     }
 

@@ -19,7 +19,8 @@ import Testing
         _ type: SchemaType, name: String? = nil, _ parameters: [ConnectSchema.Parameter] = []
     ) -> ConnectSchema {
         var builder = SchemaBuilder(type)
-        (builder.name, builder.parameters) = (name, parameters)
+        builder.name = name
+        builder.parameters = parameters
         return builder.unchecked
     }
 
@@ -123,7 +124,8 @@ import Testing
     }
 
     @Test func `drops and invents no field, and prefers a schema that holds every value`() throws {
-        let (one, two) = (Self.record(#""int""#), Self.record(#""int""#, #"["null","int"]"#))
+        let one = Self.record(#""int""#)
+        let two = Self.record(#""int""#, #"["null","int"]"#)
         let fields: [(ConnectSchema, ConnectValue)] = [
             (.int32, .int32(1)), (.optionalInt32, .int32(2)),
         ]

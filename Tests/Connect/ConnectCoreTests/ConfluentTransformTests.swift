@@ -15,7 +15,8 @@ import Testing
         _ name: String, _ config: [String: String] = [:], to record: ConnectRecord = record
     ) throws -> ConnectRecord? {
         let plugin = ConnectPlugins.transformations["io.confluent.connect.transforms." + name]
-        var (transform, record) = (try #require(plugin).make(config), record)
+        var transform = try #require(plugin).make(config)
+        var record = record
         return try transform.apply(&record) == .keep ? record : nil
     }
 

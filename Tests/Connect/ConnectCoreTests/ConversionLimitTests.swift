@@ -25,7 +25,8 @@ import Testing
     }
 
     private func zigZag(_ number: Int) -> [UInt8] {
-        var (rest, bytes) = (number << 1, [UInt8]())
+        var rest = number << 1
+        var bytes = [UInt8]()
         while rest >= 128 {
             bytes.append(UInt8(rest & 127 | 128))
             rest >>= 7

@@ -46,7 +46,8 @@ import Testing
         let config = ["schema.registry.url": "http://localhost:8081", "converter.type": "value"]
         for line in try GoldenFile.lines("avro.tsv", inputs: 1) {
             let outputs = outputs {
-                var (converter, text) = (try plugin.make(config), "")
+                var converter = try plugin.make(config)
+                var text = ""
                 let data = try GoldenFile.read(line[0])
                 let written = try convert(&converter, &text) {
                     try $0.fromConnect(topic: "t", data)
@@ -61,7 +62,8 @@ import Testing
         }
         for line in try GoldenFile.lines("avro-data.tsv", inputs: 2) {
             let outputs = outputs {
-                var (converter, text) = (try plugin.make(config), line[0])
+                var converter = try plugin.make(config)
+                var text = line[0]
                 let data = [0, 0, 0, 0, 1] + bytes(line[1])
                 let value = try convert(&converter, &text) { try $0.toConnect(topic: "t", data) }
                 var json = try GoldenFile.plugin(ConnectPlugins.converters["Json"]).make([
@@ -82,7 +84,8 @@ import Testing
             let outputs = outputs {
                 var config = try GoldenFile.config(line[0])
                 config["schema.registry.url"] = "http://localhost:8081"
-                var (converter, text) = (try plugin.make(config), "")
+                var converter = try plugin.make(config)
+                var text = ""
                 let data = try GoldenFile.read(line[1])
                 let written = try convert(&converter, &text) {
                     try $0.fromConnect(topic: "t", data)

@@ -17,9 +17,8 @@ import Testing
 
     @Test func linesHaveALimit() throws {
         let line = try HostMessage("a").line()
-        var (fitting, short) = (
-            HostMessageReader(maxBytes: line.count), HostMessageReader(maxBytes: line.count - 1)
-        )
+        var fitting = HostMessageReader(maxBytes: line.count)
+        var short = HostMessageReader(maxBytes: line.count - 1)
         #expect(try fitting.read(line[...]).map(\.op) == ["a"])
         #expect(throws: RunFailure.self) { try short.read(line.dropLast()) }
         #expect(try HostMessage("a").line(maxBytes: line.count) == line)
@@ -36,7 +35,8 @@ import Testing
         func entry(_ key: String, _ value: String?) -> OffsetsFile.Entry {
             .init(key: Array(key.utf8), value: value.map { Array($0.utf8) })
         }
-        let (stored, reordered) = (#"["c",{"a":1,"b":2}]"#, #"["c",{"b":2,"a":1}]"#)
+        let stored = #"["c",{"a":1,"b":2}]"#
+        let reordered = #"["c",{"b":2,"a":1}]"#
         var offsets = StoredOffsets([entry(stored, "{}"), entry(#"["c",null]"#, #"{"n":1}"#)])
         offsets.read(entry(#"["c",null]"#, #"{"n":2}"#))
         offsets.read(entry(#"["d",null]"#, "{}"))
@@ -90,7 +90,8 @@ import Testing
     }
 
     @Test func aRevokedConnectorIsReleasedAfterItsInstanceHasEnded() {
-        var (core, share) = (WorkerCore(share: WorkSet()), WorkSet())
+        var core = WorkerCore(share: WorkSet())
+        var share = WorkSet()
         share.connectors.insert("c")
         core.apply(.connector("c", config: [:]))
         core.own(share)

@@ -63,7 +63,8 @@ import Testing
         var random = SplitMix64(seed: UInt64(seed))
         var translation = OffsetTranslation()
         var records: [(upstream: Int64, downstream: Int64)] = []
-        var (upstream, downstream) = (Int64(0), Int64(0))
+        var upstream = Int64(0)
+        var downstream = Int64(0)
         for _ in 0..<2_000 {
             upstream += Int.random(in: 0..<10, using: &random) == 0 ? 3 : 1
             downstream += Int.random(in: 0..<20, using: &random) == 0 ? 2 : 1

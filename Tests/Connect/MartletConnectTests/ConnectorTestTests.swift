@@ -65,7 +65,8 @@ private actor Buffering: SinkConnector {
     func stop() { empty() }
 
     private func empty() {
-        let (name, values) = (settings.system, buffer)
+        let name = settings.system
+        let values = buffer
         Self.systems.withLock { $0[name, default: []] += values }
         buffer = []
     }

@@ -169,7 +169,8 @@ import Testing
         var events = try #require(
             TransactionEvents(captureSettings(["provide.transaction.metadata": "true"])))
         #expect(events.begin(id: "7:0", time: 0).topic == "shop.transaction")
-        let (a, b) = ("s.a", "s.b")
+        let a = "s.a"
+        let b = "s.b"
         var orders: [[ConnectValue]] = []
         for (place, table) in [a, b, a].enumerated() {
             var record = record()

@@ -13,7 +13,8 @@ import Testing
         let properties = long == nil ? KeyedTable.eager : ["martlet.files.delete-delay-ms": "20000"]
         let t = try KeyedTable(
             properties.merging(["write.metadata.previous-versions-max": "5"]) { $1 })
-        var (generator, start) = (SplitMix64(seed: 3), clock())
+        var generator = SplitMix64(seed: 3)
+        var start = clock()
         for commit in 1...(long ?? 40) {
             try t.upsert(
                 (0..<4).map { _ in Int64.random(in: 0..<Int64(long ?? 40), using: &generator) })
@@ -99,7 +100,9 @@ import Testing
         }
         // At time 0 every partition counts as active, and later as quiet.
         for (now, maxFiles, maxCopies) in [(0, 21, 3), (KeyedTable.day, 8, 12)] {
-            var (files, copied, peak) = ([LiveFile](), 0, 0)
+            var files = [LiveFile]()
+            var copied = 0
+            var peak = 0
             for number in 0..<512 {
                 files.append(file(1, number))
                 while case .rewrite(let inputs)? = CompactionPlan(

@@ -66,7 +66,8 @@ import Testing
     ])
     func anAccidentHoldsAllDeletion(accident: String) throws {
         let t = try expiring()
-        let (older, name) = (t.table.loaded, t.table.identifier)
+        let older = t.table.loaded
+        let name = t.table.identifier
         for key in 5...6 as ClosedRange<Int64> { try t.upsert([key]) }
         let snapshot = try #require(t.table.metadata.currentSnapshot)
         switch accident {
@@ -102,7 +103,8 @@ import Testing
         // A catalog leaves such a file when it loses a race.
         let failed = t.table.metadata.location + "/metadata/failed.metadata.json"
         let foreign = t.table.metadata.location + "/data/00000-0-spark.parquet"
-        (t.files.contents[failed], t.files.contents[foreign]) = (t.table.metadata.bytes, [])
+        t.files.contents[failed] = t.table.metadata.bytes
+        t.files.contents[foreign] = []
         let otherCluster = try t.stage(in: t.otherWriter(cluster: "other"))[0].path
         _ = try PendingSnapshot(t.table, adding: t.stage()).prepare()
         t.catalog.now += 1

@@ -126,9 +126,8 @@ final class KeyedTable {
         #expect(rows == expected, sourceLocation: sourceLocation)
         let snapshot = reader.metadata.currentSnapshot
         let all = try reader.manifests(of: snapshot).flatMap(reader.entries).map(\.file)
-        let (data, deletes) = (
-            all.filter { $0.content == .data }, all.filter { $0.content != .data }
-        )
+        let data = all.filter { $0.content == .data }
+        let deletes = all.filter { $0.content != .data }
         let totals = [
             "data-files": data.count, "delete-files": deletes.count,
             "records": data.map(\.recordCount).reduce(0, +),

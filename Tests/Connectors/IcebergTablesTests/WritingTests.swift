@@ -59,7 +59,8 @@ import Testing
     func manyPartitionsShareFewFiles(count: Int, run: Int, memory: Int, maxFiles: Int) throws {
         let t = try KeyedTable(by: .identity)
         let writer = try DataFileWriter(t.table, schema: KeyedTable.schema, memoryLimit: memory)
-        var (peakMemory, peakFiles) = (0, 0)
+        var peakMemory = 0
+        var peakFiles = 0
         let locations = try (0..<2000).map { number in
             let values = [number / run % count, number].map { ParquetValue.integer(Int64($0)) }
             peakMemory = max(peakMemory, writer.memory)
@@ -144,10 +145,13 @@ import Testing
     @Test func foreignDeletesApplyByPartitionAndSequenceNumber() throws {
         let t = try KeyedTable(by: .truncate(10))
         try t.upsert([1, 2, 11])
-        let (live, later) = (try t.table.liveFiles(), try t.stage())
+        let live = try t.table.liveFiles()
+        let later = try t.stage()
         var deletes = try [live[0].file, live[1].file, later[0]].map {
             var file = try t.table.writeDeletes([0], of: $0)
-            (file.referencedDataFile, file.lowerBounds, file.upperBounds) = (nil, [:], [:])
+            file.referencedDataFile = nil
+            file.lowerBounds = [:]
+            file.upperBounds = [:]
             return file
         }
         deletes[1].partition = live[0].file.partition

@@ -74,9 +74,8 @@ import Testing
     func defaultsAreDebeziums(declaration: String, expected: ConnectValue) throws {
         var catalog = SchemaCatalog()
         let change = catalog.apply("CREATE TABLE t (c \(declaration))", database: "d").first
-        let (id, column) = (
-            try #require(change?.table), try #require(change?.definition?.columns.first)
-        )
+        let id = try #require(change?.table)
+        let column = try #require(change?.definition?.columns.first)
         let config = MySQLConfig([:], host: "h", MySQLClass.dialect)
         let converter = try ColumnConverter(column, of: id, config, charset: .utf8)
         #expect(try converter.defaultValue(of: column, config) == expected)

@@ -33,11 +33,14 @@ import Testing
         var entries: [Entry] = []
         let flavor: Flavor
         private var random: SplitMix64
-        private var (file, position, columns) = (1, Int64(4), 1)
+        private var file = 1
+        private var position = Int64(4)
+        private var columns = 1
         private var gtid: GTID?
 
         init(_ flavor: Flavor, _ random: SplitMix64) {
-            (self.flavor, self.random) = (flavor, random)
+            self.flavor = flavor
+            self.random = random
             for number in 1...UInt64(12) {
                 if Int.random(in: 0..<5, using: &self.random) == 0 { rotate() }
                 addTransaction(number)
@@ -45,7 +48,9 @@ import Testing
         }
 
         private mutating func rotate() {
-            (file, position, gtid) = (file + 1, 4, nil)
+            file += 1
+            position = 4
+            gtid = nil
             for body in [
                 BinlogEvent.Body.rotate(file: "b.\(file)", position: 4), .formatDescription,
             ] {
@@ -187,7 +192,8 @@ import Testing
         if flavor != .anonymous {
             offset.gtids = GTIDSet(flavor == .mariaDB ? "1-1-1" : "\(Self.uuid):99")
         }
-        var (history, unused) = ([HistoryRecord](), [HistoryRecord]())
+        var history = [HistoryRecord]()
+        var unused = [HistoryRecord]()
         let all = try run(binlog, from: offset, limit: .max, &unused).compactMap(\.record)
         try #require(all.count > 12)
         var next = 0

@@ -14,7 +14,10 @@ import Testing
 
     @Test func survivesStorage() {
         var stored = offset("b.000002", 9, "1-4")
-        (stored.event, stored.row, stored.identity, stored.isInSnapshot) = (2, 3, "i", true)
+        stored.event = 2
+        stored.row = 3
+        stored.identity = "i"
+        stored.isInSnapshot = true
         #expect(BinlogOffset(stored.map()) == stored)
         #expect(
             BinlogOffset(["file": .string("b"), "pos": .int64(4), "gtids": .string("x")]) == nil)

@@ -121,7 +121,8 @@ import Testing
     }
 
     @Test func theHistoryRestoresTheCatalogEvenIfItRepeatsStatements() throws {
-        var (original, restored) = (catalog([]), SchemaCatalog())
+        var original = catalog([])
+        var restored = SchemaCatalog()
         var records: [[UInt8]] = []
         for statement in [
             "CREATE TABLE t (a ENUM('x','y') NOT NULL DEFAULT 'y' COMMENT 'c', UNIQUE (a))",

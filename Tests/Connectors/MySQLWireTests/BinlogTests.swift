@@ -69,7 +69,8 @@ import Testing
     }
 
     @Test func rejectsATruncatedPayloadAndAnEventBeyondTheLimit() throws {
-        let (size, whole) = (19 + 1 << 17, try payload(count: 1, blocks: 1))
+        let size = 19 + 1 << 17
+        let whole = try payload(count: 1, blocks: 1)
         #expect(try PayloadReader(whole, maxEventSize: size).next()?.count == size)
         #expect(throws: MySQLError.self) { try PayloadReader(whole, maxEventSize: size - 1).next() }
         for dropping in [1, 3, 5] {

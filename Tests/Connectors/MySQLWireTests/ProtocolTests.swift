@@ -33,7 +33,8 @@ func hex(_ digits: String) -> ArraySlice<UInt8> {
     }
 
     @Test func limitsTheColumnsOfAResult() throws {
-        var (accepted, rejected) = (QueryResponse(), QueryResponse())
+        var accepted = QueryResponse()
+        var rejected = QueryResponse()
         #expect(try accepted.take(hex("fc0040")) == nil)
         #expect(throws: MySQLError.self) { try rejected.take(hex("fc0140")) }
     }

@@ -136,7 +136,8 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
     }
 
     @Test func failsOnlyIfAnotherClientAdvancesTheSlot() {
-        let (contention, start) = (SlotContention(), ContinuousClock.now)
+        let contention = SlotContention()
+        let start = ContinuousClock.now
         func isTakenOver(at seconds: Int, confirmed: UInt64, isActive: Bool = true) -> Bool {
             let slot = ReplicationSlot(
                 confirmed: LSN(confirmed), restart: LSN(1), isActive: isActive)
@@ -182,7 +183,8 @@ func sourceSettings(_ more: [String: String] = [:]) throws -> PostgresSourceSett
     // MARK: Names
 
     @Test func namesCompareByBytes() throws {
-        let (composed, decomposed) = (Self.table("caf\u{e9}"), Self.table("cafe\u{301}"))
+        let composed = Self.table("caf\u{e9}")
+        let decomposed = Self.table("cafe\u{301}")
         #expect(composed != decomposed && Set([composed, decomposed]).count == 2)
         let settings = try sourceSettings(["table.include.list": composed.description])
         #expect(settings.includes(composed) && !settings.includes(decomposed))

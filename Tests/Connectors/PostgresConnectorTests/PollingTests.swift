@@ -91,9 +91,8 @@ import Testing
         ])
         let zone = try #require(TimeZoneOffsets(settings.zone))
         let poll = TablePoll(nil, settings, zone, after: PollOffset())
-        let (start, end) = (
-            "'1970-01-01 09:00:00.000000+09:00:00'", "'1970-01-01 09:00:01.000000+09:00:00'"
-        )
+        let start = "'1970-01-01 09:00:00.000000+09:00:00'"
+        let end = "'1970-01-01 09:00:01.000000+09:00:00'"
         #expect(
             poll.statement(before: 1_000_000)
                 == "SELECT * FROM a JOIN b USING (id) WHERE at < \(end) AND ((at = \(start) AND "

@@ -40,7 +40,8 @@ import Testing
     }
 
     @Test func newerRecordsLoseTheirNewFieldsOnlyWithForward() throws {
-        let (old, new) = (try order(1, ["id": .int32]), try order(2, ["id": .int32, "a": .string]))
+        let old = try order(1, ["id": .int32])
+        let new = try order(2, ["id": .int32, "a": .string])
         #expect(project("FORWARD", [.int32(1), "x"], from: new, to: old) == [.int32(1)])
         #expect(project("BACKWARD", [.int32(1), "x"], from: new, to: old) == nil)
     }

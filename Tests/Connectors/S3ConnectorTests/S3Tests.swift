@@ -217,9 +217,8 @@ extension RecordContent {
 
     @Test func preservesContentSpilledToDisk() throws {
         let file = try OverflowFile()
-        let (one, other) = (
-            PendingObject(key: "a", Lines()), PendingObject(key: "b", Lines())
-        )
+        let one = PendingObject(key: "a", Lines())
+        let other = PendingObject(key: "b", Lines())
         for round in 0..<3 {
             try one.append(.bytes([1, UInt8(round)]))
             try other.append(.bytes([2, UInt8(round)]))

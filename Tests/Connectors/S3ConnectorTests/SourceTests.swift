@@ -124,7 +124,8 @@ private func object(_ key: String) -> StoredObject { StoredObject(key: key, size
             let record = ConnectRecord(topic: "t", value: .init(Self.schema, .struct(value)))
             if body == nil {
                 let start = try format.start(record, key: "k")
-                (body, file) = (start.body, start.header)
+                body = start.body
+                file = start.header
             }
             file += try body?.append(try format.content(record)) ?? []
         }

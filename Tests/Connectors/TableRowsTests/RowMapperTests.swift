@@ -72,7 +72,8 @@ import Testing
         func record(_ field: String) -> String {
             #"["null",{"type":"record","name":"S","fields":[{"name":"\#(field)","type":"int"}]}]"#
         }
-        let (int, long) = (#""int""#, #""long""#)
+        let int = #""int""#
+        let long = #""long""#
         let millis = #"{"type":"long","logicalType":"timestamp-millis"}"#
         let histories: [[(type: String, hex: String, outcome: String, column: String)]] = [
             [

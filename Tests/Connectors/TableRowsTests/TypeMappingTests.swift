@@ -262,7 +262,8 @@ import Testing
             ),
         ]
         for one in cases {
-            let (table, field) = (TestTable(), #"{"field":"f","type":\#(one.schema)}"#)
+            let table = TestTable()
+            let field = #"{"field":"f","type":\#(one.schema)}"#
             check(table.add(connect(field, #"{"f":null}"#)), "")
             check(table.types, "f:" + one.column)
             check(table.add(connect(field, #"{"f":\#(one.json)}"#)), "f=" + one.cell)

@@ -147,7 +147,8 @@ import Testing
     func filesThatVanishedAreNotCommitted(suffix: String) throws {
         let lake = Lake()
         let shell = try holdingBatch(lake)
-        let (files, before) = (lake.catalog.files, lake.catalog.files.contents)
+        let files = lake.catalog.files
+        let before = lake.catalog.files.contents
         atNextCommit(lake) { .unavailable }
         shell.poll()
         // Either the batch's files are in another mount, or the table's are.
@@ -167,7 +168,8 @@ import Testing
         let shell = try Shell(lake, ["partition.by": "n"])
         lake.produce(0..<3)
         shell.run()
-        let (files, before) = (lake.catalog.files, Set(lake.catalog.files.contents.keys))
+        let files = lake.catalog.files
+        let before = Set(lake.catalog.files.contents.keys)
         files.before = { [unowned files] operation, path throws(TableFileError) in
             let written = files.contents.keys.count { $0.hasSuffix(suffix) && !before.contains($0) }
             if operation == .finish, written == 2 { throw TableFileError(.failed, "It is full.") }

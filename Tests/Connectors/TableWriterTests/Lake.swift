@@ -27,7 +27,8 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
     let mode: String
     var log: [[Entry]]
     var starts: [Int: Int64] = [:]
-    var (topicID, epoch) = (KafkaUUID(high: 1, low: 1), Int32(0))
+    var topicID = KafkaUUID(high: 1, low: 1)
+    var epoch = Int32(0)
     var beforeQuery: () throws -> Void = {}
     var registry = SchemaLookupResult.invalid("There is no such schema.")
     var limit = 1 << 30
@@ -35,7 +36,8 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
     private var seed: UInt64 = 0
 
     init(_ mode: String = "append", partitions: Int = 1) {
-        (self.mode, log) = (mode, Array(repeating: [], count: partitions))
+        self.mode = mode
+        log = Array(repeating: [], count: partitions)
     }
 
     func extent() throws -> TopicExtent {

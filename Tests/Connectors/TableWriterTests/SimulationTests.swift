@@ -30,7 +30,9 @@ private final class Simulation {
 
     private final class Process {
         var shell: Shell?
-        var (isKilled, isRunning, clockError) = (false, false, Int64(0))
+        var isKilled = false
+        var isRunning = false
+        var clockError = Int64(0)
     }
 
     private let lake: Lake
@@ -122,8 +124,12 @@ private final class Simulation {
             process.isKilled = false
         }
         let outer = current
-        (current, process.isRunning) = (process, true)
-        defer { (current, process.isRunning) = (outer, false) }
+        current = process
+        process.isRunning = true
+        defer {
+            current = outer
+            process.isRunning = false
+        }
         process.shell?.writer.reconfigure(try lake.settings(["partition.by": partitionBy]))
         process.shell?.poll(count)
     }
@@ -167,7 +173,8 @@ private final class Simulation {
 
     private func removeHooks() {
         catalog.files.before = { _, _ in }
-        (catalog.beforeCommit, catalog.afterCommit) = ({ _, _ in nil }, { _, _ in })
+        catalog.beforeCommit = { _, _ in nil }
+        catalog.afterCommit = { _, _ in }
         catalog.beforeLoad = { _ in }
         lake.beforeQuery = {}
         for process in processes { process.shell = nil }
@@ -260,9 +267,11 @@ private final class Simulation {
         ])
         let numbers = table.metadata.schema.fields.filter { $0.type == .int || $0.type == .long }
         let schema = file.content == .data ? IcebergSchema(fields: numbers) : deletes
-        let (layout, bytes) = (try schema.parquetLayout(), try catalog.files.read(file.path))
+        let layout = try schema.parquetLayout()
+        let bytes = try catalog.files.read(file.path)
         var scan = try ParquetScan(size: file.size, as: layout) { Array(bytes[$0]) }
-        var (row, rows) = (ParquetRow(), [String]())
+        var row = ParquetRow()
+        var rows = [String]()
         while try scan.next(into: &row) {
             let values = layout.fields.map(row.value)
             if case (.string(let path), .integer(let position)) = (values[0], values[1]) {

@@ -53,7 +53,8 @@ import Testing
         func read(_ bytes: [UInt8], declining: Int64 = -1) throws -> [[Int64]] {
             let start = LogPosition(offset: 1, leaderEpoch: -1)
             var cursor = TopicCursor(topicID: .zero, positions: [start], maxBatchBytes: 1000)
-            var (taken, passed): ([Int64], [Int64]) = ([], [])
+            var taken: [Int64] = []
+            var passed: [Int64] = []
             _ = try cursor.read(bytes.span.bytes, of: part) { record, _, _ in
                 taken.append(record.offset.rawValue)
                 return record.offset.rawValue != declining

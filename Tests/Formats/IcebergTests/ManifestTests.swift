@@ -23,7 +23,8 @@ import Testing
 
     @Test func readsSparksManifests() throws {
         let table = try Table("spark")
-        let (data, deletes) = (table.entries[0], table.entries[1])
+        let data = table.entries[0]
+        let deletes = table.entries[1]
         #expect(table.entries.map(\.sequenceNumber) == [1, 2])
         #expect(table.entries.map(\.snapshotID) == table.metadata.snapshots.map(\.id))
         #expect(
@@ -53,7 +54,9 @@ import Testing
     @Test(arguments: ["pyiceberg", "spark"]) func rewritingLosesNothing(engine: String) throws {
         let table = try Table(engine)
         for (var entry, original) in zip(table.entries, table.manifests) {
-            (entry.status, entry.file.keyMetadata, entry.file.equalityIDs) = (.existing, [1], [])
+            entry.status = .existing
+            entry.file.keyMetadata = [1]
+            entry.file.equalityIDs = []
             entry.file.referencedDataFile = "a"
             let (bytes, file) = try Manifest.write(
                 [entry], path: "m", snapshotID: 9, table: table.metadata)
@@ -90,7 +93,8 @@ import Testing
         #expect(throws: DataError.self) { try write(entry, table.entries[1]) }
         entry.status = .existing
         #expect(throws: DataError.self) { try write(entry) }
-        (entry.status, entry.file.partition[0]) = (.added, .integer(.max))
+        entry.status = .added
+        entry.file.partition[0] = .integer(.max)
         #expect(throws: DataError.self) { try write(entry) }
     }
 
@@ -105,7 +109,8 @@ import Testing
                 .count
         }
         for excess in [0, 1] {
-            let (records, size) = (IcebergLimits.manifestEntries + excess, 1 << 20 + excess)
+            let records = IcebergLimits.manifestEntries + excess
+            let size = 1 << 20 + excess
             #expect(
                 (count("boolean", Array(repeating: 0, count: records), records) == nil)
                     == (excess > 0))

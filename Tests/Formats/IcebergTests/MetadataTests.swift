@@ -71,7 +71,8 @@ enum Golden {
         }
         var result = try #require(table)
         #expect(result.metadataLog.map(\.file) == expected.metadataLog.map(\.file))
-        (result.metadataLog, result.lastUpdated) = (expected.metadataLog, expected.lastUpdated)
+        result.metadataLog = expected.metadataLog
+        result.lastUpdated = expected.lastUpdated
         if engine == "pyiceberg" {
             // Unlike Java, pyiceberg forgets an expired parent, and always has the unsorted order.
             result.snapshots[0].parentID = nil
@@ -108,7 +109,8 @@ enum Golden {
     }
 
     @Test func staleCommitsConflictAndInvalidOnesAreRejected() throws {
-        let (first, head) = (base.snapshots[0].id, base.snapshots[1])
+        let first = base.snapshots[0].id
+        let head = base.snapshots[1]
         let holding: [TableRequirement] = [
             .uuid(base.uuid.uppercased()), .ref("main", snapshotID: head.id),
             .ref("x", snapshotID: nil),
@@ -145,7 +147,8 @@ enum Golden {
     }
 
     @Test func logsHaveNoGapsAndNeverGoBackInTime() throws {
-        let (first, head) = (base.snapshots[0], base.snapshots[1])
+        let first = base.snapshots[0]
+        let head = base.snapshots[1]
         let updates: [TableUpdate] = [
             .setRef("main", SnapshotRef(snapshotID: first.id)), .removeSnapshots([head.id]),
         ]

@@ -33,7 +33,8 @@ import Testing
         for number in 0..<400 { file += try writer.append(ParquetRow(values(number), layout)) }
         file += try writer.end()
         var reader = ParquetReader(size: file.count)
-        var (rows, tailReads) = ([ParquetValue](), 0)
+        var rows = [ParquetValue]()
+        var tailReads = 0
         while case let step = try reader.next(), step != .end {
             if case .rows(let more) = step { rows += more }
             guard case .read(let range) = step else { continue }

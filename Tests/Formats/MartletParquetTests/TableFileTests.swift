@@ -30,7 +30,8 @@ import Testing
         var scan = try ParquetScan(size: file.count, as: layout, memoryLimit: limit) {
             Array(file[$0])
         }
-        var (row, rows) = (ParquetRow(), Rows())
+        var row = ParquetRow()
+        var rows = Rows()
         while try scan.next(into: &row) { rows.append(layout.fields.map(row.value)) }
         #expect(scan.rowCount == rows.count && scan.position == rows.count)
         return rows
@@ -70,7 +71,8 @@ import Testing
 
     @Test func footerBoundsFollowTheFormatsRules() throws {
         func bytes(_ byte: UInt8, _ count: Int) -> [UInt8] { Array(repeating: byte, count: count) }
-        let (text, zero) = (bytes(97, 125), [bytes(0, 3) + [128], bytes(0, 4)])
+        let text = bytes(97, 125)
+        let zero = [bytes(0, 3) + [128], bytes(0, 4)]
         let cases: [(ParquetType, [ParquetValue], [[UInt8]])] = [
             (.float, [.float(0)], zero), (.float, [.float(-0.0)], zero),
             (.float, [.float(1), .float(.nan)], []),
@@ -87,7 +89,8 @@ import Testing
         ]
         for (type, values, expected) in cases {
             let layout = try layout(type)
-            var (chunk, tally) = (ColumnChunk(layout.columns[0], .none), ColumnChunk.Tally())
+            var chunk = ColumnChunk(layout.columns[0], .none)
+            var tally = ColumnChunk.Tally()
             for (index, value) in values.enumerated() {
                 let row = try ParquetRow([value], layout)
                 try chunk.append(row.cells[0], row.bytes, row: index, &tally)

@@ -12,9 +12,8 @@ import Testing
         #expect(lines.count >= 400)
         for line in lines {
             let pair = try #require(try JSONValue(parsing: Array(line)).array)
-            let (reader, writer) = try (
-                AvroSchema(pair[1].description), AvroSchema(pair[2].description)
-            )
+            let reader = try AvroSchema(pair[1].description)
+            let writer = try AvroSchema(pair[2].description)
             let found = try reader.differences(reading: writer)
             #expect(found.isEmpty == pair[0].boolean, "\(pair[1]) reads \(pair[2])")
         }

@@ -51,7 +51,8 @@ import Testing
         (#"["null",{"type":"map","values":"int"}]"#, #"{"map":1}"#, "0202066d61700200"),
     ])
     func logicalTypesAreReadable(_ type: String, _ json: String, _ hex: String) throws {
-        let (codec, text) = (try field(type), #"{"f":\#(json)}"#)
+        let codec = try field(type)
+        let text = #"{"f":\#(json)}"#
         let bytes = [0, 0, 0, 0, 1] + (try #require(Hex.decode(hex.utf8)))
         #expect(String(decoding: try codec.decode(bytes), as: UTF8.self) == text)
         #expect(try codec.encode(Array(text.utf8)) == bytes)

@@ -5,7 +5,8 @@ import Testing
 
 @Suite struct BearerTokenTests {
     @Test func aTokenLastsAnHourOnItsOwnGateway() throws {
-        let (tokens, now) = (BearerTokens(), ContinuousClock.now)
+        let tokens = BearerTokens()
+        let now = ContinuousClock.now
         let form = Array("grant_type=client_credentials&client_id=me&client_secret=a%3A+b".utf8)
         let login = try tokens.login(ofForm: form, header: nil)
         let token = try tokens.issue(for: login, now: now)

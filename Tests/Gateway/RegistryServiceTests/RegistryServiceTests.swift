@@ -19,7 +19,8 @@ private final class RunningRegistry: Sendable {
         let network = NetworkSettings(bootstrap: try BrokerAddress.list(bootstrap))
         var settings = RegistrySettings(network: network)
         // Registries that fence each other need many attempts on a busy machine.
-        (settings.startTimeout, settings.writeTimeout) = (.seconds(600), .seconds(600))
+        settings.startTimeout = .seconds(600)
+        settings.writeTimeout = .seconds(600)
         responder = RegistryResponder(settings, logger: log)
         listener = try HTTPListener(host: "127.0.0.1", port: 0, responder, logger: log) { _, _ in }
     }

@@ -68,7 +68,8 @@ private struct Administrator: CatalogUser {
     }
 
     @Test func aCommitThatLosesARaceIsJudgedAgain() throws {
-        let (catalog, other) = (try catalog(), try catalog())
+        let catalog = try self.catalog()
+        let other = try self.catalog()
         #expect(
             kind { try catalog.load(name) } == .notFound
                 && !FileManager.default.fileExists(atPath: root))
@@ -107,7 +108,8 @@ private struct Administrator: CatalogUser {
         #expect(kind { try self.catalog(in: "/moved").load(name) } == .unavailable)
         func create(at location: String) -> CatalogError.Kind? {
             var request = request
-            (request.name, request.location) = ("u", location)
+            request.name = "u"
+            request.location = location
             return kind { try catalog.create(request, in: ["n"]) }
         }
         let own = first.metadata.location
@@ -178,7 +180,8 @@ private struct Administrator: CatalogUser {
         var state = CatalogState()
         for record in records { state.replay(key: record.key, value: record.value) }
         try state.check()
-        let (claim, table) = (try #require(state.claim), try #require(state.tables.values.first))
+        let claim = try #require(state.claim)
+        let table = try #require(state.tables.values.first)
         let written =
             [CatalogRecord(warehouse: claim.location, marker: claim.marker), CatalogRecord(table)]
             + state.namespaces.values.map { CatalogRecord($0) }

@@ -4,7 +4,8 @@ import Testing
 /// Tests the host names that `tests-clients/tls/test_tls_stores.py` cannot connect to.
 @Suite struct HostNameTests {
     private func certificate(dnsName: String) throws -> X509Certificate {
-        let (empty, bits) = (der(0x30), der(0x03, [0]))
+        let empty = der(0x30)
+        let bits = der(0x03, [0])
         let algorithm = der(0x30, objectID("2b6570"))
         let names = der(0x04, der(0x30, der(0x82, Array(dnsName.utf8))))
         let extensions = der(0xA3, der(0x30, der(0x30, objectID("551d11"), names)))

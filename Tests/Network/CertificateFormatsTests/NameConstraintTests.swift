@@ -6,7 +6,8 @@ import Testing
     private let name = der(0x82, Array("a".utf8))
 
     private func certificate(_ type: String, _ value: [UInt8]) throws -> X509Certificate {
-        let (empty, bits) = (der(0x30), der(0x03, [0]))
+        let empty = der(0x30)
+        let bits = der(0x03, [0])
         let algorithm = der(0x30, objectID("2b6570"))
         let item = der(0x30, objectID(type), der(0x04, der(0x30, value)))
         let signed = der(

@@ -49,7 +49,8 @@ import Testing
         ("pencil", "salt", "0997564f29292327", "2cfe3a1c151662b1"),
     ])
     func derivesSaltedPasswords(password: String, salt: String, by256: String, by512: String) {
-        let (password, salt) = (Array(password.utf8), Array(salt.utf8))
+        let password = Array(password.utf8)
+        let salt = Array(salt.utf8)
         #expect(start(ScramHash.sha256.saltedPassword(password, salt, 4096)) == by256)
         #expect(start(ScramHash.sha512.saltedPassword(password, salt, 4096)) == by512)
     }

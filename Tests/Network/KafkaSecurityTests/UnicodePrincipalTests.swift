@@ -36,7 +36,8 @@ import Testing
 
     @Test(arguments: ACLPattern.allCases) func aclAppliesToOneSpelling(_ pattern: ACLPattern) {
         // Both have the same length, so the lookup of a prefix tries both.
-        let (name, other) = ("q\u{323}\u{307}", "q\u{307}\u{323}")
+        let name = "q\u{323}\u{307}"
+        let other = "q\u{307}\u{323}"
         let acl = ACL(.allow, "User:\(composed)", .read, .group, name, pattern)
         let authorizer = Authorizer(.init(), [acl])
         #expect(authorizer.allows(.read, .group, name, by: requester(composed)))
@@ -63,7 +64,8 @@ import Testing
 
     @Test func filterMatchesOneSpelling() {
         let acl = ACL(.allow, "User:\(composed)", .read, .group, composed)
-        var (byName, byPrincipal) = (ACLFilter(), ACLFilter())
+        var byName = ACLFilter()
+        var byPrincipal = ACLFilter()
         byName.name = decomposed
         byPrincipal.principal = "User:\(decomposed)"
         #expect(!byName.matches(acl) && !byPrincipal.matches(acl))

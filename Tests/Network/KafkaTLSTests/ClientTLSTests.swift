@@ -43,7 +43,8 @@ import Testing
     }
 
     @Test func offersOnlyTheListedSuites() throws {
-        let (client, preferred) = (try client(suites: [Self.aes256]), "TLS_AES_128_GCM_SHA256")
+        let client = try client(suites: [Self.aes256])
+        let preferred = "TLS_AES_128_GCM_SHA256"
         #expect(try connect(client, to: [preferred, Self.tls12]).error != nil)
         #expect(try connect(client, to: [preferred, Self.aes256]).version == .tlsv13)
     }

@@ -37,7 +37,8 @@ struct Handshake {
             channel.writeAndFlush(ByteBuffer(string: "hello"), promise: nil)
         }
         for turn in 0..<8 {
-            let (sender, receiver) = (channels[turn % 2], channels[1 - turn % 2])
+            let sender = channels[turn % 2]
+            let receiver = channels[1 - turn % 2]
             while var bytes = try sender.readOutbound(as: ByteBuffer.self) {
                 while bytes.readableBytes > 0, receiver.isActive,
                     let chunk = bytes.readSlice(length: min(chunkSize, bytes.readableBytes))

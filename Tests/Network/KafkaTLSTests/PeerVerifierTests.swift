@@ -19,9 +19,8 @@ import Testing
 
     /// Returns the faults of the chain as a server's and as a client's.
     private func faults(of chain: RecordedChain) throws -> [CertificateFault?] {
-        let (client, server) = try (
-            TLSConfiguration.client(trusted: chain.trusted()), chain.server(.none)
-        )
+        let client = try TLSConfiguration.client(trusted: chain.trusted())
+        let server = try chain.server(.none)
         let library = try Handshake(ClientTLS(client), host: chain.host, server).fault()
         let node = try Handshake(
             client.nodeContext().clientHandler(host: chain.host), server.serverHandler())
@@ -136,8 +135,10 @@ import Testing
 
     @Test func resumedSessionKeepsTheClientsCertificate() throws {
         let chain = try RecordedChain.named("control")
-        let (client, server) = (try chain.client(.tlsv12), try chain.server(.required))
-        let (first, next) = try (client.clientHandler(host: nil), client.clientHandler(host: nil))
+        let client = try chain.client(.tlsv12)
+        let server = try chain.server(.required)
+        let first = try client.clientHandler(host: nil)
+        let next = try client.clientHandler(host: nil)
         defer { withExtendedLifetime((first, next)) {} }
         #expect(try Handshake(first, server.serverHandler()).fault() == nil)
         SSL_set_session(try next.handle(), SSL_get_session(try first.handle()))

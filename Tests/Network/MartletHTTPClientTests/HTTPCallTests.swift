@@ -26,7 +26,8 @@ private final class Server: Sendable {
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             switch unwrapInboundIn(data) {
             case .head(let head):
-                (path, body) = (head.uri, "")
+                path = head.uri
+                body = ""
                 credentials = head.headers.first(name: "Proxy-Authorization")
             case .body(let bytes): body += String(buffer: bytes)
             case .end:
@@ -146,7 +147,8 @@ private final class Server: Sendable {
     @Test(arguments: [0, 5, 256 << 10, (1 << 20) + 1])
     func poolSendsWholeBodiesOnOneConnection(size: Int) async throws {
         try await server.run { url in
-            let (pool, body) = (pool(), (0..<size).map { UInt8(65 + $0 % 26) })
+            let pool = pool()
+            let body = (0..<size).map { UInt8(65 + $0 % 26) }
             for _ in 0..<2 {
                 let reply = try await pool.send("POST", url, body: body)
                 #expect(reply.body == body)

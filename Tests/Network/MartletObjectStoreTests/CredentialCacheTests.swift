@@ -91,7 +91,8 @@ private final class Endpoint: HTTPTransport {
     }
 
     @Test func hasOneRetrievalInFlight() async throws {
-        let (endpoint, cache) = (endpoint, endpoint.cache())
+        let endpoint = endpoint
+        let cache = endpoint.cache()
         let first = (0..<20).map { _ in Task { try await cache.credentials().accessKey } }
         for task in first { #expect(try await task.value == "k1") }
         endpoint.state.withLock { $0.isHeld = true }

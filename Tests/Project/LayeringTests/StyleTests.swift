@@ -31,6 +31,25 @@ import Testing
         }
     }
 
+    @Test func eachValueHasItsOwnStatement() {
+        for file in SourceTree.written {
+            for line in PackedAssignments.lines(in: file.code) {
+                Issue.record("\(file.path):\(line): write one statement for each value")
+            }
+        }
+    }
+
+    @Test(arguments: [
+        ("(a, b) = (1, f(2, 3))\n", true), ("let (a, b) =\n    try (f(), g())\n", true),
+        ("var (a, b): (Int, Int?) = (1, nil)\n", true), ("if x { (a.b, c[0]) = (1, 2) }", true),
+        ("(a, b) = (b, a)\n", false), ("let (a, b) = pair()\n", false),
+        ("let (q, r) = (a * b).divided(by: c)\n", false),
+        ("var range: (low: Int, high: Int) = (0, 1)\n", false),
+    ])
+    func packedAssignmentsAreRecognized(code: String, isPacked: Bool) {
+        #expect(PackedAssignments.lines(in: code).isEmpty != isPacked)
+    }
+
     @Test func nothingIsForcedOrUnchecked() throws {
         expectNone(/\btry!|\bas!/, in: SourceTree.sources + SourceTree.tests)
         for path in ["Package.swift", "scripts/make/build.mk"] {

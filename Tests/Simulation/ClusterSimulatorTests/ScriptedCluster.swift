@@ -20,9 +20,14 @@ final class ScriptedCluster {
         seed: UInt64 = 1, traces: Bool = false
     ) throws {
         var options = SimulationOptions(seed: seed)
-        (options.topology, options.isFlushed, options.cleaning) = (topology, true, nil)
-        (options.latencyUs, options.syncUs, options.splitPercent) = (500, 500, 0)
-        (options.checkpointMs, options.changes.directories) = (700, directories)
+        options.topology = topology
+        options.isFlushed = true
+        options.cleaning = nil
+        options.latencyUs = 500
+        options.syncUs = 500
+        options.splitPercent = 0
+        options.checkpointMs = 700
+        options.changes.directories = directories
         options.configs = ["min.insync.replicas": "2"].merging(configs) { $1 }
         options.brokerSessionMs = configs["broker.session.timeout.ms"].flatMap { Int64($0) }
         world = SimulatedWorld(options)

@@ -23,7 +23,8 @@ import Testing
 
     @Test(arguments: [(false, 300), (false, 1500), (true, 1500), (false, 5000), (true, 5000)])
     func slowDiskWithdrawsOnceAndReturns(isActive: Bool, syncMs: Int64) throws {
-        let (victim, before) = (isActive ? active : passive, try cluster.write(forMs: 2000))
+        let victim = isActive ? active : passive
+        let before = try cluster.write(forMs: 2000)
         cluster[victim].stall.slow(byMs: syncMs, includesMetadata: true)
         try cluster.write(forMs: syncMs > 1500 ? 30_000 : 15_000)
         #expect(try cluster.write(forMs: 2000) <= 2 * before)
@@ -174,7 +175,8 @@ import Testing
     ])
     func changesDoNotWaitForOneSlowDisk(isLeader: Bool, isBusy: Bool, syncMs: Int64) throws {
         let first = try #require(leader)
-        let (victim, end) = (isLeader ? first : first % 3 + 1, cluster.nowMs + 18_000)
+        let victim = isLeader ? first : first % 3 + 1
+        let end = cluster.nowMs + 18_000
         cluster[victim].stall.slow(byMs: syncMs, includesMetadata: true)
         while cluster.nowMs < end {
             if isBusy { _ = try change() }
@@ -268,7 +270,8 @@ extension ScriptedCluster {
     /// that fails counts as a second.
     @discardableResult
     fileprivate func write(forMs ms: Int64) throws -> Int64 {
-        var (times, end): ([Int64], Int64) = ([], nowMs + ms)
+        var times: [Int64] = []
+        let end = nowMs + ms
         while nowMs < end {
             let start = nowMs
             let isWritten = try produce("t", Int32(times.count % 3)) == 0

@@ -18,7 +18,8 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let request = unwrapInboundIn(data)
-        let (head, body) = (request.head, String(buffer: request.body ?? ByteBuffer()))
+        let head = request.head
+        let body = String(buffer: request.body ?? ByteBuffer())
         requests.withLock { $0.append(("\(head.method) \(head.uri)", head.headers, body)) }
         let (status, text) = script.withLock { $0.isEmpty ? (0, "") : $0.removeFirst() }
         guard status != 0 else { return context.close(promise: nil) }
@@ -117,7 +118,8 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
         ]
         #expect(try server.run(properties) { try $0.create(request, in: table.namespace) } == nil)
         let requests = server.requests.withLock { $0 }
-        let (token, base) = ("POST /api/v1/oauth/tokens", "POST /api/v1/p/q%20/namespaces")
+        let token = "POST /api/v1/oauth/tokens"
+        let base = "POST /api/v1/p/q%20/namespaces"
         let create = base + "/a%1Fb%20c/tables"
         #expect(
             requests.map(\.line) == [

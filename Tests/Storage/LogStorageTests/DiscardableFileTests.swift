@@ -18,7 +18,8 @@ import Testing
     }
 
     @Test func aWriteToAFullDiskEmptiesOnlyDiscardableFiles() throws {
-        let (cached, other) = (try unlinkedFile(), try unlinkedFile())
+        let cached = try unlinkedFile()
+        let other = try unlinkedFile()
         cached.allowDiscarding()
         let full = try files.open("/dev/full", .readWrite)
         let error = #expect(throws: FileError.self) { try full.write(bytes.span.bytes, at: 0) }
@@ -32,7 +33,8 @@ import Testing
 
     @Test(arguments: [ENOSPC, EDQUOT, EIO]) func aCallThatLackedSpaceIsRepeated(code: Int32) throws
     {
-        let (space, cached) = (ReclaimableSpace(), try unlinkedFile())
+        let space = ReclaimableSpace()
+        let cached = try unlinkedFile()
         space.add(cached)
         let result = space.reclaiming { () -> Int in
             errno = code

@@ -58,7 +58,8 @@ struct JournaledLogs {
         _ files: MemoryFileSystem, _ partition: Int32 = 0, in root: String = TestLog.root
     ) throws -> PartitionLog {
         var config = TestLog.config
-        (config.segmentBytes, config.indexIntervalBytes) = (64 << 20, 1 << 20)
+        config.segmentBytes = 64 << 20
+        config.indexIntervalBytes = 1 << 20
         return try PartitionLog.open(
             directory: "\(root)/t-\(partition)",
             topicPartition: TopicPartition(topic: "t", partition: partition),

@@ -124,7 +124,8 @@ import Testing
 
     @Test func rejectsDirectoryOfAnotherTopic() throws {
         let files = try TestLog.fileSystem()
-        let (mine, other) = (KafkaUUID(high: 1, low: 200), KafkaUUID(high: 1, low: 201))
+        let mine = KafkaUUID(high: 1, low: 200)
+        let other = KafkaUUID(high: 1, low: 201)
         try open(files, topicID: mine).close()
         let error = #expect(throws: LogError.self) { try open(files, topicID: other) }
         #expect(

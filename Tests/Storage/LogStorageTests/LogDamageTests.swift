@@ -25,7 +25,8 @@ struct ClosedLog {
         try #require(log.sizeInBytes == 24 * Self.batchBytes)
         try log.flush()
         if compacted { try Self.clean(log) }
-        (records, bases) = (try log.texts(), log.segments.map(\.baseOffset.rawValue))
+        records = try log.texts()
+        bases = log.segments.map(\.baseOffset.rawValue)
         try log.close()
         try TestLog.write(.recoveryPoint, log.logEndOffset, files)
     }
@@ -179,7 +180,8 @@ struct ClosedLog {
 
     @Test func tombstoneExpiresByTheTrustedTimeAfterAHorizonByTheWallClock() throws {
         var config = TestLog.config
-        (config.compact, config.deleteRetentionMs) = (true, 100)
+        config.compact = true
+        config.deleteRetentionMs = 100
         let log = try TestLog.open(TestLog.fileSystem(), config)
         try log.append(testBatch([TestRecord("k", nil)]))
         try log.rollActiveSegment(olderThanMs: .min, now: 1000)

@@ -17,7 +17,8 @@ struct Repairer {
     struct Rejected: Error, Equatable { let reason: String }
 
     init(_ log: PartitionLog, from source: PartitionLog?) {
-        (self.log, self.source) = (log, source)
+        self.log = log
+        self.source = source
     }
 
     /// Verifies every segment, and repairs the damaged ones.
@@ -128,7 +129,8 @@ struct Repairer {
     }
 
     @Test(arguments: [0, 5] as [Int64]) func restoresTheOldestSegments(start: Int64) throws {
-        let (closed, source) = (try ClosedLog(), try ClosedLog().open())
+        let closed = try ClosedLog()
+        let source = try ClosedLog().open()
         for segment in 0..<3 { try closed.remove(segment) }
         var repairer = Repairer(try closed.open(), from: source)
         for log in [source, repairer.log] { try log.deleteRecords(before: Offset(start)) }
@@ -179,7 +181,9 @@ struct Repairer {
     /// The source has dropped a tombstone, so the damaged log must not keep the older value.
     @Test func doesNotReviveADeletedKey() throws {
         var config = TestLog.config
-        (config.compact, config.deleteRetentionMs, config.segmentBytes) = (true, 1, 150)
+        config.compact = true
+        config.deleteRetentionMs = 1
+        config.segmentBytes = 150
         let files = try disk(config) { log in
             for (offset, key) in ["k", "a", "k", "b", "c", "d", "e"].enumerated() {
                 try log.append(testBatch([TestRecord(key, offset == 2 ? nil : "v")]))
@@ -230,9 +234,8 @@ struct Repairer {
                 try log.append(testBatch([TestRecord("k", "v")]), epoch: 1 + offset / 10)
             }
         }
-        let (original, source) = (
-            try files.readFile(epochFile, limit: 99), try TestLog.open(files.afterKill())
-        )
+        let original = try files.readFile(epochFile, limit: 99)
+        let source = try TestLog.open(files.afterKill())
         try files.remove(epochFile)
         if let contents { try files.replaceFile(epochFile, with: Array(contents.utf8)) }
         var repairer = Repairer(try TestLog.open(files, clean: true), from: source)
@@ -297,7 +300,8 @@ struct Repairer {
             }
         }
         var repairer = Repairer(try TestLog.open(files, clean: true), from: nil)
-        let (garbage, second) = ([UInt8(0xAA)], try bytes(repairer.log)[0].count)
+        let garbage = [UInt8(0xAA)]
+        let second = try bytes(repairer.log)[0].count
         try unsafe repairer.log.active.file().write(garbage.span.bytes, at: second + 63)
         try repairer.repairAll()
         try #require(repairer.kept != nil)
@@ -362,7 +366,8 @@ struct Repairer {
         let closed = try ClosedLog()
         try closed.file(1).truncate(to: batchBytes)
         var repairer = Repairer(try closed.open(), from: try ClosedLog().open())
-        let (log, written) = (repairer.log, try repairer.write(Offset(4)))
+        let log = repairer.log
+        let written = try repairer.write(Offset(4))
         try truncates ? log.truncate(to: Offset(2)) : log.deleteRecords(before: Offset(8))
         #expect(try !log.isCurrent(#require(written)))
         try repairer.repairFindings()

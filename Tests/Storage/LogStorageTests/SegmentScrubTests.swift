@@ -10,7 +10,8 @@ extension PartitionLog {
     /// Verifies all segments, and returns the confirmed findings. `change` runs wherever the log's
     /// lock would be released.
     fileprivate func findings(change: () throws -> Void = {}) throws -> [ScrubFinding.Part] {
-        var (found, offset) = ([ScrubFinding.Part](), Offset.zero)
+        var found = [ScrubFinding.Part]()
+        var offset = Offset.zero
         var previous: SegmentScrub?
         let end = logEndOffset
         while offset < end, let scrub = scrub(from: offset, after: previous) {
@@ -18,7 +19,8 @@ extension PartitionLog {
             try change()
             guard confirms(scrub) else { continue }
             found += scrub.findings.map(\.part)
-            (offset, previous) = (scrub.offsets.upperBound, scrub)
+            offset = scrub.offsets.upperBound
+            previous = scrub
         }
         return found
     }
@@ -29,7 +31,8 @@ extension PartitionLog {
     /// Segment 5 is active.
     @Test(arguments: [1, 5]) func findsEveryChangedByteOfASegment(_ segment: Int) throws {
         let closed = try ClosedLog()
-        let (log, base) = (try closed.open(), closed.bases[segment])
+        let log = try closed.open()
+        let base = closed.bases[segment]
         for position in 0..<4 * ClosedLog.batchBytes {
             try closed.files.flipBit(of: TestLog.path(base, .log), at: position)
             let scrub = try #require(log.scrub(from: Offset(base), after: nil))
@@ -62,7 +65,8 @@ extension PartitionLog {
     @Test(arguments: [SegmentFileKind.offsetIndex, .timeIndex], [1, 5])
     func findsEveryChangedByteOfAnIndex(_ kind: SegmentFileKind, _ segment: Int) throws {
         let closed = try ClosedLog()
-        let (log, path) = (try closed.open(), TestLog.path(closed.bases[segment], kind))
+        let log = try closed.open()
+        let path = TestLog.path(closed.bases[segment], kind)
         let size = try #require(try closed.files.status(path)).size
         for position in 0..<size {
             try closed.files.flipBit(of: path, at: position)
@@ -125,7 +129,8 @@ extension PartitionLog {
     }
 
     @Test(arguments: 0..<UInt64(12)) func reportsNothingWhileTheLogChanges(_ seed: UInt64) throws {
-        var (random, config) = (SplitMix64(seed: seed), TestLog.config)
+        var random = SplitMix64(seed: seed)
+        var config = TestLog.config
         config.compact = seed % 2 == 1
         config.indexIntervalBytes = seed % 3 == 0 ? 1 : 150
         let life = try RandomLife(try TestLog.fileSystem(), config)

@@ -12,7 +12,8 @@ import Testing
     private static let kept: [Int64] = [0, 2, 3, 6, 9, 12, 13, 14, 19, 20]
     private static let config = {
         var config = TestLog.config
-        (config.compact, config.indexIntervalBytes) = (true, 4096)
+        config.compact = true
+        config.indexIntervalBytes = 4096
         return config
     }()
 
@@ -36,8 +37,10 @@ import Testing
             try files.remove(TestLog.path(0, .offsetIndex))
             log = try TestLog.open(files, Self.config)
         case .follower, .restartedFollower:
-            var (batches, config) = (try log.batches(), Self.config)
-            (files, config.segmentBytes) = (try TestLog.fileSystem(), 9999)
+            var batches = try log.batches()
+            var config = Self.config
+            files = try TestLog.fileSystem()
+            config.segmentBytes = 9999
             log = try TestLog.open(files, config)
             while !batches.isEmpty {
                 let bytes = batches.removeFirst().bytes

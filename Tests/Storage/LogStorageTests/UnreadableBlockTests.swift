@@ -6,7 +6,8 @@ import Testing
 /// Tests reads and truncations around a bad block.
 @Suite struct UnreadableBlockTests {
     @Test func readsEndAtABadBlockOrSkipIt() throws {
-        let (files, block) = (MemoryFileSystem(), FileError.blockBytes)
+        let files = MemoryFileSystem()
+        let block = FileError.blockBytes
         try files.replaceFile("/file", with: Array(repeating: 1, count: 2 * block + 10))
         files.setBadBlock(block..<2 * block, of: "/file")
         let file = try files.open("/file", .read)

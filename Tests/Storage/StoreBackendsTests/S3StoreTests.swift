@@ -125,9 +125,8 @@ import Testing
         )
         let denied = Response.error(403, "AccessDenied")
         #expect(try await observe(request, partial, .status(204), denied) == .failed(.rejected))
-        let (lacking, missing) = (
-            Response.error(501, "NotImplemented"), Response.error(404, "NoSuchKey")
-        )
+        let lacking = Response.error(501, "NotImplemented")
+        let missing = Response.error(404, "NoSuchKey")
         #expect(try await observe(request, lacking, .status(204), missing) == .done)
         let google = Response.error(400, "InvalidArgument")
         #expect(try await observe(request, google, .status(204), missing) == .done)
@@ -139,7 +138,8 @@ import Testing
 
     @Test func acceptsOnlyTheRequestedRange() async throws {
         var cut = Response.partial("2-4/9", "cde")
-        (cut.bytes, cut.closes) = (cut.bytes.dropLast(), true)
+        cut.bytes = cut.bytes.dropLast()
+        cut.closes = true
         let cases: [(Response, Observed)] = [
             (.partial("2-4/9", "cde"), .done), (.partial("2-3/4", "cd"), .failed(.corrupt)),
             (.error(416, "InvalidRange"), .failed(.corrupt)),
@@ -174,7 +174,8 @@ import Testing
     }
 
     @Test func listsAnObjectWhoseReadIsDenied() async throws {
-        let (request, denied) = (StoreRequest.get("x", nil), Response.error(403, "AccessDenied"))
+        let request = StoreRequest.get("x", nil)
+        let denied = Response.error(403, "AccessDenied")
         #expect(try await observe(request, denied, .listing(["base/xy"])) == .failed(.notFound))
         #expect(try await observe(request, denied, .listing(["base/x"])) == .failed(.rejected))
     }

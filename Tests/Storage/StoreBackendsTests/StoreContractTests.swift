@@ -58,7 +58,8 @@ private let realEndpoint = ProcessInfo.processInfo.environment["MARTLET_TEST_S3_
 
     /// Sends random requests to both stores, and finally deletes all objects.
     private func compare(_ store: any RemoteStore, folders: [String], steps: Int) async throws {
-        let (model, scratch) = (MemoryStore(), try Scratch())
+        let model = MemoryStore()
+        let scratch = try Scratch()
         let source = try scratch.file(pattern(2_500_000))
         let keys = folders.flatMap { ["\($0)/0/x.log", "\($0)/0/y", "\($0)/0-z", "\($0)/1/x.log"] }
         var random = SplitMix64(seed: 7)

@@ -27,9 +27,8 @@ import Testing
         #expect(!manager.fileExists(atPath: base))
         let files = try storage.files(marker: try storage.claim(for: "A"), of: "A")
         let table = storage.settings.location + "/t/"
-        let (writer, abandoned) = (
-            try files.create(table + "data/a"), try files.create(table + "b")
-        )
+        let writer = try files.create(table + "data/a")
+        let abandoned = try files.create(table + "b")
         for part: [UInt8] in [[1, 2], [3]] { try writer.append(part) }
         #expect(try files.list(prefix: table).isEmpty)
         try writer.finish()
@@ -70,9 +69,8 @@ import Testing
     @Test func aMissingMountIsNeitherEmptyNorWritable() throws {
         let storage = try storage("my tables")
         let marker = try storage.claim(for: "A")
-        let (files, file) = (
-            try storage.files(marker: marker, of: "A"), storage.settings.location + "/t/a"
-        )
+        let files = try storage.files(marker: marker, of: "A")
+        let file = storage.settings.location + "/t/a"
         let open = try files.create(file)
         try manager.moveItem(atPath: root, toPath: base + "/unmounted")
         try manager.createDirectory(atPath: root, withIntermediateDirectories: false)
@@ -91,7 +89,8 @@ import Testing
         var settings = try storage("my tables").settings
         settings.isDefault = true
         let storage = TableStorage(settings) { _ in }
-        let (old, new) = (try storage.claim(for: "A"), try storage.claim(for: "B"))
+        let old = try storage.claim(for: "A")
+        let new = try storage.claim(for: "B")
         #expect(failure { try storage.files(marker: new, of: "B") } == nil)
         #expect(failure { try storage.files(marker: old, of: "A") } == nil)
         // A restored catalog still has to take over the tables explicitly.
@@ -100,7 +99,8 @@ import Testing
     }
 
     @Test func aWarehouseHasOneCluster() throws {
-        let (shared, separate) = (try storage("my tables"), try storage("separate"))
+        let shared = try storage("my tables")
+        let separate = try storage("separate")
         let marker = try shared.claim(for: "A")
         #expect(try shared.claim(for: "A") == marker && separate.claim(for: "A") != marker)
         #expect(failure { try separate.files(marker: marker, of: "A") } != nil)

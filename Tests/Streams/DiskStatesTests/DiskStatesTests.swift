@@ -50,7 +50,8 @@ import Testing
     func removesRangesOfManyPages(first: Int, end: Int) throws {
         defer { try? FileManager.default.removeItem(atPath: folder) }
         let storage = try open()
-        let (keys, value) = (1000..<9000, String(repeating: "v", count: 100))
+        let keys = 1000..<9000
+        let value = String(repeating: "v", count: 100)
         try storage.write(changes(keys.map { ("\($0)", value) }))
         try storage.remove(from: Array("\(first)".utf8), to: Array("\(end)".utf8))
         #expect(

@@ -101,7 +101,8 @@ import Testing
         try await create("words", partitions: 1)
         let folder = FileManager.default.temporaryDirectory.path + "/states-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: folder) }
-        let (log, metrics) = (LogLines(), TestMetrics())
+        let log = LogLines()
+        let metrics = TestMetrics()
         func onDisk(_ name: String) -> (inout StreamsSettings) -> Void {
             {
                 $0.states = DiskStates("\(folder)/\(name)")

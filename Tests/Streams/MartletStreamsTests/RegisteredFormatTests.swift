@@ -85,7 +85,10 @@ import Testing
                 + "8080808080400006416e6e06fe1dc6f6a1abfef962f0a8020204066567670c000100"
                 + "02066e65770100049a9999999999b93f00ff"
             #expect(digits.joined() == expected)
-            (order.customer, order.weight, order.lines, order.labels) = (nil, nil, [], [:])
+            order.customer = nil
+            order.weight = nil
+            order.lines = []
+            order.labels = [:]
             #expect(try format.value(format.bytes(order)) == order, "nil is no default value")
             order.signature = [1]
             #expect(throws: FormatError.self) { try format.bytes(order) }

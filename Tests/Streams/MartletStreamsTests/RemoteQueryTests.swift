@@ -41,7 +41,8 @@ import Testing
         let admin = try Admin(bootstrap: martlet.bootstrap)
         try await admin.createTopic("words", partitions: 4)
         await admin.close()
-        let (first, second) = (try application(martlet, "a"), try application(martlet, "a"))
+        let first = try application(martlet, "a")
+        let second = try application(martlet, "a")
         await #expect(throws: QueryError.notReady) {
             _ = try await first.value(of: "k1", in: counts, from: .owner)
         }
@@ -109,7 +110,8 @@ import Testing
         let admin = try Admin(bootstrap: martlet.bootstrap)
         try await admin.createTopic("words", partitions: 2)
         await admin.close()
-        let (first, second) = (try application(martlet, "a"), try application(martlet, "b"))
+        let first = try application(martlet, "a")
+        let second = try application(martlet, "b")
         let work = [Task { try await first.run() }, Task { try await second.run() }]
         try await eventually { first.owned.count == 1 && second.owned.count == 1 }
         let other = try #require(second.peers.own)

@@ -41,7 +41,8 @@ import Testing
         let calls = Mutex((isStuck: true, started: 0, cancelled: 0))
         func start() throws -> (StreamsApplication, Task<Void, any Error>) {
             let application = try application {
-                ($0.guarantee, $0.callDrainTimeout) = (guarantee, .milliseconds(50))
+                $0.guarantee = guarantee
+                $0.callDrainTimeout = .milliseconds(50)
             } _: { flow in
                 flow.stream(topic("in")).mapValues(concurrency: 10, timeout: .seconds(600)) {
                     value in
@@ -125,7 +126,8 @@ import Testing
             }
             return (application, Task { try await application.run() })
         }
-        let (old, new) = ((0..<5).map { "a\($0)" }, (0..<8).map { "b\($0)" })
+        let old = (0..<5).map { "a\($0)" }
+        let new = (0..<8).map { "b\($0)" }
         try await node.create("in", "out")
         try await node.write(old.map { record($0, to: "in", 0) })
         let (first, work) = try start()

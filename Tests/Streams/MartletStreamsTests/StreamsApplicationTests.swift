@@ -58,7 +58,8 @@ import Testing
             $0.isolation = .readCommitted
         }
         try await consumer.assign(topic: "counts")
-        var (latest, records): ([String: Int64], Int) = ([:], 0)
+        var latest: [String: Int64] = [:]
+        var records = 0
         let end = ContinuousClock.now + .seconds(20)
         while !isComplete(latest), ContinuousClock.now < end {
             guard let batch = try await consumer.poll(timeout: .seconds(1)) else { continue }
@@ -130,7 +131,8 @@ import Testing
                 $0.states = DiskStates("\(folder)/\(name)")
             }
         }
-        let (first, second) = (try application("first"), try application("second"))
+        let first = try application("first")
+        let second = try application("second")
         let work = Task { try await first.run() }
         try await write(["a b", "c d", "a"], martlet)
         _ = try await read(martlet) { $0 == ["a": 2, "b": 1, "c": 1, "d": 1] }

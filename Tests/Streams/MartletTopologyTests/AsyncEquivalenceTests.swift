@@ -49,10 +49,9 @@ import Testing
             let replaced = Int.random(in: 0..<3, using: &random)
             for node in 0..<Self.nodeCount {
                 let parent = random.pick(Array(streams.suffix(2)))
-                let (stateless, stateful, concurrency) = (
-                    random.pick(StatelessStep.allCases), random.pick(StatefulStep.allCases),
-                    random.pick([1, 3, 100])
-                )
+                let stateless = random.pick(StatelessStep.allCases)
+                let stateful = random.pick(StatefulStep.allCases)
+                let concurrency = random.pick([1, 3, 100])
                 let kind = node == replaced ? 0 : Int.random(in: 0..<6, using: &random)
                 let stream =
                     if kind == 0, let service {

@@ -66,7 +66,8 @@ import Testing
 
     @Test func retriesBeforeTheNextCallOfTheKey() async throws {
         let retry = CallRetry.upTo(attempts: 3, backoff: .milliseconds(5)) { $0 is Transient }
-        let (test, start) = (try driver(retry: retry, faults: .skip), ContinuousClock.now)
+        let test = try driver(retry: retry, faults: .skip)
+        let start = ContinuousClock.now
         for value in ["flaky", "invalid", "down", nil] { try test.send(value, key: "a", to: input) }
         try await test.finishCalls()
         #expect(

@@ -64,7 +64,8 @@ import Testing
             }
         }
         try await calling.finishCalls()
-        let (expected, found) = (try plain.read(output), try calling.read(output))
+        let expected = try plain.read(output)
+        let found = try calling.read(output)
         #expect(expected.count > 150)
         #expect(found.map(\.key) == expected.map(\.key))
         #expect(found.map(\.value) == expected.map(\.value))

@@ -82,7 +82,8 @@ enum StatefulStep: CaseIterable {
                 .includingTombstones.rekey("\(name)-keys", as: .utf8) { $0.key?.key }
                 .markAsPartitioned()
         }
-        let (short, long) = (Duration.milliseconds(10), Duration.milliseconds(20))
+        let short = Duration.milliseconds(10)
+        let long = Duration.milliseconds(20)
         switch self {
         case .sum: return stream.sum(name) { $0 }.changes()
         case .settled: return stream.count(name).settled("\(name)-held", after: short).changes()

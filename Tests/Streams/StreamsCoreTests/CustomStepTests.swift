@@ -147,7 +147,8 @@ import Testing
                     found.map { $0.key + $0.value }.joined(separator: " "), key: nil, at: 0)
             }
         }
-        var (random, model) = (Seeded(1), [String: String]())
+        var random = Seeded(1)
+        var model = [String: String]()
         for round in 1...12 {
             for _ in 0..<100 {
                 let key = "\(Int.random(in: 0..<900, using: &random))"
@@ -156,7 +157,8 @@ import Testing
             }
             if round % 3 == 0 { try test.commit() }
             if round == 9 { try test.restart() }
-            let (first, rows) = ("\(round)", model.sorted { $0.key < $1.key })
+            let first = "\(round)"
+            let rows = model.sorted { $0.key < $1.key }
             let expected =
                 Array(rows.filter { first <= $0.key && $0.key <= "8" }.prefix(300))
                 + rows.filter { $0.key.hasPrefix(first) }

@@ -125,9 +125,8 @@ import Testing
     @Test func joinsByForeignKey() throws {
         let test = TopologyTest(
             try Topology("app") { flow in
-                let (orders, customers) = (
-                    flow.table(input, store: "orders"), flow.table(other, store: "customers")
-                )
+                let orders = flow.table(input, store: "orders")
+                let customers = flow.table(other, store: "customers")
                 let name: @Sendable (String, String) -> String? = { _, order in
                     order.split(separator: " ").first.map(String.init)
                 }

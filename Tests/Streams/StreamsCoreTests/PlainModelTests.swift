@@ -49,7 +49,8 @@ import Testing
         let advance = Int64.random(in: 1...size, using: &random)
         let grace = Int64.random(in: 0...20, using: &random)
         let given = records(&random, lateness: 30)
-        var (expected, time): ([Windowed<String>: Int64], Int64) = ([:], 0)
+        var expected: [Windowed<String>: Int64] = [:]
+        var time: Int64 = 0
         for record in given {
             time = max(time, record.time)
             for start in stride(from: Int64(0), through: record.time, by: Int(advance))
@@ -124,10 +125,8 @@ import Testing
         }
         // An unmatched record is emitted once no match can arrive.
         try test.send("end", key: "end", at: 100_000, to: input)
-        let (left, right) = (
-            given.enumerated().filter { $0.offset % 2 == 0 }.map(\.element),
-            given.enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
-        )
+        let left = given.enumerated().filter { $0.offset % 2 == 0 }.map(\.element)
+        let right = given.enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
         func meet(_ a: Given, _ b: Given) -> Bool {
             a.key == b.key && abs(a.time - b.time) <= difference
         }
@@ -175,7 +174,9 @@ import Testing
                     "\($0 ?? "-")+\($1 ?? "-")"
                 }.to(Topic("tables", key: .utf8, value: .utf8))
             }, usesStorage: seed.isMultiple(of: 2))
-        var (left, right, expected): ([Given], [Given], [String]) = ([], [], [])
+        var left: [Given] = []
+        var right: [Given] = []
+        var expected: [String] = []
         func keep(_ record: Given, in table: inout [Given]) {
             let time = table.map(\.time).max() ?? 0
             if record.time >= time - history { table.append(record) }

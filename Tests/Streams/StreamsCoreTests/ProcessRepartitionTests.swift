@@ -112,9 +112,11 @@ import Testing
             }
             return TopologyTest(topology, partitions: 3)
         }
-        let (old, new) = (try driver(repartitions: false), try driver(repartitions: true))
+        let old = try driver(repartitions: false)
+        let new = try driver(repartitions: true)
         for time: Int64 in [1, 10] { try old.send("v", key: "a", at: time, to: input) }
-        (new.logs, new.committed) = (old.logs, old.committed)
+        new.logs = old.logs
+        new.committed = old.committed
         try new.restart()
         for time: Int64 in [11, 50] { try new.send("v", key: "a", at: time, to: input) }
         #expect(try new.seen(windowed(10)).sorted() == ["a[0,10]=1@1", "a[10,20]=2@11"])

@@ -32,7 +32,8 @@ import Testing
         }
 
         func apply(to rows: [Row], _ table: [String: String]) -> [Row] {
-            var (counts, reduced): ([String: Int], [String: String]) = ([:], [:])
+            var counts: [String: Int] = [:]
+            var reduced: [String: String] = [:]
             return rows.flatMap { row -> [Row] in
                 var row = row
                 switch self {

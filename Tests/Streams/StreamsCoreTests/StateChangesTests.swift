@@ -20,7 +20,8 @@ import Testing
             changes.set(key, value)
             expected[key] = .some(value)
         }
-        var (keys, values): ([[UInt8]], [[UInt8]?]) = ([], [])
+        var keys: [[UInt8]] = []
+        var values: [[UInt8]?] = []
         try changes.forEachInOrder { key, value in
             keys.append(try Format.bytes.read(key))
             if let value { values.append(try Format.bytes.read(value)) } else { values.append(nil) }

@@ -181,7 +181,8 @@ import Testing
                 $0.stream(input).rekey("r", as: .utf8) { $0.value }.count(state).to(counts)
             }
         }
-        let (old, new) = (try version("n"), try version("m"))
+        let old = try version("n")
+        let new = try version("m")
         #expect(new.lostStates(since: old) == ["n"] && !new.isCompatible(with: old))
         #expect(try version("n").isCompatible(with: old))
         #expect(
@@ -220,7 +221,8 @@ import Testing
         let numbers = Topic("numbers", key: .utf8, value: .int64)
         let test = TopologyTest(
             try Topology("app") { flow in
-                let (letters, sums) = (flow.stream(input), flow.stream(numbers))
+                let letters = flow.stream(input)
+                let sums = flow.stream(numbers)
                 flow.cogroup("sums", key: .utf8, as: .int64, initial: 0) { group in
                     group.add(letters) { $0 += Int64($1.count) }
                     group.add(sums) { $0 += $1 }

@@ -11,7 +11,8 @@ package final class FaultyTableFiles: TableFiles {
         var bytes: [UInt8]? = []
 
         init(_ files: FaultyTableFiles, _ location: String) {
-            (self.files, self.location) = (files, location)
+            self.files = files
+            self.location = location
         }
 
         func append(_ more: [UInt8]) { bytes?.append(contentsOf: more) }

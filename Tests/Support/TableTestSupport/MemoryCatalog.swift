@@ -38,7 +38,8 @@ package final class MemoryCatalog: IcebergCatalog {
     package init(
         files: FaultyTableFiles = FaultyTableFiles(), warehouse: String = "mem://warehouse"
     ) {
-        (self.files, self.warehouse) = (files, warehouse)
+        self.files = files
+        self.warehouse = warehouse
     }
 
     /// Returns the environment of a writer whose clocks both show `now`.

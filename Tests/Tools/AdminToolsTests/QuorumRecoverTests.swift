@@ -57,7 +57,8 @@ import ToolTestSupport
     }
 
     @Test func recoversEveryStaticVoterFromTheMostCompleteLog() throws {
-        let (own, broker) = (try node(1, end: 10), try node(7, end: 20))
+        let own = try node(1, end: 10)
+        let broker = try node(7, end: 20)
         let before = try files.list(own) + files.list(log(1))
         let plan = recover(1, "--from", broker, "--dry-run")
         let text = "controller 1 from \(log(7)), in epoch 1000001 at offset 1000000020."

@@ -129,7 +129,8 @@ import ToolTestSupport
         for index in 2...count + 1 {
             var header = try batch(0)
             let length = index * 69 - 12
-            (header[10], header[11]) = (UInt8(length >> 8), UInt8(length & 0xFF))
+            header[10] = UInt8(length >> 8)
+            header[11] = UInt8(length & 0xFF)
             parts.insert(header, at: 0)
         }
         let result = tools.capture("set-aside", "export", try write([[0xFF]] + parts))

@@ -132,7 +132,8 @@ import ToolSupport
 
 @Suite struct ProducerFailuresTests {
     @Test func namesSettingThatLimitsRecordSize() {
-        let (failures, console) = (ProducerFailures(), Console(captures: true))
+        let failures = ProducerFailures()
+        let console = Console(captures: true)
         failures.note(.recordTooLarge(bytes: 9, limit: 8))
         failures.report(to: console)
         let expected =

@@ -39,7 +39,8 @@ private let node = """
 
     @Test(arguments: spellings)
     func everyConfigSourceParsesValuesAlike(spelling: Spelling) throws {
-        let (name, text) = (spelling.name, spelling.text)
+        let name = spelling.name
+        let text = spelling.text
         let variable = "MARTLET_" + name.uppercased().replacing(".", with: "_")
         let file = try PropertiesFile.parse(node)
         let entry = PropertiesFile.Entry(key: name, value: text)

@@ -37,7 +37,8 @@ private func digest(
     let ranges = [Offset.zero..<Offset(end / 2), Offset(end / 2)..<Offset(end)]
     let query = try #require(
         DigestQuery(form: form, secret: secret, ranges: ranges, end: Offset(end)))
-    var (builder, passes) = (DigestBuilder(query, maxKeys: maxKeys), 0)
+    var builder = DigestBuilder(query, maxKeys: maxKeys)
+    var passes = 0
     repeat {
         passes += 1
         for batch in batches {

@@ -31,7 +31,8 @@ struct BacktrackingSearch {
         for position in start...input.scalars.count where input.work >= 0 {
             guard let end = match(program.start, at: position, isBackward: false) else { continue }
             var found = registers
-            (found[0], found[1]) = (position, end)
+            found[0] = position
+            found[1] = end
             // Unwind the backtracking stack, which resets the captured groups for the next search.
             _ = backtrack(to: 0)
             return found
@@ -109,7 +110,8 @@ struct BacktrackingSearch {
         _ group: Int, at position: inout Int, _ ignoresCase: Bool, _ isBackward: Bool
     ) -> Bool {
         guard group <= program.groupCount else { return false }
-        let (first, second) = (registers[2 * group], registers[2 * group + 1])
+        let first = registers[2 * group]
+        let second = registers[2 * group + 1]
         guard first >= 0, second >= 0 else { return !dialect.isJava }
         let count = abs(second - first)
         let start = isBackward ? position - count : position

@@ -38,7 +38,8 @@ final class MemoizedSearch {
             mustEndAt: whole ? count : nil, isBackward: false)
         guard let match else { return nil }
         var registers = [Int](repeating: -1, count: program.registerCount)
-        (registers[0], registers[1]) = (match.start, match.end)
+        registers[0] = match.start
+        registers[1] = match.end
         for save in match.saves { registers[save.register] = save.position }
         return registers
     }
@@ -55,7 +56,8 @@ final class MemoizedSearch {
             threads: while var thread = pending.popLast() {
                 saves.removeLast(saves.count - thread.saveCount)
                 while true {
-                    let (index, position) = (thread.index, thread.position)
+                    let index = thread.index
+                    let position = thread.position
                     switch program.instructions[index] {
                     case .match:
                         guard end == nil || position == end else { continue threads }
@@ -80,10 +82,12 @@ final class MemoizedSearch {
     private func advance(
         _ thread: inout Thread, _ saves: inout [(register: Int, position: Int)], _ isBackward: Bool
     ) -> Bool {
-        let (index, position) = (thread.index, thread.position)
+        let index = thread.index
+        let position = thread.position
         switch program.instructions[index] {
         case .take(let set, let then):
-            (thread.index, thread.position) = (then, position + (isBackward ? -1 : 1))
+            thread.index = then
+            thread.position = position + (isBackward ? -1 : 1)
             return input.matches(set, at: isBackward ? position - 1 : position)
         case .require(let assertion, let then):
             thread.index = then
@@ -106,7 +110,8 @@ final class MemoizedSearch {
             guard let match = nestedMatch(of: index, start, at: position, isBackward: isBackward)
             else { return false }
             saves += match.saves
-            (thread.index, thread.position) = (then, match.end)
+            thread.index = then
+            thread.position = match.end
         case .match, .either, .backreference:
             preconditionFailure("a memoized search cannot execute this instruction")
         }

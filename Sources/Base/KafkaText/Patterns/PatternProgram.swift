@@ -110,7 +110,8 @@ package struct PatternProgram: Sendable {
     ) throws(PatternSyntaxError) -> Int {
         let outer = (self.isBackward, weight)
         let first = instructions.count
-        (self.isBackward, weight) = (isBackward, nestedWeight)
+        self.isBackward = isBackward
+        weight = nestedWeight
         let entry = try write(node, then: 0)
         (self.isBackward, weight) = outer
         bodyStarts[instructions.count] = first

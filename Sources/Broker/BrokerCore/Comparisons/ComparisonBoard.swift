@@ -77,7 +77,8 @@ final class ComparisonBoard: @unchecked Sendable {
     func startPass(topic: String?, isRequested: Bool, _ view: BrokerView) -> [WaitTicket] {
         if PlantedBug.blindScrub.isPlanted { return [] }
         // Brokers rarely start with the same partition if each takes those that it leads first.
-        var (led, followed) = ([ComparedPartition](), [ComparedPartition]())
+        var led = [ComparedPartition]()
+        var followed = [ComparedPartition]()
         for cell in view.allCells where topic == nil || cell.topicPartition.topic == topic {
             guard let image = view.partition(ReplicaKey(cell)), image.replicas.count > 1 else {
                 continue

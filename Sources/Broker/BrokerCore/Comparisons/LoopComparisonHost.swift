@@ -126,7 +126,9 @@ final class LoopComparisonHost: ComparisonHost {
     func requestTruncation(of partition: ComparedPartition, to offset: Offset, leaders: [BrokerID])
         -> Bool
     {
-        let (view, key, node) = (loop.view, key(of: partition), nodeID.rawValue)
+        let view = loop.view
+        let key = key(of: partition)
+        let node = nodeID.rawValue
         guard let topic = view.image.topics[key.topicID], let image = topic[key.partition],
             image.isWithdrawn(node), !(image.isr + image.eligibleLeaderReplicas).contains(node),
             !view.controller.lacksReplicas(image, of: topic),

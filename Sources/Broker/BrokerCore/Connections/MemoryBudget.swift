@@ -191,11 +191,14 @@ public struct MemoryBudget {
 
     private mutating func favour(_ connection: ConnectionID, _ now: Int64) {
         favoured = connection
-        (turnStart, lastProgress) = (now, now)
+        turnStart = now
+        lastProgress = now
     }
 
     private mutating func resumeAll() -> [Order] {
-        (favoured, isBlocked, overtaking) = (nil, false, [:])
+        favoured = nil
+        isBlocked = false
+        overtaking = [:]
         guard !paused.isEmpty else { return [] }
         defer { paused = [] }
         return paused.sorted { $0.rawValue < $1.rawValue }.map { .resume($0) }

@@ -75,7 +75,9 @@ extension ActiveController {
         broker: Int32, endpoint: Endpoint, then: (PeerOutcome) -> Void
     )? {
         guard suspects.nextProbe <= now else { return nil }
-        let (name, brokers, own) = (listener(), image.brokers, quorum.nodeID.rawValue)
+        let name = listener()
+        let brokers = image.brokers
+        let own = quorum.nodeID.rawValue
         while let (id, epoch) = suspects.takeProbe(now: now) {
             guard brokers[id]?.epoch == epoch, let endpoint = brokers[id]?.endpoint(of: name)
             else { continue }

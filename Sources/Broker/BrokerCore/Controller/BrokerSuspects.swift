@@ -107,7 +107,8 @@ struct BrokerSuspects {
         suspects[broker] = Suspect(epoch: epoch, cause: cause, since: now)
         probes.prepend((broker, epoch, now))
         nextVerdict = min(nextVerdict, now + graceMs)
-        (nextWitnessProbe, lacksWitness) = (min(nextWitnessProbe, now), false)
+        nextWitnessProbe = min(nextWitnessProbe, now)
+        lacksWitness = false
     }
 
     /// Clears a broker that is alive or no longer registered.
@@ -172,7 +173,8 @@ struct BrokerSuspects {
         guard suspects.values.contains(where: needsWitness) else { return nil }
         let others = candidates().filter { suspects[$0] == nil && deferred[$0] == nil }
         guard let next = others.first(where: { $0 > witness.broker }) ?? others.first else {
-            (lacksWitness, nextVerdict) = (true, min(nextVerdict, now))
+            lacksWitness = true
+            nextVerdict = min(nextVerdict, now)
             return nil
         }
         witness = (next, now)
@@ -189,7 +191,8 @@ struct BrokerSuspects {
         case .failed(.timedOut), .failed(.closed): break
         case .answered, .failed(.unreachable), .failed(.unsupportedVersion), .failed(.malformed):
             // A controller may lack the credentials for brokers, so a failed handshake counts too.
-            (confirmedAt, refusingWitnesses) = (sent, [])
+            confirmedAt = sent
+            refusingWitnesses = []
             nextVerdict = min(nextVerdict, now)
         }
     }

@@ -51,7 +51,8 @@ struct LoopStalls {
 
     private mutating func record(from expected: Int64, to now: Int64) {
         guard now - expected > Self.toleranceMs else { return }
-        var (start, end) = (expected, now)
+        var start = expected
+        var end = now
         while let last = periods.last, last.upperBound >= start {
             start = min(start, last.lowerBound)
             end = max(end, last.upperBound)

@@ -42,7 +42,9 @@ struct SharePersister {
         inFlight[broker, default: 0] += 1
         guard queue.count > 1 else { return queue }
         let first = queue[0].operation
-        var (taken, keys, items) = ([ShareStateCall](), Set<SharePartitionKey>(), 0)
+        var taken = [ShareStateCall]()
+        var keys = Set<SharePartitionKey>()
+        var items = 0
         for call in queue {
             let operation = call.operation
             // A response has one result for each partition, so a key must not be repeated.
@@ -191,7 +193,8 @@ extension BrokerLoop {
     ) {
         let call = LocalShareCall()
         call.done = then
-        let (isWrite, start) = (operation.kind == .write, now.monotonicNs)
+        let isWrite = operation.kind == .write
+        let start = now.monotonicNs
         afterCommit(view.shareShard(of: operation.key), now: now) { machine, moment in
             machine.perform(operation, moment)
         } then: { [unowned self] result, now in

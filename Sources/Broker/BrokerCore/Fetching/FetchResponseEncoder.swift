@@ -21,7 +21,8 @@ struct FetchResponseEncoder {
             writer.write(session.id)
         }
         writer.writeArrayCount(entries.indices.count(where: beginsTopic), compact: flexible)
-        var (start, token) = (0, 0)
+        var start = 0
+        var token = 0
         while start < entries.count {
             let end = (start + 1..<entries.count).first(where: beginsTopic) ?? entries.count
             let topic = session[entries[start].place]

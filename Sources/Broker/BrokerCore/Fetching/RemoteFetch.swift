@@ -11,7 +11,8 @@ final class RemoteFetch {
         let offset: Offset
 
         init(_ cell: PartitionCell, _ offset: Offset) {
-            (self.cell, self.offset) = (ObjectIdentifier(cell), offset)
+            self.cell = ObjectIdentifier(cell)
+            self.offset = offset
         }
     }
 
@@ -37,7 +38,8 @@ extension FetchHandler {
         _ interest: FetchInterest, from replica: PartitionReplica, in cell: PartitionCell,
         _ state: PendingFetch, _ bounds: FetchBounds, _ context: RequestContext
     ) -> PartitionFetch {
-        let (log, offset) = (replica.log, interest.fetchOffset)
+        let log = replica.log
+        let offset = interest.fetchOffset
         var fetch = PartitionFetch()
         fetch.highWatermark = replica.highWatermark
         fetch.logStartOffset = log.logStartOffset
@@ -90,7 +92,8 @@ extension FetchHandler {
         let remoteWaitMs = loop.view.controller.brokerConfigs.number(.remoteFetchMaxWaitMs)
         var deadline = context.now.deadline(afterMs: remoteWaitMs)
         if !remote.unsent.isEmpty {
-            let (reads, deadlineMs) = (remote.unsent, deadline / 1_000_000)
+            let reads = remote.unsent
+            let deadlineMs = deadline / 1_000_000
             remote.unsent = []
             remote.lookups += 1
             // Results reach the fetch only while it is delayed, which a wait for a sync is not.

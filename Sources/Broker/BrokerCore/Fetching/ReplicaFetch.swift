@@ -9,7 +9,8 @@ import LogStorage
 extension FetchHandler {
     /// Records the arrival of an authorized follower's request.
     func recordContact(_ request: FetchRequest, of broker: BrokerID, now: ClockReading) {
-        let (view, contacts) = (loop.view, loop.view.withdrawals.contacts)
+        let view = loop.view
+        let contacts = loop.view.withdrawals.contacts
         view.expiryClock?.observe(request, of: broker, now: now)
         contacts.record(broker, in: view, now: now.monotonicMs)
         // A request that opens no session may be only a sign of life.
@@ -23,7 +24,8 @@ extension FetchHandler {
 
     /// Reports a follower's position to the leader replica. The caller holds the cell's lock.
     func report(_ fetch: FollowerFetch, to replica: PartitionReplica, now: ClockReading) {
-        let (log, broker) = (replica.log, fetch.broker)
+        let log = replica.log
+        let broker = fetch.broker
         let isWithdrawn =
             !replica.isInSync(broker)
             && log.topicID.flatMap { loop.view.image.topics[$0] }?[log.topicPartition.partition]?

@@ -53,7 +53,8 @@ final class SessionWatch {
         isUsed = true
         lastRequestMs = now / 1_000_000
         guard let viewNumber, viewNumber == view || reader.isReplica else {
-            (self.viewNumber, sweptUntil) = (view, now)
+            self.viewNumber = view
+            sweptUntil = now
             for place in session.inOrder { markDirty(place, &delayed) }
             return
         }

@@ -59,7 +59,8 @@ private struct ListOffsetsHandler {
     ///
     /// - Parameter timeoutMs: the request's own timeout; 0 if it has none (KIP-1075).
     private func consultStore(_ all: [OffsetLookup], timeoutMs: Int64, _ context: RequestContext) {
-        var (lookups, pending) = (all, 1)
+        var lookups = all
+        var pending = 1
         let finish = {
             pending -= 1
             if pending == 0 { respond(lookups, context) }

@@ -122,7 +122,8 @@ extension BrokerView {
     ) -> EncodedMetadataResponse {
         var outline = outline
         outline.fields.authorize(request, self, context)
-        let (cluster, version) = (cluster(for: context), context.apiVersion)
+        let cluster = cluster(for: context)
+        let version = context.apiVersion
         return metadataCache?.response(
             outline, of: cluster, version: version, lingering: lingeringBrokers)
             ?? EncodedMetadataResponse(

@@ -182,9 +182,11 @@ struct ProduceHandler {
         _ batches: inout MutableRawSpan, _ checked: CheckedBatch, to cell: PartitionCell,
         _ exchange: ProduceExchange, _ progress: ProduceProgress, _ context: RequestContext
     ) throws(ProduceFailure) {
-        let (position, ticket) = (progress.position, progress.ticket)
+        let position = progress.position
+        let ticket = progress.ticket
         let check = progress.admission?.check(position) ?? .needs(nil)
-        let (acks, durability) = (exchange.acks, loop.view.settings.durability)
+        let acks = exchange.acks
+        let durability = loop.view.settings.durability
         let replica = cell.enter()
         defer { cell.leave() }
         guard let epoch = replica.leaderEpoch else { throw .error(replica.unavailableError) }
@@ -199,7 +201,8 @@ struct ProduceHandler {
         // With `acks=all` in `flushed` mode, the write to the file may be deferred until the sync,
         // because the response waits for that sync anyway.
         let awaitsSync = acks == -1 && durability == .flushed
-        let (log, bytes) = (replica.log, batches.byteCount)
+        let log = replica.log
+        let bytes = batches.byteCount
         let info: AppendInfo
         do {
             info = try log.append(

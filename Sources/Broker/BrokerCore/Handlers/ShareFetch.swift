@@ -94,7 +94,9 @@ private struct ShareFetchHandler {
     private func continueSession(
         _ request: ShareFetchRequest, _ named: [TopicIDPartition], _ caller: ShareCaller
     ) throws(ShareError) -> ShareSessions.Step {
-        let (key, registry, connection) = (caller.key, caller.registry, caller.context.connection)
+        let key = caller.key
+        let registry = caller.registry
+        let connection = caller.context.connection
         let entries = named.map {
             ShareSessions.Entry($0, wasKnown: loop.view.image.topics[$0.topicID] != nil)
         }

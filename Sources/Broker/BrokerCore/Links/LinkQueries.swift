@@ -16,7 +16,8 @@ struct LinkQueries {
             let keys = resource.configurationKeys,
             keys.first == BrokerLinkStatus.configKey || keys.first == BrokerLinkStatus.dryRunKey
         else { return false }
-        let (link, rest) = (keys.dropFirst().first, Array(keys.dropFirst(2)))
+        let link = keys.dropFirst().first
+        let rest = Array(keys.dropFirst(2))
         if keys.first == BrokerLinkStatus.configKey {
             let isNode = allows(.clusterAction, context, audits: false)
             guard isNode || allows(.describeConfigs, context) else {
@@ -76,7 +77,8 @@ struct LinkQueries {
             let failure = DecisionFailure(.invalidConfig, "Link \(name): \(error)")
             return loop.respond(Self.response(to: resource, .failure(failure)), to: context)
         }
-        let (host, ticket) = (loop.startedLinks().host, loop.suspend(context))
+        let host = loop.startedLinks().host
+        let ticket = loop.suspend(context)
         host.now = context.now
         DryRun.start(settings, host: host) { findings in
             var status = BrokerLinkStatus(link: name)

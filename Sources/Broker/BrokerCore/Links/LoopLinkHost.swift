@@ -125,7 +125,8 @@ final class LoopLinkHost: LinkHost {
         guard replica.leaderEpoch == leader.epoch, replica.log.config.access.isLinked else {
             return "the leader epoch has changed"
         }
-        let (end, durability) = (replica.log.logEndOffset, loop.view.settings.durability)
+        let end = replica.log.logEndOffset
+        let durability = loop.view.settings.durability
         var failure: String?
         do throws(AppendError) { try body(replica) } catch {
             failure = error.description

@@ -13,7 +13,8 @@ final class LoopLinks {
 
     /// Starts, updates and stops the agents according to the loop's view.
     func viewChanged(on loop: BrokerLoop) {
-        let (links, board) = (loop.view.links.links, loop.view.linkBoard)
+        let links = loop.view.links.links
+        let board = loop.view.linkBoard
         for (name, entry) in agents where links[name]?.id != entry.id {
             entry.agent.stop()
             agents[name] = nil

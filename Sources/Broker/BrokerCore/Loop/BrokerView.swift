@@ -124,7 +124,8 @@ public final class BrokerView: Sendable {
         self.reducing = reducing
         self.tieringMetrics = tieringMetrics
         self.history = history
-        (self.links, self.linkBoard) = (links, linkBoard)
+        self.links = links
+        self.linkBoard = linkBoard
         let coordination = coordination ?? CoordinationSettings(controller)
         transactionSettings = coordination.transactions
         groupEnvironment = GroupEnvironment(

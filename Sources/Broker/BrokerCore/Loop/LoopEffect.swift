@@ -73,7 +73,8 @@ public struct BackgroundJob: Sendable {
 
     /// Creates a job that computes the response to a suspended request.
     init(respondingTo ticket: WaitTicket, _ work: @escaping Work<any KafkaMessage>) {
-        (self.ticket, isValidation) = (ticket, false)
+        self.ticket = ticket
+        isValidation = false
         self.work = { .response(work(&$0)) }
     }
 
@@ -81,7 +82,8 @@ public struct BackgroundJob: Sendable {
     init<Value>(
         for callback: Callback<Value>, isValidation: Bool = false, _ work: @escaping Work<Value>
     ) {
-        (ticket, self.isValidation) = (callback.ticket, isValidation)
+        ticket = callback.ticket
+        self.isValidation = isValidation
         self.work = { callback.result(work(&$0)) }
     }
 

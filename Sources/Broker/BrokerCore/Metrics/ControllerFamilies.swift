@@ -6,7 +6,8 @@ extension NodeMetrics {
     /// Returns the controller metrics. Every node reports the cluster-wide values, except for the
     /// active controller count.
     func controllerFamilies() -> [MetricFamily] {
-        let (topics, brokers) = (view.image.topics, view.image.brokers)
+        let topics = view.image.topics
+        let brokers = view.image.brokers
         func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
             .gauge("controller", "KafkaController", name, help, value)
         }

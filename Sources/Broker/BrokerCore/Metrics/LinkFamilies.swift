@@ -6,8 +6,11 @@ extension NodeMetrics {
     func linkFamilies() -> [MetricFamily] {
         let statuses = view.linkStatuses()
         guard !statuses.isEmpty else { return [] }
-        var (links, topics, kinds) = (LabelTable(), LabelTable(), LabelTable())
-        var (copies, findings): ([[PartitionLinkStatus]], [Int]) = ([], [])
+        var links = LabelTable()
+        var topics = LabelTable()
+        var kinds = LabelTable()
+        var copies: [[PartitionLinkStatus]] = []
+        var findings: [Int] = []
         for status in statuses {
             links.add([("link", status.link)])
             let copied = status.partitions.filter(\.phase.isCopy)

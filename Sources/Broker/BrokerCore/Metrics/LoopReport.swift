@@ -78,7 +78,8 @@ extension BrokerLoop {
         report.fetchFailures = fetchers.failures
         report.connections = connections.kinds
         delayed.count(into: &report)
-        (report.shareWrites, report.shareWriteNs) = (sharePersister.writes, sharePersister.writeNs)
+        report.shareWrites = sharePersister.writes
+        report.shareWriteNs = sharePersister.writeNs
         return report
     }
 }

@@ -12,7 +12,8 @@ extension NodeMetrics {
             MetricName("kafka_server_\(type)_coordinator_metrics_\(name)")
         }
         var labels = LabelTable()
-        var (starts, states) = ([Int](), 0)
+        var starts = [Int]()
+        var states = 0
         for (number, cell) in view.coordinators.shares.sorted(by: { $0.key < $1.key }) {
             guard let count = cell.read({ $0.sharePartitionCount }) else { continue }
             states += count

@@ -6,7 +6,8 @@ extension NodeMetrics {
     /// The metrics of syncs and withdrawals.
     func stallFamilies() -> [MetricFamily] {
         let paths = view.directoryIDs.keys.sorted()
-        var (directories, reasons) = (LabelTable(), LabelTable())
+        var directories = LabelTable()
+        var reasons = LabelTable()
         for path in paths { directories.add([(label("logDirectory", "logdirectory"), path)]) }
         for reason in WithdrawalReason.allCases { reasons.add([("reason", reason.name)]) }
         let stalled = view.stalledDirectories(now: now.monotonicNs)

@@ -127,7 +127,8 @@ extension NodeMetrics {
         }
         let summary = MetricFamily.Summary(
             recent: quantiles, count: times.count, sum: Double(times.totalMs))
-        let (tasks, readers) = ("RemoteLogManager", "RemoteStorageThreadPool")
+        let tasks = "RemoteLogManager"
+        let readers = "RemoteStorageThreadPool"
         return [
             MetricFamily(
                 MetricName("log_remote", tasks, "RemoteLogManagerTasksAvgIdlePercent"), .gauge,

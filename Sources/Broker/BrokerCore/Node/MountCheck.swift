@@ -104,7 +104,8 @@ struct MountCheck {
     // MARK: Decisions
 
     private mutating func checkMetadataDirectory() throws(NodeError) {
-        let (directory, log) = (options.metadataDirectory, "\(QuorumReplica.topicPartition)")
+        let directory = options.metadataDirectory
+        let log = "\(QuorumReplica.topicPartition)"
         // A controller leaves only its lock file in a log directory.
         guard ensemble.emptyDirectories.contains(directory),
             ensemble.hasBeenUsed(in: fileSystem)

@@ -488,7 +488,8 @@ public final class NodeController {
         views.apply(delta, since: before)
         guard !delta.isEmpty else { return }
         if delta.producerIDs { producerIDs.allocatorMoved(to: metadata.image.nextProducerID) }
-        let (node, after) = (context.nodeID, metadata.image)
+        let node = context.nodeID
+        let after = metadata.image
         let local = delta.changedPartitions(on: node, before: before, after: after)
         counts.uncleanElections += delta.uncleanElections
         let isrChanges = counts.countISRChanges(local, before: before, after: after, node: node)

@@ -144,7 +144,8 @@ extension NodeCoordinators {
         _ delta: MetadataDelta, from before: MetadataImage, to image: MetadataImage, version: Int64
     ) {
         let changesRacks = delta.brokers.contains { id in
-            let (old, new) = (before.brokers[id]?.rack, image.brokers[id]?.rack)
+            let old = before.brokers[id]?.rack
+            let new = image.brokers[id]?.rack
             return !old.hasSameBytes(as: new)
         }
         guard !changesRacks else { return resetTopicChanges(at: version) }

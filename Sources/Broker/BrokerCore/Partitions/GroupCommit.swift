@@ -47,7 +47,8 @@ package final class GroupCommit {
         directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
         seed: UInt64
     ) {
-        (self.directory, self.fileSystem) = (directory, fileSystem)
+        self.directory = directory
+        self.fileSystem = fileSystem
         checkpointNs = pace.checkpointMs * 1_000_000
         journal =
             durability == .flushed && pace.journalBytes >= Journal.minBytes
@@ -109,7 +110,8 @@ package final class GroupCommit {
     /// segments of all at once, and the journal's syncs would wait behind them.
     private func dueWriteback(committedBytes: Int, now: Int64) -> [PartitionCell] {
         guard committedBytes >= nextWriteback.bytes, now >= nextWriteback.time else { return [] }
-        let (step, first) = (Self.writebackStep, nextWriteback.index % dirty.count)
+        let step = Self.writebackStep
+        let first = nextWriteback.index % dirty.count
         let cells = dirty[first...].prefix(min(1 + dirty.count / 128, 4))
         nextWriteback = (committedBytes + step.bytes, now + step.ns, cells.endIndex)
         return Array(cells)
@@ -158,7 +160,8 @@ package final class GroupCommit {
             return nil
         }
         let cells = exchange(&dirty, with: [])
-        (checkpointing, dirtyIDs) = (cells, [])
+        checkpointing = cells
+        dirtyIDs = []
         try journal.beginCheckpoint()
         fullPause = min((now - dirtySince) / Int64(3 * cells.count), Self.maxPauseNs)
         return PlantedBug.skippedCheckpoint.isPlanted ? [] : cells

@@ -57,7 +57,10 @@ public final class PartitionCell: @unchecked Sendable {
     /// A truncation of the log, or turning tiering off, resets it.
     var remote: RemoteTier? {
         get { remoteTruncationCount == replica.log.truncationCount ? storedRemote : nil }
-        set { (storedRemote, remoteTruncationCount) = (newValue, replica.log.truncationCount) }
+        set {
+            storedRemote = newValue
+            remoteTruncationCount = replica.log.truncationCount
+        }
     }
     private var storedRemote: RemoteTier?
     private var remoteTruncationCount = 0

@@ -242,7 +242,8 @@ struct PeerConnectionCore {
         else { return becomeReady() }
         hasSentIdentity = true
         var request = ApiVersionsRequest.ofMartlet
-        (request.clusterID, request.nodeID) = (clusterID, node.rawValue)
+        request.clusterID = clusterID
+        request.nodeID = node.rawValue
         do throws(WireError) {
             try send(request, of: .apiVersions, version, for: nil, deadline: setupDeadline, now)
         } catch {
@@ -299,7 +300,8 @@ struct PeerConnectionCore {
         case .plain(let username, let password):
             authenticate(as: .plain(username: username, password: password), now)
         case .scram(let hash, let username, let password):
-            let (prover, nonce) = (ScramProver(hash), nonces.next())
+            let prover = ScramProver(hash)
+            let nonce = nonces.next()
             authenticate(
                 as: .scram(prover, username: username, password: password, nonce: nonce), now)
         case .fetched(let source):
@@ -395,7 +397,8 @@ struct PeerConnectionCore {
         state = .backingOff(
             until: now.deadline(afterMs: backoff.pause(after: failures, using: &random)))
         if lane == .probe { state = .idle }
-        (setupDeadline, progressDeadline) = (.max, .min)
+        setupDeadline = .max
+        progressDeadline = .min
         attempt += 1
         let lost = dialogue.inFlight
         let unsent = waiting.map(\.request)

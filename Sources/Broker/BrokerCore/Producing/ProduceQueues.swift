@@ -27,7 +27,9 @@ final class StoredProduce {
         _ request: ProduceExchange, _ frame: RawSpan, _ context: RequestContext,
         _ progress: ProduceProgress
     ) {
-        (self.request, self.context, self.progress) = (request, context, progress)
+        self.request = request
+        self.context = context
+        self.progress = progress
         byteCount = frame.byteCount
         // The span is read within the call.
         self.frame = unsafe frame.withUnsafeBytes { unsafe Array($0) }
@@ -35,12 +37,14 @@ final class StoredProduce {
 
     /// Continues the request. Returns the reason if it must wait again.
     func advance(with handler: ProduceHandler, now: ClockReading) -> ProduceWait? {
-        var (frame, progress) = (exchange(&self.frame, with: []), progress)
+        var frame = exchange(&self.frame, with: [])
+        var progress = progress
         var span = frame.mutableSpan
         // Bytes have no padding.
         var bytes = unsafe span.mutableBytes
         let wait = handler.advance(request, &bytes, context.at(now), &progress)
-        (self.frame, self.progress) = (frame, progress)
+        self.frame = frame
+        self.progress = progress
         return wait
     }
 }

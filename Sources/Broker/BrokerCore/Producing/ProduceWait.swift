@@ -29,7 +29,8 @@ extension ProduceHandler {
 
     /// Starts the work for which the first request of a connection waits.
     func start(_ wait: ProduceWait, for stored: StoredProduce, now: ClockReading) {
-        let (connection, version) = (stored.context.connection, stored.context.apiVersion)
+        let connection = stored.context.connection
+        let version = stored.context.apiVersion
         switch wait {
         case .coordinator(let plan, let addition):
             loop.joinViaAnyBroker(addition, verifyOnly: !plan.raisesEpochs, now: now) {

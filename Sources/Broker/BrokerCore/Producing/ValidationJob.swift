@@ -19,12 +19,15 @@ final class ValidationJob: @unchecked Sendable {
     private let rules: RecordCheck
 
     init(_ stored: StoredProduce, _ rules: RecordCheck) {
-        let (request, progress) = (stored.request, stored.progress)
+        let request = stored.request
+        let progress = stored.progress
         let end = request.topics[progress.topic].partitions.upperBound
         batches = (progress.position..<min(end, progress.position + Self.maxBatches)).map {
             ($0, request.partitions[$0].records)
         }
-        (connection, frame, self.rules) = (stored.context.connection, stored.frame, rules)
+        connection = stored.context.connection
+        frame = stored.frame
+        self.rules = rules
     }
 
     /// Validates batches until one is invalid or a limit is reached.

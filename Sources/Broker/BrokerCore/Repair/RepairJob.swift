@@ -38,7 +38,8 @@ final class RepairJob {
         _ finding: LogDamage.Finding, of cell: PartitionCell, _ reports: DamageReports,
         on loop: BrokerLoop
     ) {
-        (self.cell, self.reports) = (cell, reports)
+        self.cell = cell
+        self.reports = reports
         self.loop = loop
         uncountedError = finding.readError
         work = RepairWork(cell, segment: finding.segment)
@@ -49,7 +50,9 @@ final class RepairJob {
 
     /// Runs one step of disk work, and at most one read from a source.
     func takeTurn(then: @escaping Then) {
-        let (work, input, view) = (work, input.take(), loop.view)
+        let work = work
+        let input = input.take()
+        let view = loop.view
         loop.inBackground({ work.step(input, view, &$0) }) { [self] outcome, now in
             if case .rejected(let reason) = outcome, let source {
                 failures.append((source, .init(reason: reason, isDamage: true)))
@@ -84,7 +87,8 @@ final class RepairJob {
         _ offsets: Range<Offset>, bytes: Int, now: ClockReading, then: @escaping Then
     ) {
         let settings = loop.view.settings.replication
-        let (throttle, rate) = (loop.view.quotas?.follower, settings.followerThrottledRate)
+        let throttle = loop.view.quotas?.follower
+        let rate = settings.followerThrottledRate
         // The throttle may be removed meanwhile.
         if let ms = throttle?.pauseMs(rate: rate, now: now) { return then(min(ms, 1000), now) }
         let untried = RepairSource.all(for: cell, at: offsets.lowerBound, loop.view)
@@ -136,7 +140,8 @@ final class RepairJob {
     }
 
     private func block(_ reason: String, _ backoff: Backoff) -> Int64 {
-        (status.state, status.obstacle) = (.blocked, reason)
+        status.state = .blocked
+        status.obstacle = reason
         attempts += 1
         if attempts == Self.reportedAttempt {
             loop.emit(.report(.log(.repair(.blocked(status.partition, reason: reason)))))

@@ -59,7 +59,9 @@ enum RepairSource: Hashable, CustomStringConvertible {
         else { return then(.failure(Failure(reason: "it is offline")), now) }
         var request = FetchRequest()
         request.replicaState = .init(replicaID: Self.replicaID, replicaEpoch: -1)
-        (request.maxWaitMs, request.maxBytes, request.sessionEpoch) = (0, maxBytes, -1)
+        request.maxWaitMs = 0
+        request.maxBytes = maxBytes
+        request.sessionEpoch = -1
         let partition = FetchRequest.FetchPartition(
             partition: cell.topicPartition.partition, fetchOffset: offset.rawValue,
             partitionMaxBytes: maxBytes)

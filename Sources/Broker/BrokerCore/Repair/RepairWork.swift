@@ -41,7 +41,10 @@ final class RepairWork: @unchecked Sendable {
     /// The step of `repair` whose result must still be applied to the log.
     private var unapplied: SegmentRepair.Step?
 
-    init(_ cell: PartitionCell, segment: Offset) { (self.cell, self.segment) = (cell, segment) }
+    init(_ cell: PartitionCell, segment: Offset) {
+        self.cell = cell
+        self.segment = segment
+    }
 
     /// Does a bounded amount of work. Blocks.
     func step(_ input: Input?, _ view: BrokerView, _ effects: inout BackgroundEffects) -> Outcome {
@@ -76,7 +79,8 @@ final class RepairWork: @unchecked Sendable {
     }
 
     private func restart(in scope: Scope) throws(FileError) {
-        (self.scope, unapplied) = (scope, nil)
+        self.scope = scope
+        unapplied = nil
         try repair.take()?.discard()
     }
 
@@ -177,7 +181,8 @@ final class RepairWork: @unchecked Sendable {
     private func cleanAgain(from offset: Offset, _ directories: any DirectoryAccess)
         throws(FileError)
     {
-        let (partition, directory) = (cell.topicPartition, cell.logDirectory)
+        let partition = cell.topicPartition
+        let directory = cell.logDirectory
         guard let cleaned = directories.cleanedOffset(of: partition, in: directory),
             cleaned > offset
         else { return }

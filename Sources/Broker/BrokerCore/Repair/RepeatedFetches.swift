@@ -28,7 +28,8 @@ extension FetchHandler {
     @inline(never)
     func verify(_ slice: FileSlice, at offset: Offset, of log: PartitionLog, in cell: PartitionCell)
     {
-        let (findDamage, reports) = (log.verification(of: slice, at: offset), loop.view.damage)
+        let findDamage = log.verification(of: slice, at: offset)
+        let reports = loop.view.damage
         loop.inBackground { effects in
             guard let (offset, reason) = findDamage() else { return }
             effects.wakes += cell.locked {

@@ -79,7 +79,8 @@ final class ReplicaRepairs {
     /// Withdraws a leader that cannot read some records until it is repaired, unless the other
     /// in-sync replicas cannot read them either. A follower stays in the ISR.
     private func updateRole(of cell: PartitionCell, _ jobs: [RepairJob], on loop: BrokerLoop) {
-        let (view, key) = (loop.view, ReplicaKey(cell))
+        let view = loop.view
+        let key = ReplicaKey(cell)
         guard let image = view.partition(key) else { return }
         let node = view.settings.nodeID.rawValue
         let hasBetterReplica = jobs.contains { job in

@@ -19,7 +19,9 @@ struct FetcherBackoff {
     var isActive: Bool { until != nil }
 
     mutating func succeeded() {
-        (failures, lastFailure, hasResponded) = (0, nil, true)
+        failures = 0
+        lastFailure = nil
+        hasResponded = true
     }
 
     /// Starts a backoff and returns its end (monotonic ns).
@@ -48,6 +50,7 @@ struct FetcherBackoff {
 
     /// Ends the backoff, because the leader has gained a partition or an epoch and so is alive.
     mutating func leaderElected() {
-        (until, hasResponded) = (nil, false)
+        until = nil
+        hasResponded = false
     }
 }

@@ -11,7 +11,8 @@ final class FetcherWatchdog {
 
     /// Records a response from the leader.
     func responded(on loop: BrokerLoop) {
-        (hasResponse, directories) = (true, loop.view.syncs.delaying)
+        hasResponse = true
+        directories = loop.view.syncs.delaying
     }
 
     /// Returns whether the fetcher should continue without waiting for the replica's sync.
@@ -32,12 +33,14 @@ final class FetcherWatchdog {
     /// Resumes a fetcher that cannot send a request after one interval.
     func arm(for fetcher: ReplicaFetcher, on loop: BrokerLoop) {
         guard !isArmed else { return }
-        (isArmed, hasResponse) = (true, false)
+        isArmed = true
+        hasResponse = false
         // The caller may have no clock reading, but a wake does.
         let ticket = loop.delayed.whenWoken { [self] loop, now in
             loop.delayed.after(Self.intervalMs, now: now) { [self] loop, now in
                 guard loop.fetchers.isCurrent(fetcher) else { return }
-                (isArmed, directories) = (false, loop.view.syncs.delaying)
+                isArmed = false
+                directories = loop.view.syncs.delaying
                 if !hasResponse {
                     loop.fetchers.contacts.send(to: fetcher.id.leader, on: loop, now: now)
                 }

@@ -80,7 +80,8 @@ struct FollowerTruncation: Sendable {
             effects.wakes += try cell.flush(view.settings.durability) {
                 hasRole($0) && $0.log.prepareToLeaveJournal()
             }
-            var (start, committed) = (Offset.zero, Offset.zero)
+            var start = Offset.zero
+            var committed = Offset.zero
             // A flush after `prepare` would raise the recovery point again. The same lock keeps the
             // replica from moving to a directory whose recovery point has not been lowered.
             try cell.betweenFlushes { () throws(LogError) in
@@ -187,7 +188,8 @@ struct FollowerTruncation: Sendable {
     /// whose cleaner checkpoint must then be written.
     private func lowerCleanedOffset() -> String? {
         cell.locked { replica in
-            let (partition, directory) = (cell.topicPartition, cell.logDirectory)
+            let partition = cell.topicPartition
+            let directory = cell.logDirectory
             guard !replica.log.isRetired,
                 let cleaned = directories.cleanedOffset(of: partition, in: directory),
                 cleaned > replica.log.logEndOffset

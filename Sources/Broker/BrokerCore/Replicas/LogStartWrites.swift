@@ -27,7 +27,8 @@ final class LogStartWrites {
             return
         }
         if queue.isEmpty { queue = [] }
-        let (cell, durability) = (next.cell, loop.view.settings.durability)
+        let cell = next.cell
+        let durability = loop.view.settings.durability
         loop.inBackground({ Self.write(cell, durability, &$0) }) {
             [weak self, unowned loop] (_: Void, _) in
             guard let self else { return }

@@ -261,7 +261,8 @@ final class ReplicaFetcher: Resumable {
     private func send(_ request: FetchRequest, to endpoint: PeerEndpoint, on loop: BrokerLoop) {
         outstanding += 1
         hasOfferedQuietPoll = request.offersQuietPoll
-        let (number, generation) = (requests, session.generation)
+        let number = requests
+        let generation = session.generation
         loop.sendRequest(
             id.leader, at: endpoint, lane: .replica(id.number), request, versions: Self.versions,
             timeoutMs: loop.view.settings.replication.socketTimeoutMs
@@ -300,7 +301,8 @@ final class ReplicaFetcher: Resumable {
         switch outcome.decoded(FetchResponse.self) {
         case .success(let decoded):
             guard case .answered(_, let bytes) = outcome else { return }
-            (response, body) = (decoded, bytes)
+            response = decoded
+            body = bytes
         case .failure(let failure):
             let wasRefused = if case .refused = failure { true } else { false }
             return backOff(failure.description, wasRefused: wasRefused, now, on: loop)

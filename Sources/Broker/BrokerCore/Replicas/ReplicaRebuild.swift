@@ -33,7 +33,9 @@ final class ReplicaRebuild {
         _ cause: Cause, _ cell: PartitionCell, leader: LeaderQueries, on loop: BrokerLoop,
         then: @escaping (String?, ClockReading) -> Void
     ) {
-        (self.cause, self.cell, self.leader) = (cause, cell, leader)
+        self.cause = cause
+        self.cell = cell
+        self.leader = leader
         self.loop = loop
         self.then = then
     }
@@ -60,7 +62,8 @@ final class ReplicaRebuild {
     }
 
     private func proceed(_ tiers: LeaderTiers, _ now: ClockReading) {
-        let (start, local) = (tiers.logStartOffset, tiers.localStartOffset)
+        let start = tiers.logStartOffset
+        let local = tiers.localStartOffset
         switch cell.locked({ $0.log.config.tiering?.mode }) {
         case .readOnly?:
             return restart(.readOnly(start..<max(start, local)), now) { [self] in then(nil, $0) }

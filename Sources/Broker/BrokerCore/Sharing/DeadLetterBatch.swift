@@ -103,7 +103,8 @@ struct DeadLetterBatch: Sendable {
     private func storedBatch(at offset: Offset) throws(LogError) -> ([UInt8], Int)? {
         var isRemote = false
         let (slice, limit) = try source.lookUp { replica throws(LogError) -> (FileSlice?, Int) in
-            let (log, end) = (replica.log, replica.highWatermark)
+            let log = replica.log
+            let end = replica.highWatermark
             guard offset >= log.logStartOffset else { return (nil, 0) }
             let limit = log.config.maxDecompressedBatchBytes
             isRemote = offset < log.localStartOffset

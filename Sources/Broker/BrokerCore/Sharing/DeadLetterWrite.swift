@@ -33,7 +33,8 @@ struct DeadLetterProgress {
     /// Starts an attempt if one is due. Returns whether it did.
     mutating func start(nowMs: Int64) -> Bool {
         guard !isInFlight, retryMs ?? nowMs <= nowMs else { return false }
-        (isInFlight, retryMs) = (true, nil)
+        isInFlight = true
+        retryMs = nil
         attempts += 1
         return true
     }
@@ -54,7 +55,10 @@ struct DeadLetterProgress {
     }
 
     /// Forgets the last failure, because no dead letter is left.
-    mutating func clearFailure() { (failure, retryMs) = (nil, nil) }
+    mutating func clearFailure() {
+        failure = nil
+        retryMs = nil
+    }
 }
 
 /// One attempt to write dead letters to their topic with `acks=all` (KIP-1191). The broker writes

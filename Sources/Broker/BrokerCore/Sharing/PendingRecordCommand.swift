@@ -27,8 +27,10 @@ struct PendingRecordCommand {
             throw ShareError(
                 .invalidRequest, "\(RecordCommand.memberID) must release or reject one offset.")
         }
-        (self.caller, self.command) = (caller, command)
-        (id, offset) = (named[0].id, batch.first)
+        self.caller = caller
+        self.command = command
+        id = named[0].id
+        offset = batch.first
     }
 
     /// Runs the command, and responds once its effect is committed.
@@ -52,10 +54,12 @@ struct PendingRecordCommand {
         } catch {
             return then(error, now)
         }
-        var (isApplied, isUnloaded) = (false, false)
+        var isApplied = false
+        var isUnloaded = false
         ShareDriver(cell, on: caller.loop).commit(now) { leader throws(ShareError) in
             let needsWrite = try leader.perform(command, at: offset)
-            (isApplied, isUnloaded) = (needsWrite != nil, leader.isUnloaded)
+            isApplied = needsWrite != nil
+            isUnloaded = leader.isUnloaded
             return needsWrite == true
         } then: { error, now in
             guard !isApplied, error == nil else { return then(error, now) }

@@ -141,7 +141,8 @@ final class PendingShareFetch: Resumable {
     private func acquire(_ attempt: ShareAttempt, from item: inout Item, _ now: ClockReading)
         -> ShareOutcome
     {
-        let (loop, id) = (caller.loop, item.id)
+        let loop = caller.loop
+        let id = item.id
         func isInSession() -> Bool {
             caller.registry.withSessions { $0.includes(id, caller.key, member: member) }
         }

@@ -21,7 +21,9 @@ final class ShareCell: @unchecked Sendable {
         _ key: SharePartitionKey, _ partition: PartitionCell, leaderEpoch: LeaderEpoch,
         registry: ShareRegistry, hashSeed: UInt64, now: ClockReading
     ) {
-        (self.key, self.partition, self.leaderEpoch) = (key, partition, leaderEpoch)
+        self.key = key
+        self.partition = partition
+        self.leaderEpoch = leaderEpoch
         self.registry = registry
         lock = registry.makeLock()
         leader = ShareLeader(

@@ -12,7 +12,10 @@ struct ShareDriver {
     private let cell: ShareCell
     private unowned let loop: BrokerLoop
 
-    init(_ cell: ShareCell, on loop: BrokerLoop) { (self.cell, self.loop) = (cell, loop) }
+    init(_ cell: ShareCell, on loop: BrokerLoop) {
+        self.cell = cell
+        self.loop = loop
+    }
 
     /// The group's configs in the loop's view.
     var settings: ShareSettings { loop.shares.settings(of: cell.key.groupID, in: loop.view) }
@@ -71,7 +74,8 @@ struct ShareDriver {
             let wakes = loop.view.damage?.readFailed(error, in: cell.partition.topicPartition)
             loop.emit(.wake(wakes ?? []))
         case .reportDeadLetterFailure(let reason):
-            let (source, group) = (cell.partition.topicPartition, cell.key.groupID)
+            let source = cell.partition.topicPartition
+            let group = cell.key.groupID
             loop.emit(
                 .report(.coordinator(.deadLettersFailed(source, group: group, reason: reason))))
         }

@@ -69,7 +69,8 @@ struct ShareLoad {
         guard driver.run(now, { $0.isLoading }) else { return }
         let partition = cell.partition
         let (start, end, isEndUnknown) = partition.locked { replica -> (Offset, Offset, Bool) in
-            let (log, end) = (replica.log, replica.highWatermark)
+            let log = replica.log
+            let end = replica.highWatermark
             let trailsSource =
                 replica.isSourceUnknown(partition.remote)
                 || log.config.isReadOnly && end < log.logEndOffset

@@ -78,7 +78,8 @@ struct ShareLog {
         guard replica.leaderEpoch != nil, offsets.lowerBound >= replica.log.logStartOffset.rawValue
         else { throw .outdated }
         decompressionLimit = replica.log.config.maxDecompressedBatchBytes
-        let (start, end) = (Offset(offsets.lowerBound), Offset(offsets.upperBound))
+        let start = Offset(offsets.lowerBound)
+        let end = Offset(offsets.upperBound)
         let cachedOnly = prefetches < PartitionCell.maxPrefetches
         let read: LogRead
         do throws(LogError) {
@@ -119,13 +120,17 @@ struct ShareLog {
     mutating func readAhead(
         _ core: inout SharePartition, below end: Int64, now: ClockReading
     ) throws(ShareReadFailure) -> Bool {
-        let (start, settings) = (core.readOffset, core.settings)
+        let start = core.readOffset
+        let settings = core.settings
         guard start < end, core.mayReadAhead else { return false }
         let step = settings.inspectsRecords ? Self.stepBytes.records : Self.stepBytes.headers
         let read = try locate(start..<end, maxBytes: step, listingAborted: settings.readsCommitted)
         guard let slice = read.slice else { return false }
         var buffer = settings.inspectsRecords ? try bytes(of: slice, count: slice.count) : []
-        var (bufferStart, position, lastSize, count) = (0, 0, Int.max, 0)
+        var bufferStart = 0
+        var position = 0
+        var lastSize = Int.max
+        var count = 0
         while position < slice.count, count < Self.maxStepBatches, core.mayReadAhead {
             let rest = slice.count - position
             if position + min(rest, RecordBatchHeader.byteCount) > bufferStart + buffer.count {

@@ -38,7 +38,12 @@ final class SlowController {
     private(set) var isSuspect = false
 
     /// Forgets the measurements of a leadership that has ended.
-    func reset() { (syncs, lastAppendMs, incident, isSuspect) = (DelayTrend(), 0, nil, false) }
+    func reset() {
+        syncs = DelayTrend()
+        lastAppendMs = 0
+        incident = nil
+        isSuspect = false
+    }
 
     /// Records the duration of a probe or, if `isAppend`, of an append.
     func record(ms: Int64, isAppend: Bool, now: Int64) {

@@ -39,7 +39,8 @@ final class SlowReplicas {
     func check(
         ended: [String: DelayTotals], agesMs: [String: Int64], on loop: BrokerLoop, now: Int64
     ) -> Bool {
-        let (view, limit) = (loop.view, SlownessLimit(loop.view.controller.brokerConfigs))
+        let view = loop.view
+        let limit = SlownessLimit(loop.view.controller.brokerConfigs)
         peers.observe(view, limit, now: now)
         let isRequested = peers.isRequested(now: now)
         for path in view.directoryIDs.keys.sorted() {
@@ -88,7 +89,8 @@ final class SlowReplicas {
     private func compare(
         _ own: DelayReport, _ limit: SlownessLimit, on loop: BrokerLoop, now: Int64
     ) {
-        let (view, node) = (loop.view, loop.view.settings.nodeID.rawValue)
+        let view = loop.view
+        let node = loop.view.settings.nodeID.rawValue
         let replicas = view.allCells.compactMap { cell in
             view.partition(ReplicaKey(cell)).map { (cell: cell, image: $0) }
         }
@@ -107,7 +109,8 @@ final class SlowReplicas {
         let wasWithdrawing = exchange(&isWithdrawing, with: false)
         compared = []
         for (cell, image) in replicas {
-            let (key, isr) = (ReplicaKey(cell), image.isr)
+            let key = ReplicaKey(cell)
+            let isr = image.isr
             let before = known.removeValue(forKey: key)
             for id in isr where id != node { compared.insert(id) }
             let diskMs =

@@ -48,7 +48,9 @@ struct DirectorySpace {
     /// Applies `martlet.disk.min.free.bytes`. A new limit applies without hysteresis.
     mutating func configure(_ configured: Int64) {
         let new = Self.limit(configured: configured, total: total)
-        (limit, wanted, isFull) = (new, 0, usable < new)
+        limit = new
+        wanted = 0
+        isFull = usable < new
     }
 
     /// Records a measurement that started when the node had written `written` bytes.
@@ -68,7 +70,8 @@ struct DirectorySpace {
     mutating func resumeIfFreed() {
         guard isFull, limit == 0 || usable >= resumeBytes, !PlantedBug.foreverFull.isPlanted
         else { return }
-        (isFull, wanted) = (false, 0)
+        isFull = false
+        wanted = 0
     }
 
     /// Returns the estimated bytes that `use` may still take. Directories may share a file system,

@@ -24,7 +24,8 @@ public final class DiskSpace: @unchecked Sendable {
 
     /// Measures the directories and opens their reserve files. No limit applies until `configure`.
     init(_ paths: [String], _ environment: NodeEnvironment) {
-        (lock, fileSystem) = (environment.makeLock(), environment.fileSystem)
+        lock = environment.makeLock()
+        fileSystem = environment.fileSystem
         directories = paths.map(DirectorySpace.init)
         measure()
         for path in paths { reserves[path] = ReserveFile(in: path, environment) }

@@ -63,10 +63,12 @@ struct ReserveFile {
                 now.monotonicMs >= due || isUrgent && !hasFailed
             else { return 0 }
             try fill(to: Int(target), seed: now.wallMs, environment.fileSystem)
-            (size, hasFailed) = (target, false)
+            size = target
+            hasFailed = false
             return target
         } catch {
-            (dueMs, hasFailed) = (now.monotonicMs + Self.delayMs, true)
+            dueMs = now.monotonicMs + Self.delayMs
+            hasFailed = true
             environment.report(.directory(.space(.reserveFailed(reason: error.description))))
             return 0
         }
@@ -83,7 +85,9 @@ struct ReserveFile {
     }
 
     private mutating func remove(_ fileSystem: any FileSystem) throws(FileError) {
-        (file, discardable, size) = (nil, nil, 0)
+        file = nil
+        discardable = nil
+        size = 0
         try fileSystem.removeTree(path)
     }
 

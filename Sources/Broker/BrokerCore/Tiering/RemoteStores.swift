@@ -6,7 +6,8 @@ package struct RemoteStores: Sendable, Equatable {
     package var source: String?
 
     package init(own: String? = nil, source: String? = nil) {
-        (self.own, self.source) = (own, source)
+        self.own = own
+        self.source = source
     }
 
     /// Whether the node has no store, and therefore no `NodeTiering`.

@@ -100,7 +100,12 @@ package struct BlockedBroker {
 
     /// Ends the incident, and returns the tickets to wake.
     package mutating func end(_ view: BrokerView) -> [WaitTicket] {
-        defer { (hasHandedOver, directories, syncs, replicas) = (false, [], [], []) }
+        defer {
+            hasHandedOver = false
+            directories = []
+            syncs = []
+            replicas = []
+        }
         for token in syncs { view.syncs.cancel(token) }
         return setReasons(false, view)
     }

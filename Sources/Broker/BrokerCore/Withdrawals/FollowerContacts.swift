@@ -113,7 +113,8 @@ struct FollowerSilence {
     mutating func check(
         _ replica: PartitionReplica, _ key: ReplicaKey, on loop: BrokerLoop, now: Int64
     ) -> Bool {
-        let (view, settings) = (loop.view, loop.view.settings.replication)
+        let view = loop.view
+        let settings = loop.view.settings.replication
         let limitMs = max(Self.limitMs, 2 * Int64(settings.waitMaxMs))
         let applies = replica.awaitsFollowers && settings.maxLagMs >= limitMs + Self.stepMs
         let followers = applies ? view.expectedFollowers(of: key) : []

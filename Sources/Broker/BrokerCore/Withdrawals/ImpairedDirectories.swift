@@ -34,8 +34,10 @@ extension AssignReplicasToDirsRequest: ControllerRequest {
         let now = active.clock().monotonicMs
         active.collectHeartbeats()
         active.impaired.record(self, active.image, now: now)
-        let (sessions, impaired) = (active.sessions, active.impaired)
-        let (failed, suspects) = (sessions.failedDirectories(of: brokerID), active.suspects.brokers)
+        let sessions = active.sessions
+        let impaired = active.impaired
+        let failed = sessions.failedDirectories(of: brokerID)
+        let suspects = active.suspects.brokers
         return active.decide { controller, _ in
             controller.assignReplicasToDirs(self, failed: failed) { broker, directory in
                 !sessions.isInherited(broker) && !sessions.isOverdue(broker, now: now)

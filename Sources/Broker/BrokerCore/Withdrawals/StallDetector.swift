@@ -42,7 +42,8 @@ final class StallDetector {
 
     /// Applies the age of the oldest running sync, and the duration of a slow one that has ended.
     func observe(ageMs: Int64, endedMs: Int64, on loop: BrokerLoop, now reading: ClockReading) {
-        let (now, longest) = (reading.monotonicMs, max(ageMs, endedMs))
+        let now = reading.monotonicMs
+        let longest = max(ageMs, endedMs)
         if longest >= SyncMonitor.slowMs {
             if now >= slowUntil, !isStalled {
                 loop.emit(.report(.stall(.diskSlow(directory, ms: longest))))
@@ -88,7 +89,9 @@ final class StallDetector {
             isProbing = false
             loop.view.syncs.end(token, now: now.monotonicNs)
             guard !wasImpaired(within: holdMs, now: now.monotonicMs) else { return }
-            (slowUntil, lastImpaired, lastRecovery) = (.min, nil, now.monotonicMs)
+            slowUntil = .min
+            lastImpaired = nil
+            lastRecovery = now.monotonicMs
             setStalled(false, .diskRecovered(directory, isWritable: isWritable), on: loop)
         }
     }

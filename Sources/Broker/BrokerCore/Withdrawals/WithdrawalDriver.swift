@@ -34,7 +34,8 @@ final class WithdrawalDriver: Resumable {
     func resume(on loop: BrokerLoop, now: ClockReading) {
         // After a pause of the process, the other threads need time to finish their syncs.
         let isLate = now.monotonicMs - (dueMs ?? now.monotonicMs) >= SyncMonitor.slowMs
-        (dueMs, hasSkippedCheck) = (nil, isLate && !hasSkippedCheck)
+        dueMs = nil
+        hasSkippedCheck = isLate && !hasSkippedCheck
         guard !hasSkippedCheck else { return start(on: loop, now: now) }
         let isBusy = checkSyncs(on: loop, now: now)
         checkUnreachable(on: loop, now: now.monotonicMs)
@@ -74,7 +75,8 @@ final class WithdrawalDriver: Resumable {
     /// Returns whether another check is needed.
     private func checkSyncs(on loop: BrokerLoop, now: ClockReading) -> Bool {
         let syncs = loop.view.syncs
-        let (ended, ages) = (syncs.takeDurations(), syncs.agesMs(now: now.monotonicNs))
+        let ended = syncs.takeDurations()
+        let ages = syncs.agesMs(now: now.monotonicNs)
         for path in Set(detectors.keys).union(ages.keys).union((ended ?? [:]).keys).sorted() {
             let detector = detectors[path] ?? StallDetector(path, stallMs: loop.view.stallMs)
             detectors[path] = detector
@@ -90,10 +92,12 @@ final class WithdrawalDriver: Resumable {
 
     /// Ends the reason of each unreachable replica that another replica has reached since.
     private func checkUnreachable(on loop: BrokerLoop, now: Int64) {
-        let (view, known) = (loop.view, exchange(&unreachableSince, with: [:]))
+        let view = loop.view
+        let known = exchange(&unreachableSince, with: [:])
         for (key, reasons) in view.withdrawals.reasons.replicas where reasons.contains(.unreachable)
         {
-            let (since, peers) = (known[key] ?? now, view.expectedFollowers(of: key))
+            let since = known[key] ?? now
+            let peers = view.expectedFollowers(of: key)
             let isHeld =
                 now - since < Self.unreachableHoldMs
                 && view.partition(key)?.isWithdrawn(view.settings.nodeID.rawValue) == true

@@ -29,7 +29,8 @@ final class WithdrawalRequests {
         _ reasons: Withdrawals.Reasons, impaired: Set<String>, on loop: BrokerLoop,
         now: ClockReading
     ) {
-        let (view, node) = (loop.view, loop.view.settings.nodeID)
+        let view = loop.view
+        let node = loop.view.settings.nodeID
         guard !reasons.isEmpty || !impaired.isEmpty, view.image.brokers.count > 1,
             view.image.metadataVersion.supportsDirectories
         else { return }

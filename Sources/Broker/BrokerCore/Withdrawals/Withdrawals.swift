@@ -18,7 +18,8 @@ final class Withdrawals: @unchecked Sendable {
 
         /// The reason that applies to a replica, if any.
         subscript(cell: PartitionCell) -> WithdrawalReason? {
-            let (own, shared) = (replicas[ReplicaKey(cell)], directories[cell.logDirectory])
+            let own = replicas[ReplicaKey(cell)]
+            let shared = directories[cell.logDirectory]
             return WithdrawalReason.allCases.first {
                 own?.contains($0) == true || shared?.contains($0) == true
             }

@@ -66,7 +66,8 @@ public enum ReplicationEvent: Sendable {
         _ partition: TopicPartition, _ leader: Int32, _ offsets: Range<Offset>,
         _ highWatermark: Offset, _ kept: String
     ) -> EventMessage {
-        let (start, end) = (offsets.lowerBound, offsets.upperBound)
+        let start = offsets.lowerBound
+        let end = offsets.upperBound
         let isCommitted = start < highWatermark
         let state =
             isCommitted
@@ -104,7 +105,8 @@ public enum ReplicationEvent: Sendable {
         _ old: [Int32], _ new: [Int32], _ cause: String
     ) -> EventMessage {
         // An array's own description uses reflection, which is slow for a failover's many events.
-        let (from, to) = (list(old), list(new))
+        let from = list(old)
+        let to = list(new)
         return EventMessage(
             name, .replication, level,
             "the ISR of \(partition) \(verb) from \(from) to \(to)\(cause)",

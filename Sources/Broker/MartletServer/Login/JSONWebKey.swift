@@ -71,7 +71,8 @@ struct JSONWebKey: @unchecked Sendable {
 
     /// Returns whether this key has signed the token, with any algorithm for its type.
     func verifies(_ token: JSONWebToken) -> Bool {
-        let (message, signature) = (token.signedBytes, token.signature)
+        let message = token.signedBytes
+        let signature = token.signature
         switch (material, token.header["alg"]?.string ?? "") {
         case (.rsa(let key), let algorithm): return Self.verifies(token, key, algorithm)
         case (.p256(let key), "ES256"):

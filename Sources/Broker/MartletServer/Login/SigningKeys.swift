@@ -94,12 +94,14 @@ actor SigningKeys {
             guard !found.keys.isEmpty else {
                 throw DataError("the JSON Web Key Set contains no signing key")
             }
-            (backoff, lastFailure) = (nil, nil)
+            backoff = nil
+            lastFailure = nil
             nextLoad = .now + schedule.refresh
         } catch {
             let delay = min(backoff.map { $0 * 2 } ?? schedule.backoff, schedule.maxBackoff)
             let reason = "\(error)"
-            (backoff, lastFailure) = (delay, reason)
+            backoff = delay
+            lastFailure = reason
             nextLoad = .now + delay
             reportFailure(reason)
         }

@@ -54,7 +54,8 @@ final class Maintenance: Sendable {
 
     /// The tasks that concern connections, memory and metrics.
     private func processJobs() -> [Job] {
-        let (shell, second) = (shell, TimeAmount.seconds(1))
+        let shell = shell
+        let second = TimeAmount.seconds(1)
         var jobs: [Job] = [
             Job(task: .views, delay: second, period: nil) {
                 for loop in shell.loops { loop.wakeForView() }

@@ -66,7 +66,8 @@ final class ListenerCertificates: Sendable {
     func validateRotation(
         to options: TLSOptions, rereads: Bool, connectsNodes: Bool
     ) throws(NodeError) {
-        let (current, configured) = (current, configured.withLock { $0 })
+        let current = current
+        let configured = configured.withLock { $0 }
         let isUnchanged = current.options == options
         if isUnchanged, !rereads || options.files.map(FileStamp.init) == configured.stamps {
             return

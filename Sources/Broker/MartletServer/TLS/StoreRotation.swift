@@ -47,9 +47,11 @@ struct StoreRotation {
 
     /// Checks that each certificate of a key has a successor with its subject and its names.
     private func compare(_ before: KeyStore, _ after: KeyStore) throws(NodeError) {
-        let (keepsDN, keepsSANs) = (!new.options.allowsDNChanges, !new.options.allowsSANChanges)
+        let keepsDN = !new.options.allowsDNChanges
+        let keepsSANs = !new.options.allowsSANChanges
         guard keepsDN || keepsSANs else { return }
-        let (existing, successors) = (before.identities.map(\.leaf), after.identities.map(\.leaf))
+        let existing = before.identities.map(\.leaf)
+        let successors = after.identities.map(\.leaf)
         guard existing.count == successors.count else {
             throw NodeError(
                 "Keystore entries do not match: the existing store has \(existing.count) keys, the "

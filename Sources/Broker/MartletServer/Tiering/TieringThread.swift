@@ -53,7 +53,11 @@ final class TieringThread: @unchecked Sendable {
 
     /// Stops the thread and waits for it, and then closes the stores.
     func stop() {
-        update { (stopping, queue, latestView) = (true, [], nil) }
+        update {
+            stopping = true
+            queue = []
+            latestView = nil
+        }
         ended.lock(whenValue: true)
         ended.unlock()
         stores.close()

@@ -31,7 +31,8 @@ struct ClientSockets {
     }
 
     private func disconnect(_ socket: Int32) {
-        var (peer, size) = (sockaddr(), socklen_t(MemoryLayout<sockaddr>.size))
+        var peer = sockaddr()
+        var size = socklen_t(MemoryLayout<sockaddr>.size)
         if getpeername(socket, &peer, &size) == 0 {
             shutdown(socket, Int32(SHUT_RDWR))
             return
@@ -45,7 +46,8 @@ struct ClientSockets {
     }
 
     private func belongsToListener(_ socket: Int32) -> Bool {
-        var (type, size) = (Int32(0), socklen_t(MemoryLayout<Int32>.size))
+        var type = Int32(0)
+        var size = socklen_t(MemoryLayout<Int32>.size)
         guard getsockopt(socket, SOL_SOCKET, SO_TYPE, &type, &size) == 0,
             type == Int32(SOCK_STREAM.rawValue), let local = Self.localAddress(of: socket)
         else { return false }

@@ -85,7 +85,8 @@ final class LoopWatchdog: @unchecked Sendable {
     }
 
     private func check() {
-        let (view, now) = (node.view, clock.now)
+        let view = node.view
+        let now = clock.now
         guard let periodMs = view.watchdogMs else {
             suspects = [:]
             isChecking.store(false, ordering: .relaxed)
@@ -97,7 +98,8 @@ final class LoopWatchdog: @unchecked Sendable {
         timer?.expire(afterMs: suspects.isEmpty ? periodMs : Self.intervalMs)
         if suspects.isEmpty { failedVoters = [] }
         if blockedMs < view.stallMs { recover(view) }
-        let (wasStalled, id) = (!broker.directories.isEmpty, view.settings.nodeID)
+        let wasStalled = !broker.directories.isEmpty
+        let id = view.settings.nodeID
         let effects = broker.step(blockedMs: blockedMs, view, now: now) { [self] response in
             execute { [self] in broker.responded(id, response, now: clock.now) }
         }

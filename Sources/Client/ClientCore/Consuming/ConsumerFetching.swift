@@ -274,7 +274,8 @@ extension ConsumerCore {
         do throws(BatchError) {
             // Safe because `UInt8` has no padding.
             var batches = unsafe BatchIterator(frame.span.bytes.extracting(range))
-            var (next, epoch) = (partition.fetchOffset, partition.fetchEpoch)
+            var next = partition.fetchOffset
+            var epoch = partition.fetchEpoch
             while let batch = try batches.next() {
                 next = max(next, batch.header.nextOffset)
                 if batch.header.magic == 2 { epoch = batch.header.partitionLeaderEpoch }

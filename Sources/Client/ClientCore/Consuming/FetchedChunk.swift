@@ -151,11 +151,13 @@ public struct ChunkReader: Sendable {
         where record.offset >= chunk.fetchOffset {
             var layout = RecordLayout(offset: record.offset, timestamp: record.timestamp)
             if let key = record.key {
-                (layout.keyStart, layout.keySize) = (Int32(all.count), Int32(key.count))
+                layout.keyStart = Int32(all.count)
+                layout.keySize = Int32(key.count)
                 all += key
             }
             if let value = record.value {
-                (layout.valueStart, layout.valueSize) = (Int32(all.count), Int32(value.count))
+                layout.valueStart = Int32(all.count)
+                layout.valueSize = Int32(value.count)
                 all += value
             }
             layouts.append(layout)

@@ -12,11 +12,13 @@ extension ConsumerBatch {
             var layout = RecordLayout(
                 offset: first + Int64(index), timestamp: record.timestamp ?? -1)
             if let key = record.key {
-                (layout.keyStart, layout.keySize) = (Int32(bytes.count), Int32(key.count))
+                layout.keyStart = Int32(bytes.count)
+                layout.keySize = Int32(key.count)
                 bytes += key
             }
             if let value = record.value {
-                (layout.valueStart, layout.valueSize) = (Int32(bytes.count), Int32(value.count))
+                layout.valueStart = Int32(bytes.count)
+                layout.valueSize = Int32(value.count)
                 bytes += value
             }
             if !record.headers.isEmpty {

@@ -25,7 +25,10 @@ struct ReaderIdleness {
             waited += now - since
             waitingSince = now
         }
-        defer { (self.began, waited) = (now, .zero) }
+        defer {
+            self.began = now
+            waited = .zero
+        }
         return Double(waited.wholeNanoseconds) / Double((now - began).wholeNanoseconds)
     }
 }

@@ -47,7 +47,13 @@ struct ClientShareSession {
 
     /// Forgets the session, and returns its acknowledgements without a result.
     mutating func reset() -> [PendingAcknowledgement] {
-        defer { (connection, epoch, partitions, queue, inFlight) = (nil, 0, [], [], nil) }
+        defer {
+            connection = nil
+            epoch = 0
+            partitions = []
+            queue = []
+            inFlight = nil
+        }
         return (inFlight?.acknowledgements ?? []) + queue
     }
 

@@ -66,7 +66,10 @@ struct RecordLocks {
     mutating func take(_ count: Int, renews: Bool) -> [AcquiredRecord] {
         let records = Array(buffer[head...].prefix(count))
         head += records.count
-        if head == buffer.count { (buffer, head) = ([], 0) }
+        if head == buffer.count {
+            buffer = []
+            head = 0
+        }
         if !renews { for record in records { locks[record.key]?.renewedUntil = nil } }
         return records
     }

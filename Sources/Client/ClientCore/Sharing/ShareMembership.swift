@@ -63,7 +63,8 @@ struct ShareMembership {
         }
         var request = ShareGroupHeartbeatRequest()
         if member.sendsEverything {
-            (request.rackID, request.subscribedTopicNames) = (rack, topics)
+            request.rackID = rack
+            request.subscribedTopicNames = topics
         }
         member.sendHeartbeat(request, version: version, at: node, &network, now)
     }

@@ -106,7 +106,8 @@ extension ShareConsumerCore {
         let acknowledgements = session.takeAcknowledgements()
         var request = session.fetchRequest(
             wanted, acknowledgements, on: network.nodes[key]?.connection)
-        (request.groupID, request.memberID) = (settings.groupID, membership.memberID)
+        request.groupID = settings.groupID
+        request.memberID = membership.memberID
         let wait = waits ? settings.fetchMaxWait : .zero
         request.maxWaitMs = wait.wholeMilliseconds
         request.minBytes = waits ? Int32(clamping: settings.fetchMinBytes) : 1
@@ -141,7 +142,8 @@ extension ShareConsumerCore {
         }
         guard var request = sessions[broker]?.acknowledgeRequest(acknowledgements, closes: closes)
         else { return }
-        (request.groupID, request.memberID) = (settings.groupID, membership.memberID)
+        request.groupID = settings.groupID
+        request.memberID = membership.memberID
         sessions[broker]?.inFlight = .init(
             acknowledgements: acknowledgements, sent: now, closes: closes)
         network.send(request, version: version, to: key, .session(broker), now: now)

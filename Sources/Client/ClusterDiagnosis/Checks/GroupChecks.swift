@@ -50,7 +50,8 @@ extension ClusterSnapshot {
         let earlierGroups = earlierGroups
         return consumerGroups.compactMap { group in
             guard let earlier = earlierGroups[group.id] else { return nil }
-            var (then, now) = (Int64(0), Int64(0))
+            var then = Int64(0)
+            var now = Int64(0)
             for (id, committed) in group.committed {
                 guard let recent = ages[id]?.lastMinute, committed < recent,
                     let old = lag(earlier, id, before), let new = lag(group, id, self.now)

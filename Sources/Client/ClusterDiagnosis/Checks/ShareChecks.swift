@@ -108,7 +108,8 @@ extension ClusterSnapshot {
         func setting(_ key: String) -> String? {
             reachableBrokers.lazy.compactMap { $0.settings["errors.deadletterqueue.\(key)"] }.first
         }
-        let (quoted, enabling) = (Formatting.quoted(name), "errors.deadletterqueue.group.enable")
+        let quoted = Formatting.quoted(name)
+        let enabling = "errors.deadletterqueue.group.enable"
         if let prefix = setting("topic.name.prefix"), !name.hasPrefix(prefix) {
             return (
                 ", because its name does not start with '\(prefix)'",

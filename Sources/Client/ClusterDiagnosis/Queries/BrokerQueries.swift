@@ -80,8 +80,10 @@ struct BrokerQueries {
     ) async throws(ClientError) -> String? {
         // ApiVersions v5 verifies the IDs (KIP-1242), whereas DescribeCluster lists all brokers.
         var request = ApiVersionsRequest()
-        (request.clientSoftwareName, request.clientSoftwareVersion) = ("martlet", "doctor")
-        (request.clusterID, request.nodeID) = (clusterID, id.rawValue)
+        request.clientSoftwareName = "martlet"
+        request.clientSoftwareVersion = "doctor"
+        request.clusterID = clusterID
+        request.nodeID = id.rawValue
         do throws(ClientError) {
             let reply = try await admin.send(request, to: .broker(id), versions: 5...Int16.max)
             if reply.response.errorCode == 0 { return nil }

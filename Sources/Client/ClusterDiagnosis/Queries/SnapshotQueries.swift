@@ -195,7 +195,8 @@ struct SnapshotQueries {
     }
 
     private func fetchMetrics(_ brokers: inout [ClusterSnapshot.Broker]) {
-        let (known, addresses) = (brokers, metrics)
+        let known = brokers
+        let addresses = metrics
         let indices = known.indices.filter { known[$0].reachability == .reachable }
         let results = session.each(indices) { index, _ -> Result<NodeMetrics, QueryError> in
             let broker = known[index]

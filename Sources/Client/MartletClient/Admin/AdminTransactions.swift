@@ -129,10 +129,15 @@ extension Admin {
     ///
     /// - Throws: `invalidState` for a target that has no coordinator.
     public func coordinator(of target: AdminTarget) async throws(ClientError) -> BrokerID {
-        let (key, type): (String, Int8)
+        let key: String
+        let type: Int8
         switch target {
-        case .group(let id): (key, type) = (id, 0)
-        case .transaction(let id): (key, type) = (id, 1)
+        case .group(let id):
+            key = id
+            type = 0
+        case .transaction(let id):
+            key = id
+            type = 1
         case .any, .controller, .broker:
             throw .invalidState("only groups and transactional IDs have a coordinator")
         }

@@ -29,7 +29,8 @@ struct ClientTracing: Sendable {
     func beginSend(_ record: inout ProducerRecord) -> any Tracing.Span {
         let span = tracer.startSpan("send \(record.topic)", ofKind: .producer)
         tracer.inject(span.context, into: &record.headers, using: HeaderCarrier())
-        let (key, bytes) = (record.key, record.value?.count ?? 0)
+        let key = record.key
+        let bytes = record.value?.count ?? 0
         span.updateAttributes { attributes in
             describe(record.topic, "send", &attributes)
             attributes["messaging.message.body.size"] = bytes

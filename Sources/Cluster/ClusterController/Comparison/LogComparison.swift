@@ -111,7 +111,9 @@ struct LogComparison {
     ///
     /// - Parameter isStarting: Whether a broker is running, but still fenced.
     func automatic(allowsUnclean: Bool, isStarting: (Int32) -> Bool) -> Verdict {
-        let (missing, complete, best) = (missing, complete, best)
+        let missing = missing
+        let complete = complete
+        let best = best
         if let best, PlantedBug.hastyElection.isPlanted {
             return .elect(best.broker, isProven: true)
         }

@@ -23,7 +23,10 @@ package struct LogReport: Equatable, Sendable {
         let epoch: Int32
         let start: Int64
 
-        package init(_ epoch: Int32, start: Int64) { (self.epoch, self.start) = (epoch, start) }
+        package init(_ epoch: Int32, start: Int64) {
+            self.epoch = epoch
+            self.start = start
+        }
     }
 
     /// The maximum number of leader epochs in a report.

@@ -97,7 +97,8 @@ package struct ReportedLogs: Sendable {
         _ controller: Controller, now: Int64, isStarting: (Int32) -> Bool
     ) -> Pass {
         let rules = ElectionRules(controller)
-        var (pass, kept) = (Pass(), ReportedLogs())
+        var pass = Pass()
+        var kept = ReportedLogs()
         for (topic, partition) in controller.image.topics.awaitingComparison {
             let key = Key(topicID: topic.id, partition: partition.id)
             var entry = entry(key, partition, now: now)

@@ -20,7 +20,9 @@ package struct RestoredTopic: CustomStringConvertible {
     let leaderEpoch: Int64
 
     package init(source: String, id: KafkaUUID, leaderEpoch: Int64) {
-        (self.source, self.id, self.leaderEpoch) = (source, id, leaderEpoch)
+        self.source = source
+        self.id = id
+        self.leaderEpoch = leaderEpoch
     }
 
     /// Parses `description`. Ids whose upper half is zero are reserved.
@@ -38,7 +40,8 @@ package struct RestoredTopic: CustomStringConvertible {
     /// Returns a new partition's record with only the leader in sync: the followers are empty.
     func adapt(_ new: PartitionRecord) -> PartitionRecord {
         var record = new
-        (record.isr, record.leaderEpoch) = ([new.leader], Int32(leaderEpoch))
+        record.isr = [new.leader]
+        record.leaderEpoch = Int32(leaderEpoch)
         return record
     }
 }

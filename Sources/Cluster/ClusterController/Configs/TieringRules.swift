@@ -38,7 +38,8 @@ extension Controller {
         {
             throw .init(.invalidConfig, "The internal topic \(name) cannot use tiered storage.")
         }
-        let (old, new) = (existing[Self.sourceKey], configs[Self.sourceKey])
+        let old = existing[Self.sourceKey]
+        let new = configs[Self.sourceKey]
         if let new, isTiered {
             throw .init(
                 .invalidConfig,

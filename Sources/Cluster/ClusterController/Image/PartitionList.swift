@@ -96,7 +96,8 @@ public struct PartitionList: Equatable, Sendable {
     func hasReplica(of number: Int32, on broker: Int32) -> Bool {
         let index = position(of: number)
         guard index < count else { return false }
-        let (leaf, slot) = (leaf(at: index), index % Self.nodeSize)
+        let leaf = leaf(at: index)
+        let slot = index % Self.nodeSize
         return leaf[slot].id == number && leaf[slot].hasReplica(on: broker)
     }
 

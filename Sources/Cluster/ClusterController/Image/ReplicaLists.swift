@@ -79,7 +79,9 @@ struct ReplicaLists: Equatable, Sendable {
             let eligible = selection(of: eligible, default: eligibleLeaders),
             let lastKnown = selection(of: lastKnown, default: lastKnownLeaders)
         else { return false }
-        (inSync, eligibleLeaders, lastKnownLeaders) = (isr, eligible, lastKnown)
+        inSync = isr
+        eligibleLeaders = eligible
+        lastKnownLeaders = lastKnown
         return true
     }
 
@@ -162,7 +164,8 @@ struct ReplicaLists: Equatable, Sendable {
     /// All lists as arrays, which are allocated on each access.
     var arrays: ReplicaArrays {
         if let overflow { return overflow.arrays }
-        let (list, inSync) = (replicas, isr)
+        let list = replicas
+        let inSync = isr
         let all = list.array
         return ReplicaArrays(
             replicas: all, directories: list.indices.map(directory(at:)),
@@ -202,7 +205,11 @@ private struct Triple<Element: Equatable & Sendable>: Equatable, Sendable {
     var second: Element
     var third: Element
 
-    init(repeating element: Element) { (first, second, third) = (element, element, element) }
+    init(repeating element: Element) {
+        first = element
+        second = element
+        third = element
+    }
 
     subscript(index: Int) -> Element {
         get { index == 0 ? first : index == 1 ? second : third }

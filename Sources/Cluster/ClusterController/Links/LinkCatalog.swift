@@ -43,7 +43,8 @@ package struct LinkCatalog: Sendable {
     static func settings(
         in image: MetadataImage
     ) -> (valid: [String: LinkSettings], invalid: [String: LinkFinding]) {
-        var (valid, invalid): ([String: LinkSettings], [String: LinkFinding]) = ([:], [:])
+        var valid: [String: LinkSettings] = [:]
+        var invalid: [String: LinkFinding] = [:]
         for (name, values) in image.linkConfigs {
             do throws(ConfigError) {
                 valid[name] = try LinkSettings(name: name, values: values)

@@ -54,7 +54,9 @@ struct LinkChange {
     var image: MetadataImage { controller.image }
 
     fileprivate init(_ controller: Controller, nowMs: Int64, seed: UInt64) {
-        (self.controller, self.nowMs, random) = (controller, nowMs, SplitMix64(seed: seed))
+        self.controller = controller
+        self.nowMs = nowMs
+        random = SplitMix64(seed: seed)
     }
 
     fileprivate mutating func perform(
@@ -133,8 +135,12 @@ struct LinkChange {
     /// Stores a topic's state in a new phase and revision.
     mutating func enter(_ phase: LinkedTopic.Phase, _ state: LinkedTopic, of topic: String) {
         var next = state
-        (next.phase, next.revision) = (phase, state.revision &+ 1)
-        if phase != .aligning { (next.alignment, next.alignedPartitions) = (nil, []) }
+        next.phase = phase
+        next.revision = state.revision &+ 1
+        if phase != .aligning {
+            next.alignment = nil
+            next.alignedPartitions = []
+        }
         if phase == .aligning, image.linkState(of: topic)?.phase != .aligning {
             store(LinkReport(setAside: []), of: topic)
         }
@@ -156,7 +162,8 @@ struct LinkChange {
         guard epoch > partition.leaderEpoch else { return }
         try Self.check(epoch: epoch, of: "\(topic.name)-\(partition.id)")
         var record = partition.record(of: topic.id, options: image.recordOptions)
-        (record.leaderEpoch, record.partitionEpoch) = (Int32(epoch), record.partitionEpoch &+ 1)
+        record.leaderEpoch = Int32(epoch)
+        record.partitionEpoch &+= 1
         records.append(.partitionRecord(record))
     }
 

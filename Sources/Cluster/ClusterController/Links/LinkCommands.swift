@@ -159,9 +159,12 @@ extension LinkChange {
                         + "Fail it over to keep it. Or consume the records that you need and "
                         + "delete it here, and the link copies it again.")
             }
-            (next.alignment, next.alignedPartitions, next.startOffsets) = (.recopy, [], [])
+            next.alignment = .recopy
+            next.alignedPartitions = []
+            next.startOffsets = []
         } else if state.phase != .aligning {
-            (next.alignment, next.alignedPartitions) = (.truncate, Set(command.partitions).sorted())
+            next.alignment = .truncate
+            next.alignedPartitions = Set(command.partitions).sorted()
         } else if !state.alignedPartitions.isEmpty {
             let all = Set(state.alignedPartitions + command.partitions).sorted()
             next.alignedPartitions = command.partitions.isEmpty ? [] : all

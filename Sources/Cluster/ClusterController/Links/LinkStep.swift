@@ -63,7 +63,9 @@ package struct LinkStep: Equatable, Sendable {
 
     /// Creates a step for the current revision of a topic.
     package init(_ action: Action, _ topic: TopicImage, _ state: LinkedTopic?) {
-        (self.action, self.topic, topicID) = (action, topic.name, topic.id)
+        self.action = action
+        self.topic = topic.name
+        topicID = topic.id
         revision = state?.revision ?? 0
     }
 
@@ -99,16 +101,21 @@ package struct LinkStep: Equatable, Sendable {
     package init?(_ fields: JSONFields) {
         guard let action: Action = fields.choice("action") else { return nil }
         self.action = action
-        (topic, topicID) = (fields.text("topic") ?? "", fields.id("topicID") ?? .zero)
-        (revision, partitions) = (fields.number("revision") ?? 0, fields.number("partitions") ?? 0)
+        topic = fields.text("topic") ?? ""
+        topicID = fields.id("topicID") ?? .zero
+        revision = fields.number("revision") ?? 0
+        partitions = fields.number("partitions") ?? 0
         state = fields.text("state").flatMap(LinkedTopic.init(json:))
         for member in fields["configs"]?.object?.members ?? [] {
             configs[member.name] = member.value.string
         }
-        (epochs, phase) = (fields.rows("epochs", width: 2), fields.choice("phase"))
-        (leadership, number) = (fields.number("leadership"), fields.number("number"))
+        epochs = fields.rows("epochs", width: 2)
+        phase = fields.choice("phase")
+        leadership = fields.number("leadership")
+        number = fields.number("number")
         report = JSONFields(value: fields["report"]).map(LinkReport.init)
-        (text, firstEpoch) = (fields.text("text") ?? "", fields.number("firstEpoch"))
+        text = fields.text("text") ?? ""
+        firstEpoch = fields.number("firstEpoch")
         acl = JSONFields(value: fields["acl"]).map { rule in
             .init(
                 resourceType: rule.number("type") ?? 0, resourceName: rule.text("name") ?? "",
@@ -137,7 +144,8 @@ extension TopicImage {
 extension LinkReport {
     /// Creates the report of an alignment. Its `aborted` lists the transactions that were `open`.
     package init(setAside: [Offsets], open: [OpenLinkTransaction], omitted: Int = 0) {
-        let (cut, ended) = (LinkReport(setAside: setAside), LinkReport(uncopied: [], aborted: open))
+        let cut = LinkReport(setAside: setAside)
+        let ended = LinkReport(uncopied: [], aborted: open)
         let value = JSONValue.members([
             "setAside": cut.value.object?["setAside"], "aborted": ended.value.object?["aborted"],
             "omitted": .integer(omitted + cut.omitted + ended.omitted),

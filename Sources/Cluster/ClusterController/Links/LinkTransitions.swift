@@ -163,7 +163,8 @@ extension LinkChange {
         case (.draining, .syncing): next.drainedEnds = step.number
         case (.syncing, .draining), (.finishing, .promoted): break
         case (.syncing, .sealing), (.stopping, .sealing):
-            (next.isForced, next.syncedMs) = (state.phase == .stopping, nowMs)
+            next.isForced = state.phase == .stopping
+            next.syncedMs = nowMs
             next.sharedPartitions = Int32(topic.partitions.count)
             try raiseEpochs(
                 of: topic, by: PlantedBug.linkReusedEpoch.isPlanted ? 1 : TakeoverGaps.epoch)
@@ -191,11 +192,13 @@ extension LinkChange {
     private mutating func addSetAside(_ report: LinkReport?, to topic: String) {
         guard let report else { return }
         let known = image.linkReport(of: topic)
-        var (ranges, open) = (known?.setAside ?? [], known?.aborted ?? [])
+        var ranges = known?.setAside ?? []
+        var open = known?.aborted ?? []
         open += report.aborted.filter { !open.contains($0) }
         for var range in report.setAside {
             for old in ranges where (old.partition, old.broker) == (range.partition, range.broker) {
-                (range.start, range.end) = (min(range.start, old.start), max(range.end, old.end))
+                range.start = min(range.start, old.start)
+                range.end = max(range.end, old.end)
             }
             ranges.removeAll { ($0.partition, $0.broker) == (range.partition, range.broker) }
             ranges.append(range)

@@ -82,7 +82,8 @@ public struct MetadataEncoder: Sendable {
     /// Writes the replicas, the ISR and the offline replicas. Version 0 omits unavailable brokers,
     /// and reports that with REPLICA_NOT_AVAILABLE.
     private func writeReplicas(_ lists: ReplicaLists, to writer: inout WireWriter) {
-        let (replicas, isr) = (lists.replicas, lists.isr)
+        let replicas = lists.replicas
+        let isr = lists.isr
         write(replicas, to: &writer) { version > 0 || isAvailable(replicas[$0]) }
         write(isr, to: &writer) { version > 0 || isAvailable(isr[$0]) }
         guard version >= 5 else { return }

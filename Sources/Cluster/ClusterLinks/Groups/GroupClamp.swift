@@ -10,7 +10,8 @@ import LinkStatus
 final class GroupClamp {
     private(set) var finalPass: BrokerLinkStatus.GroupPass?
     private let context: LinkContext
-    private var (clamps, renewals) = (RoundSchedule(), RoundSchedule())
+    private var clamps = RoundSchedule()
+    private var renewals = RoundSchedule()
 
     init(_ context: LinkContext) { self.context = context }
 

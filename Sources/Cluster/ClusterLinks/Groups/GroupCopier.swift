@@ -16,7 +16,8 @@ final class GroupCopier {
         let partition: TopicPartition
 
         init(_ offset: CopiedOffset) {
-            (group, partition) = (UTF8Key(offset.group), offset.partition)
+            group = UTF8Key(offset.group)
+            partition = offset.partition
         }
     }
 
@@ -30,7 +31,8 @@ final class GroupCopier {
 
         init(_ topics: [LinkContext.Topic], shards: [Int32]) {
             self.topics = Dictionary(topics.map { ($0.image.name, $0) }) { $1 }
-            (syncing, self.shards) = (topics.filter { $0.state.phase == .syncing }, shards)
+            syncing = topics.filter { $0.state.phase == .syncing }
+            self.shards = shards
         }
 
         /// The source's topics whose leaders must be certain. The link may be denied the first.
@@ -56,10 +58,14 @@ final class GroupCopier {
     /// The start offsets that share groups were given. Setting one discards the delivery state.
     private var shareOffsets: [Key: CopiedOffset] = [:]
 
-    init(_ context: LinkContext) { (self.context, client) = (context, SourceClient(context)) }
+    init(_ context: LinkContext) {
+        self.context = context
+        client = SourceClient(context)
+    }
 
     func startIfDue() {
-        let (settings, shards) = (context.settings, context.groupShards)
+        let settings = context.settings
+        let shards = context.groupShards
         let topics = context.topics { $0.copies }
         guard settings.copiesGroups, !settings.isPaused, !shards.isEmpty, !topics.isEmpty else {
             return findings = []
@@ -168,7 +174,8 @@ final class GroupCopier {
     private func commit(
         _ fetched: Fetched, _ progress: LinkProgress, _ round: Round, then: @escaping () -> Void
     ) {
-        let (group, states) = (fetched.group, context.states)
+        let group = fetched.group
+        let states = context.states
         var offsets: [CopiedOffset] = []
         for offset in fetched.offsets {
             let name = offset.partition

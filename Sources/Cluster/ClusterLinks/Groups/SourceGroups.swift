@@ -19,7 +19,8 @@ extension SourceClient {
         gather(addresses) { [self] address, done in
             send(ListGroupsRequest(), to: address, then: done)
         } then: { (results: [Result<ListGroupsResponse, LinkFinding>]) in
-            var (groups, failures): ([SourceGroup], [LinkFinding]) = ([], [])
+            var groups: [SourceGroup] = []
+            var failures: [LinkFinding] = []
             for (address, result) in zip(addresses, results) {
                 switch result {
                 case .failure(let failure): failures.append(failure)

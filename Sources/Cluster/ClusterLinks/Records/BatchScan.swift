@@ -19,7 +19,8 @@ struct BatchScan {
             if bytes == 0 { overlaps = header.baseOffset < end }
             let isSparse = Int64(header.recordCount) <= Int64(header.lastOffsetDelta)
             if header.magic >= 2, header.baseOffset > next || isSparse { hasGap = true }
-            (next, maxTimestamp) = (header.nextOffset, max(maxTimestamp, header.maxTimestamp))
+            next = header.nextOffset
+            maxTimestamp = max(maxTimestamp, header.maxTimestamp)
             bytes += header.sizeInBytes
         }
     }
@@ -40,7 +41,8 @@ struct Backlog {
     mutating func admits(end: Offset, _ highWatermark: () -> Offset?) -> Bool {
         guard bytes >= Self.windowBytes else { return true }
         guard let committed = highWatermark(), committed >= windowStart else { return false }
-        (bytes, windowStart) = (0, end)
+        bytes = 0
+        windowStart = end
         return true
     }
 }

@@ -26,14 +26,19 @@ final class CopiedPartition {
     private(set) var generation = 0
     private let context: LinkContext
     private var source: SourceCluster.Leader?
-    private var (end, lastEpoch) = (Offset.zero, LeaderEpoch.none)
-    private var (needsComparison, isComparing, isAligned, isStopped) = (false, false, false, false)
+    private var end = Offset.zero
+    private var lastEpoch = LeaderEpoch.none
+    private var needsComparison = false
+    private var isComparing = false
+    private var isAligned = false
+    private var isStopped = false
     /// Whether the log was just positioned, so that it may still follow the source's start.
     private var isNew = false
     private var sourceStart = Offset.zero
     private var backlog = Backlog()
     /// The timestamp of the last copied batch, and the last time at the source's end (ms).
-    private var (recordMs, caughtUpMs) = (Int64(0), Int64(0))
+    private var recordMs = Int64(0)
+    private var caughtUpMs = Int64(0)
     /// When the last fetch was sent (ms). A delayed response shows the source as it was then.
     private var requestedMs: Int64 = 0
     private var status: PartitionLinkStatus
@@ -42,7 +47,9 @@ final class CopiedPartition {
     private static let silenceMs: Int64 = 2000
 
     init(_ leader: LocalLeader, _ state: LinkedTopic, _ context: LinkContext) {
-        (self.leader, self.state, self.context) = (leader, state, context)
+        self.leader = leader
+        self.state = state
+        self.context = context
         status = PartitionLinkStatus(leader.partition, phase: state.phase)
         restart()
     }
@@ -53,14 +60,19 @@ final class CopiedPartition {
     func update(_ leader: LocalLeader, _ state: LinkedTopic) {
         let isChanged = leader != self.leader || state.revision != self.state.revision
         if state.revision != self.state.revision { status.setAside = nil }
-        (self.leader, self.state) = (leader, state)
+        self.leader = leader
+        self.state = state
         if isChanged { restart() }
     }
 
     private func restart() {
         generation += 1
-        (isComparing, isAligned, isStopped, status.problem) = (false, false, false, nil)
-        (backlog, sourceStart) = (Backlog(), .zero)
+        isComparing = false
+        isAligned = false
+        isStopped = false
+        status.problem = nil
+        backlog = Backlog()
+        sourceStart = .zero
         locate()
         needsComparison = state.phase == .aligning || end < startOffset
         let alignment = state.alignment(of: name.partition)
@@ -150,8 +162,12 @@ final class CopiedPartition {
     /// Records that a response had nothing more for the partition.
     func confirm(_ now: ClockReading) {
         guard source != nil, let sourceEnd = status.sourceEndOffset else { return }
-        (status.contactMs, status.problem) = (now.wallMs, nil)
-        if end.rawValue >= sourceEnd { (caughtUpMs, status.syncedMs) = (now.wallMs, requestedMs) }
+        status.contactMs = now.wallMs
+        status.problem = nil
+        if end.rawValue >= sourceEnd {
+            caughtUpMs = now.wallMs
+            status.syncedMs = requestedMs
+        }
     }
 
     private func append(_ records: RawSpan) {
@@ -183,14 +199,16 @@ final class CopiedPartition {
                         + "behind for more than delete.retention.ms. It may keep deleted keys. "
                         + "Recopy the topic, or set tombstone.check.enable=false."))
         }
-        let (before, epoch) = (end, leader.epoch)
+        let before = end
+        let epoch = leader.epoch
         let failure = context.host.append(to: leader, bytes: records.byteCount) {
             replica throws(AppendError) in
             if replica.log.logEndOffset == before { try replica.appendCopied(records, upTo: epoch) }
         }
         locate()
         if end != before {
-            (isNew, recordMs) = (false, scan.maxTimestamp)
+            isNew = false
+            recordMs = scan.maxTimestamp
             backlog.add(scan.bytes)
             status.copiedBytes += Int64(scan.bytes)
         }
@@ -224,7 +242,8 @@ final class CopiedPartition {
 
     private func alignment(_ bounds: SourceBounds) -> LogAlignment? {
         context.host.read(leader) { replica in
-            let (log, config) = (replica.log, replica.log.config)
+            let log = replica.log
+            let config = replica.log.config
             return LogAlignment(
                 partition: name, local: log.logStartOffset..<log.logEndOffset, lastEpoch: lastEpoch,
                 sharedEnd: replica.truncationOffset(
@@ -243,7 +262,9 @@ final class CopiedPartition {
         switch alignment.action {
         case .stop(let cause): stop(cause)
         case .proceed:
-            (needsComparison, isAligned, status.problem) = (false, state.phase == .aligning, nil)
+            needsComparison = false
+            isAligned = state.phase == .aligning
+            status.problem = nil
             // A fetch that fails again must back off.
             if !isAligned, !isNew { suspend(nil) }
         case .cut(let cut):
@@ -328,9 +349,12 @@ final class CopiedPartition {
         {
             host.raiseLogStart(of: leader, to: min(sourceStart, committed))
         }
-        (status.phase, status.revision) = (state.phase, state.revision)
-        (status.leader, status.leaderEpoch) = (context.nodeID, leader.epoch.rawValue)
-        (status.logStartOffset, status.highWatermark) = (start.rawValue, committed.rawValue)
+        status.phase = state.phase
+        status.revision = state.revision
+        status.leader = context.nodeID
+        status.leaderEpoch = leader.epoch.rawValue
+        status.logStartOffset = start.rawValue
+        status.highWatermark = committed.rawValue
         status.isSettled =
             isAgreed
             && (state.phase == .aligning ? isAligned : !needsComparison || !state.phase.copies)

@@ -15,8 +15,11 @@ struct PartitionSeal {
 
     /// Does the work, and adds its findings to `status`. Returns the reason for a failure.
     func apply(_ status: inout PartitionLinkStatus) -> LinkFinding? {
-        let (name, epoch, nowMs) = (leader.partition, leader.epoch, context.host.now.wallMs)
-        var (producers, aborted): ([ProducerState], [ProducerState]) = ([], [])
+        let name = leader.partition
+        let epoch = leader.epoch
+        let nowMs = context.host.now.wallMs
+        var producers: [ProducerState] = []
+        var aborted: [ProducerState] = []
         let failure = context.host.append(to: leader, bytes: 0) { replica throws(AppendError) in
             let log = replica.log
             // Followers that have copied more than this leader now find where they diverge.

@@ -12,7 +12,8 @@ final class RecordCopier {
     /// In order of name.
     private var partitions: [CopiedPartition] = []
     private var fetchers: [HostPort: SourceFetcher] = [:]
-    private var (refresh, raises) = (RoundSchedule(), RoundSchedule())
+    private var refresh = RoundSchedule()
+    private var raises = RoundSchedule()
     /// The consecutive refreshes that a partition needed.
     private var refreshes = 0
     private var comparing: Set<TopicPartition> = []
@@ -25,7 +26,10 @@ final class RecordCopier {
     private static let epochMargin: Int64 = 100
     private static let maxComparisons = 64
 
-    init(_ context: LinkContext) { (self.context, client) = (context, SourceClient(context)) }
+    init(_ context: LinkContext) {
+        self.context = context
+        client = SourceClient(context)
+    }
 
     /// Applies the current metadata.
     func reconcile() {
@@ -68,7 +72,8 @@ final class RecordCopier {
             for partition in partitions { partition.suspend(nil) }
             return
         }
-        var (needsRoute, isCopying) = (false, false)
+        var needsRoute = false
+        var isCopying = false
         var epochs: [(partition: CopiedPartition, epoch: Int32)] = []
         for partition in partitions {
             switch partition.need {

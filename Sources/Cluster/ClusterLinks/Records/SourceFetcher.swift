@@ -26,7 +26,9 @@ final class SourceFetcher {
         _ address: HostPort, _ context: LinkContext, _ throttle: CopyThrottle,
         interrupted: @escaping () -> Void
     ) {
-        (self.address, self.context, self.throttle) = (address, context, throttle)
+        self.address = address
+        self.context = context
+        self.throttle = throttle
         self.interrupted = interrupted
     }
 
@@ -38,7 +40,8 @@ final class SourceFetcher {
         let pauseMs = throttle.pauseMs(rate: rate, context.host.now)
         guard pauseMs == 0 else { return wait(pauseMs) }
         let maxBytes = Int32(min(settings.fetchMaxBytes, rate ?? .max))
-        var (items, isHeld): ([SourceSession.Item], Bool) = ([], false)
+        var items: [SourceSession.Item] = []
+        var isHeld = false
         let before = members
         members.removeAll(keepingCapacity: true)
         for partition in partitions {
@@ -63,9 +66,8 @@ final class SourceFetcher {
             return isHeld ? wait(Int64(Self.backlogWaitMs)) : ()
         }
         var (request, versions) = session.request(items)
-        (request.maxBytes, request.maxWaitMs) = (
-            maxBytes, isHeld ? Self.backlogWaitMs : Self.maxWaitMs
-        )
+        request.maxBytes = maxBytes
+        request.maxWaitMs = isHeld ? Self.backlogWaitMs : Self.maxWaitMs
         isBusy = true
         let route = SourceRoute(address: address, connection: settings.connection, isFetch: true)
         context.host.send(request, versions: versions, to: route) { [self, items] result in

@@ -22,18 +22,28 @@ struct SourceSession {
 
     /// Returns the request for `items`, which are sorted, and its versions.
     mutating func request(_ items: [Item]) -> (FetchRequest, ClosedRange<Int16>) {
-        if isInvalid { (epoch, isInvalid) = (0, false) }
+        if isInvalid {
+            epoch = 0
+            isInvalid = false
+        }
         var request = FetchRequest()
-        (request.sessionID, request.sessionEpoch, request.minBytes) = (id, epoch, 1)
+        request.sessionID = id
+        request.sessionEpoch = epoch
+        request.minBytes = 1
         var old = epoch == 0 ? [:] : known
         // A source that grants no session serves the first partitions first.
         requests += 1
         let first = id == 0 && !items.isEmpty ? requests % items.count : 0
-        if epoch == 0 { (known, names) = ([:], [:]) }
+        if epoch == 0 {
+            known = [:]
+            names = [:]
+        }
         for item in items[first...] + items[..<first]
         where old.removeValue(forKey: item.partition) != item {
-            let (name, topicID) = (item.partition.topic, item.leader.topicID)
-            (known[item.partition], names[topicID]) = (item, name)
+            let name = item.partition.topic
+            let topicID = item.leader.topicID
+            known[item.partition] = item
+            names[topicID] = name
             if request.topics.last?.topic != name {
                 request.topics.append(.init(topic: name, topicID: topicID))
             }
@@ -55,7 +65,8 @@ struct SourceSession {
     /// Applies the session ID of a successful response.
     mutating func accepted(_ sessionID: Int32) {
         let continues = sessionID != 0 && (epoch == 0 || sessionID == id)
-        (id, epoch) = (sessionID, !continues ? 0 : epoch == .max ? 1 : epoch + 1)
+        id = sessionID
+        epoch = !continues ? 0 : epoch == .max ? 1 : epoch + 1
     }
 
     /// Returns the name of a response's topic.

@@ -32,9 +32,8 @@ struct SourceConfigs {
     func changes(
         of topic: String, in controller: Controller, followsRetention: Bool
     ) -> (configs: [String: String], findings: [LinkFinding]) {
-        let (local, own) = (
-            controller.topicConfigs(of: topic), controller.image.configs[.topic(topic)]
-        )
+        let local = controller.topicConfigs(of: topic)
+        let own = controller.image.configs[.topic(topic)]
         var configs: [String: String] = [:]
         var omitted: [String] = []
         for entry in entries where !entry.name.hasPrefix("martlet.") {

@@ -14,7 +14,8 @@ struct ACLPlan {
         }
         let wanted = source.filter { Self.selects($0, link, image) }
         let local = image.acls(ownedBy: link)
-        let (existing, kept) = (Set(local.map(\.acl)), Set(wanted))
+        let existing = Set(local.map(\.acl))
+        let kept = Set(wanted)
         let added = wanted.filter { !existing.contains($0) && !isFrozen($0) }
         let removed = local.filter { $0.isOwned && !kept.contains($0.acl) && !isFrozen($0.acl) }
         // No state in between allows more than the old or the new ACLs.

@@ -85,7 +85,9 @@ extension LinkStep {
         report: LinkReport? = nil
     ) {
         self.init(.advance, topic.image, topic.state)
-        (self.phase, self.number, self.report) = (phase, number, report)
+        self.phase = phase
+        self.number = number
+        self.report = report
         leadership = topic.image.leadership
     }
 }

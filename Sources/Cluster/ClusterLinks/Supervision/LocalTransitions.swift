@@ -8,7 +8,8 @@ import LinkStatus
 final class LocalTransitions {
     private(set) var findings: [LinkFinding] = []
     private let context: LinkContext
-    private var (schedule, checkpoints) = (RoundSchedule(), RoundSchedule())
+    private var schedule = RoundSchedule()
+    private var checkpoints = RoundSchedule()
 
     init(_ context: LinkContext) { self.context = context }
 
@@ -23,7 +24,8 @@ final class LocalTransitions {
             let due = progress.clamped(among: topics)
             let isCovered = progress.covers(due, shards: context.groupShardCount, by: \.finalClamp)
             let clamped = Set(isCovered ? due.map(\.image.id) : [])
-            var (steps, waiting): ([LinkStep], [LinkFinding]) = ([], [])
+            var steps: [LinkStep] = []
+            var waiting: [LinkFinding] = []
             for topic in topics {
                 let isClamped = clamped.contains(topic.image.id)
                 do throws(LinkFinding) {
@@ -88,7 +90,8 @@ final class LocalTransitions {
 
     /// Stores when compacted topics last had all tombstones, four times per `delete.retention.ms`.
     private func checkpoint() {
-        let (now, controller) = (context.host.now, context.host.controller)
+        let now = context.host.now
+        let controller = context.host.controller
         guard checkpoints.start(now, pauseMs: context.settings.syncIntervalMs) else { return }
         let due = context.topics { $0.copies }.filter { topic, state in
             let configs = controller.topicConfigs(of: topic.name)

@@ -16,7 +16,10 @@ final class SourceFollower {
     /// The source's end offsets of each promoted topic, summed, when they were first seen.
     private var promotedEnds: [KafkaUUID: Int64] = [:]
 
-    init(_ context: LinkContext) { (self.context, client) = (context, SourceClient(context)) }
+    init(_ context: LinkContext) {
+        self.context = context
+        client = SourceClient(context)
+    }
 
     func startIfDue() {
         let settings = context.settings
@@ -24,7 +27,8 @@ final class SourceFollower {
         let isUrgent = hasProgressed || !draining.isEmpty
         let pauseMs = isUrgent ? RoundSchedule.urgentMs : settings.syncIntervalMs
         guard schedule.start(context.host.now, pauseMs: pauseMs) else { return }
-        (pending, hasProgressed) = ([], false)
+        pending = []
+        hasProgressed = false
         let topics = draining
         client.metadata(of: context.follows ? nil : context.states.keys.sorted()) { [self] result in
             switch result {

@@ -32,7 +32,9 @@ struct TopicPlan {
         _ link: LinkSettings, _ controller: Controller, _ cluster: SourceCluster,
         configs: [String: Result<SourceConfigs, LinkFinding>], occupied: Set<KafkaUUID> = []
     ) {
-        (self.link, self.controller, self.cluster) = (link, controller, cluster)
+        self.link = link
+        self.controller = controller
+        self.cluster = cluster
         for (name, result) in configs.sorted(by: { $0.key < $1.key }) {
             let own = controller.image.linkState(of: name).flatMap {
                 $0.linkID == link.id ? $0 : nil
@@ -52,7 +54,8 @@ struct TopicPlan {
         _ name: String, _ source: SourceCluster.Topic, _ configs: SourceConfigs, own: LinkedTopic?,
         _ occupied: Set<KafkaUUID>
     ) throws(LinkFinding) {
-        let (local, upstream) = (controller.image.topics[name], configs.linkState)
+        let local = controller.image.topics[name]
+        let upstream = configs.linkState
         let isFromHere = upstream?.sourceClusterID == controller.settings.clusterID
         if own == nil, isFromHere, upstream?.phase != .promoted {
             throw LinkFinding(.conflict, name, "The source's topic is a copy of this cluster's.")
@@ -68,15 +71,16 @@ struct TopicPlan {
             of: name, in: controller, followsRetention: link.followsRetention)
         findings += changes.findings
         var step = local.map { LinkStep(.update, $0, own) } ?? LinkStep(.create)
-        (step.partitions, step.configs) = (Int32(source.partitions.count), changes.configs)
+        step.partitions = Int32(source.partitions.count)
+        step.configs = changes.configs
         step.firstEpoch = Self.firstEpoch(after: source)
         if let local {
             if step.configs.isEmpty, step.partitions <= local.partitions.count { return }
         } else {
             // The deleted original of that topic had the same ID in this cluster.
-            (step.topic, step.topicID, step.state) = (
-                name, isFromHere ? .zero : source.topicID, state
-            )
+            step.topic = name
+            step.topicID = isFromHere ? .zero : source.topicID
+            step.state = state
         }
         steps.append(step)
     }
@@ -102,7 +106,8 @@ struct TopicPlan {
             throw conflict("A local topic has this name, and more partitions than the source's.")
         }
         var step = LinkStep(.adopt, local, old)
-        (step.state, step.firstEpoch) = (state, Self.firstEpoch(after: source))
+        step.state = state
+        step.firstEpoch = Self.firstEpoch(after: source)
         if let promoted, promoted.sourceTopicID == local.id,
             promoted.generation > old?.generation ?? 0
         {

@@ -123,7 +123,8 @@ extension GroupSettings.Membership {
     fileprivate mutating func load(_ keys: MembershipKeys, _ configs: some ConfigValues) {
         func read(_ key: BoundedGroupKey, _ number: inout Int32, _ range: inout ClosedRange<Int32>)
         {
-            var (low, high) = (range.lowerBound, range.upperBound)
+            var low = range.lowerBound
+            var high = range.upperBound
             configs.read(key.broker, &number)
             configs.read(key.min, &low)
             configs.read(key.max, &high)

@@ -42,9 +42,12 @@ package struct RestoredGroups {
         nowMs: Int64, log: (KafkaUUID, Int32) -> (topic: String, start: Offset)?
     ) -> [Repair] {
         var repairs: [Repair] = []
-        var (groups, newEpochs) = (shareGroups, epochs)
+        var groups = shareGroups
+        var newEpochs = epochs
         for key in sharePartitions {
-            let (group, id, stored) = (UTF8Key(key.groupID), key.topicID, states[key])
+            let group = UTF8Key(key.groupID)
+            let id = key.topicID
+            let stored = states[key]
             var topics = groups[group] ?? ShareGroupTopics()
             guard let (name, start) = log(id, key.partition), !topics.deleting.contains(id),
                 !consumerGroups.contains(group)
@@ -57,7 +60,8 @@ package struct RestoredGroups {
             }
             var state = stored?.state ?? ShareState()
             guard state.startOffset < 0 else { continue }
-            (state.startOffset, state.deliveryCompleteCount) = (start.rawValue, 0)
+            state.startOffset = start.rawValue
+            state.deliveryCompleteCount = 0
             let value = ShareSnapshotValue(
                 state, epoch: stored.map { $0.snapshotEpoch &+ 1 } ?? 0, createdMs: nowMs,
                 writtenMs: nowMs)

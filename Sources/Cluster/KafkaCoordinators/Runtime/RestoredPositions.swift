@@ -15,7 +15,9 @@ package final class RestoredPositions {
         package let ends: [Int64]
 
         package init(name: String, id: KafkaUUID, ends: [Int64]) {
-            (self.name, self.id, self.ends) = (name, id, ends)
+            self.name = name
+            self.id = id
+            self.ends = ends
         }
 
         fileprivate func end(of partition: Int32) -> Int64? {

@@ -73,8 +73,11 @@ struct StoredShareState {
             startOffset: value.startOffset, deliveryCompleteCount: value.deliveryCompleteCount)
         state.batches.merge(value.stateBatches.converted(), startOffset: value.startOffset)
         highestLeaderEpoch = max(highestLeaderEpoch, value.leaderEpoch)
-        (snapshotEpoch, snapshotOffset, updates) = (value.snapshotEpoch, offset, 0)
-        (createdMs, writtenMs) = (value.createTimestamp, value.writeTimestamp)
+        snapshotEpoch = value.snapshotEpoch
+        snapshotOffset = offset
+        updates = 0
+        createdMs = value.createTimestamp
+        writtenMs = value.writeTimestamp
     }
 
     mutating func replay(_ value: ShareUpdateValue) {

@@ -52,11 +52,14 @@ public struct ShareStateOutcome: Sendable {
     public var result: ShareStateResult
 
     public init(_ key: SharePartitionKey, _ result: ShareStateResult) {
-        (topicID, partition, self.result) = (key.topicID, key.partition, result)
+        topicID = key.topicID
+        partition = key.partition
+        self.result = result
     }
 
     fileprivate init(_ topicID: KafkaUUID, _ entry: some ShareStateResponsePartition) {
-        (self.topicID, partition) = (topicID, entry.partition)
+        self.topicID = topicID
+        partition = entry.partition
         let code = KafkaError(code: entry.errorCode)
         result =
             code == .none
@@ -121,7 +124,8 @@ extension ShareStateResponse {
         let topics: [Topic] = outcomes.grouped(by: \.topicID) {
             var entry = Topic.Partition($0.state)
             entry.partition = $0.partition
-            (entry.errorCode, entry.errorMessage) = ($0.code, $0.message)
+            entry.errorCode = $0.code
+            entry.errorMessage = $0.message
             return entry
         }
         self.init(results: topics)

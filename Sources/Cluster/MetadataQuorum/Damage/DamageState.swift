@@ -15,7 +15,8 @@ struct DamageState {
     /// Records damage. Returns `false` if a repair was already pending.
     mutating func found() -> Bool {
         guard !isPending else { return false }
-        (isPending, count) = (true, count + 1)
+        isPending = true
+        count += 1
         return true
     }
 

@@ -11,14 +11,17 @@ struct KeptFiles {
 
     /// Creates a new directory within the log's `directory`.
     init(in directory: String, at offset: Offset, _ fileSystem: any FileSystem) throws(FileError) {
-        var (path, number) = ("\(directory)/set-aside-\(offset)", 1)
+        var path = "\(directory)/set-aside-\(offset)"
+        var number = 1
         while try fileSystem.status(path) != nil {
             number += 1
             path = "\(directory)/set-aside-\(offset)-\(number)"
         }
         try fileSystem.createDirectory(path)
         try fileSystem.syncDirectory(directory)
-        (self.path, self.directory, self.fileSystem) = (path, directory, fileSystem)
+        self.path = path
+        self.directory = directory
+        self.fileSystem = fileSystem
     }
 
     /// Durably moves a file of the log here.

@@ -64,7 +64,8 @@ struct LogSurvey {
             if let reason = try MetadataLogFiles.damage(inSnapshot: path(id.fileName), fileSystem) {
                 damage = damage ?? MetadataDamage(path: path(id.fileName), reason: reason)
             } else {
-                (snapshot, isBootstrapped) = (id, true)
+                snapshot = id
+                isBootstrapped = true
                 end = LogEnd(epoch: id.epoch, offset: id.endOffset)
             }
         }

@@ -44,7 +44,8 @@ enum MetadataLogFiles {
         _ body: (RecordBatchHeader, Int, ArraySlice<UInt8>) -> String?
     ) throws(FileError) -> String? {
         let size = try file.size
-        var (position, count) = (start, chunkBytes)
+        var position = start
+        var count = chunkBytes
         while position < size {
             let (bytes, failure) = try file.readUpToBadBlock(
                 at: position, count: min(count, size - position))

@@ -122,7 +122,8 @@ extension QuorumReplica {
     ///
     /// A recovery may have dropped the last of those records, so the log is then set aside.
     func checkHistory(of snapshot: SnapshotContents, _ fetched: SnapshotID) throws(QuorumError) {
-        var (own, theirs) = (ClusterIdentifiers(), ClusterIdentifiers())
+        var own = ClusterIdentifiers()
+        var theirs = ClusterIdentifiers()
         if let id = latestSnapshot { own.apply(try log.contents(of: id).records) }
         try log.forEachBatch(from: latestSnapshot?.endOffset ?? .zero, upTo: committedEnd) {
             own.apply($0.records)

@@ -30,7 +30,8 @@ package struct QuorumRecovery {
     ///
     /// - Parameter logs: All known logs, which may have been through more recoveries than `source`.
     package init(from source: SurvivingLog, among logs: [SurvivingLog]) throws(QuorumError) {
-        let (epoch, gap) = (Int64(source.end.epoch.rawValue), Int64(Self.epochGap))
+        let epoch = Int64(source.end.epoch.rawValue)
+        let gap = Int64(Self.epochGap)
         let latest = logs.map { Int64($0.rank.epoch.rawValue) }.max() ?? 0
         gaps = max(source.isRecovered ? 0 : 1, (latest - epoch + gap + gap / 2) / gap)
         guard epoch + (gaps + 1) * gap < Int32.max else { throw .lastEpoch }
@@ -91,7 +92,8 @@ package struct QuorumRecovery {
     package func install(
         _ snapshot: [UInt8], in target: SurvivingLog
     ) throws(FileError) -> String? {
-        let (old, files) = (target.survey, target.survey.fileSystem)
+        let old = target.survey
+        let files = target.survey.fileSystem
         let segments = MetadataLogFiles.segments(among: old.names).map(\.text)
         let snapshots = MetadataLogFiles.snapshots(among: old.names).filter { $0 != id }
         let replaced = segments + snapshots.map(\.fileName)

@@ -29,7 +29,9 @@ package struct SurvivingLog {
             batches[batch.baseOffset] = (batch.epoch, batch.timestamp)
             if batch.lastOffset < survey.committed { identifiers.apply(batch.records) }
         }
-        (self.survey, self.contents, self.batches) = (survey, contents, batches)
+        self.survey = survey
+        self.contents = contents
+        self.batches = batches
         committedIdentifiers = identifiers
     }
 

@@ -21,7 +21,8 @@ struct ElectionState {
         self.directory = directory
         self.fileSystem = fileSystem
         let state = try QuorumState.read(in: directory, fileSystem)
-        (stored, wasDamaged) = (state ?? QuorumState(), state == nil)
+        stored = state ?? QuorumState()
+        wasDamaged = state == nil
     }
 
     /// Enters `epoch`, or stays in it, without a reachable leader.
@@ -35,7 +36,8 @@ struct ElectionState {
         for candidate: MemberKey, in epoch: LeaderEpoch, _ controls: ControlHistory
     ) throws(QuorumError) {
         var next = state(in: epoch)
-        (next.votedID, next.votedDirectoryID) = (candidate.id.rawValue, candidate.directoryID)
+        next.votedID = candidate.id.rawValue
+        next.votedDirectoryID = candidate.directoryID
         try persist(next, controls)
         leaderEndpoint = nil
     }

@@ -56,7 +56,10 @@ struct ObserverFetches {
     /// of its response with `sent`.
     mutating func takeDue(now: QuorumInstant) -> ParkedFetch? {
         guard !due.isEmpty else { return nil }
-        if now >= periodEnd { (allowance, periodEnd) = (Self.periodBytes, now + Self.periodMs) }
+        if now >= periodEnd {
+            allowance = Self.periodBytes
+            periodEnd = now + Self.periodMs
+        }
         return allowance > 0 ? due.removeFirst() : nil
     }
 

@@ -87,7 +87,8 @@ public struct Acknowledgements: Equatable, Sendable {
     func check(
         against window: RecordWindow, member: ShareMemberID, allowsRenewal: Bool
     ) throws(ShareError) {
-        var (next, acknowledgedEnd) = (0, Int64.min)
+        var next = 0
+        var acknowledgedEnd = Int64.min
         for batch in batches {
             if batch.upperBound > window.endOffset, window.endOffset > window.startOffset {
                 throw ShareError(

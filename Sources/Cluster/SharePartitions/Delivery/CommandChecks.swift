@@ -8,7 +8,8 @@ extension SharePartition {
         }
         var record = window.runs.run(atOrAfter: offset)
         if record.start > offset { record.state = .finished }
-        (record.start, record.end) = (offset, offset + 1)
+        record.start = offset
+        record.end = offset + 1
         switch (command, record.state) {
         case (_, .finished): return "is already finished"
         case (_, .acknowledging), (_, .finishing):

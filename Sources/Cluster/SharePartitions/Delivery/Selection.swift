@@ -115,7 +115,8 @@ struct Selector {
 
     /// Selects records that have never been in flight. Returns whether to continue.
     private mutating func takeNew(_ run: RecordRun, _ batches: BatchIndex) -> Bool {
-        var (end, cohortEnd) = (run.end, run.end)
+        var end = run.end
+        var cohortEnd = run.end
         let wanted = limits.target - selection.count
         if run.count > wanted, let batch = batches.batch(containing: run.start + wanted - 1) {
             cohortEnd = min(run.end, batch.offsets.upperBound)

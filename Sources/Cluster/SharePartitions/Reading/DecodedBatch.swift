@@ -107,7 +107,8 @@ public final class DecodedBatch {
     public func inspect(
         _ settings: ShareSettings, seed: UInt64, invalidHeaders: inout Int
     ) -> [InspectedRecord] {
-        let (storage, header) = (storage, header)
+        let storage = storage
+        let header = header
         let all = unsafe storage.span.bytes
         let bytes = all.extracting(payload)
         var inspected: [InspectedRecord] = []
@@ -140,7 +141,8 @@ public final class DecodedBatch {
             var mixer = SplitMix64(seed: value)
             return mixer.next()
         }
-        var (hash, position) = (mix(seed &+ UInt64(key.byteCount)), 0)
+        var hash = mix(seed &+ UInt64(key.byteCount))
+        var position = 0
         // The loads check their range, and every bit pattern is a valid integer.
         while position + 8 <= key.byteCount {
             let word = unsafe key.unsafeLoadUnaligned(fromByteOffset: position, as: UInt64.self)
@@ -158,13 +160,15 @@ public final class DecodedBatch {
     /// Returns an uncompressed batch with only the records at `offsets`, which must ascend. It
     /// covers the same offsets as the original, like a batch after compaction.
     public func rebuilt(with offsets: [Range<Int64>]) throws(CompressionError) -> [UInt8] {
-        let (storage, header) = (storage, header)
+        let storage = storage
+        let header = header
         let all = unsafe storage.span.bytes
         let bytes = all.extracting(payload)
         // The base offset and the base timestamp are kept, so records are copied verbatim.
         var parts: [Range<Int>] = []
         parts.reserveCapacity(offsets.count)
-        var (count, size) = (0, RecordBatchHeader.byteCount)
+        var count = 0
+        var size = RecordBatchHeader.byteCount
         for range in offsets {
             let found = indices(of: range)
             guard !found.isEmpty else { continue }

@@ -44,7 +44,8 @@ struct RunTable {
 
         /// Replaces the part of the run at `index` that `piece` covers.
         mutating func replace(at index: Int, with piece: RecordRun) {
-            var (piece, index) = (piece, index)
+            var piece = piece
+            var index = index
             let old = runs[index]
             if old.start < piece.start {
                 runs[index].end = piece.start
@@ -156,7 +157,8 @@ struct RunTable {
 
     /// Returns how many of the two offsets next to `offsets` are unfinished.
     func unfinishedNeighbours(of offsets: Range<Int64>) -> Int64 {
-        let (low, high) = (offsets.lowerBound, offsets.upperBound)
+        let low = offsets.lowerBound
+        let high = offsets.upperBound
         return (end(before: low) == low ? 1 : 0)
             + (high == .max || run(atOrAfter: high).start <= high ? 1 : 0)
     }
@@ -215,7 +217,8 @@ struct RunTable {
     }
 
     private mutating func rebalance(_ index: Int) {
-        let (size, half) = (blocks[index].runs.count, Self.maxBlockRuns / 2)
+        let size = blocks[index].runs.count
+        let half = Self.maxBlockRuns / 2
         if size > Self.maxBlockRuns {
             let runs = blocks[index].runs
             blocks[index] = Block(runs[..<half])

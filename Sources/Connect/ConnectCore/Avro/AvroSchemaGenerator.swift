@@ -234,7 +234,8 @@ package struct AvroSchemaGenerator {
     private mutating func map(
         _ schema: ConnectSchema, in namespace: String
     ) throws(DataError) -> JSONObject {
-        let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
+        let keys = schema.keySchema ?? .string
+        let values = schema.valueSchema ?? .string
         var members = JSONObject()
         if schema.isAvroMap(options) {
             members["type"] = .string("map")

@@ -33,7 +33,9 @@ struct RegisteredAvroWriter: Sendable {
     init?(_ schema: ConnectSchema, as registered: AvroSchema, _ options: AvroOptions) {
         var matcher = Matcher(definitions: registered.definitions, options: options)
         guard let plan = matcher.plan(schema, registered.root) else { return nil }
-        (self.plan, self.options, isComplete) = (plan, options, matcher.isComplete)
+        self.plan = plan
+        self.options = options
+        isComplete = matcher.isComplete
         isRaw = if case .primitive(.bytes, _) = registered.root { true } else { false }
     }
 

@@ -132,7 +132,8 @@ extension TypeInference {
 
     private mutating func map(_ depth: Int) throws(NotACollection) -> SchemaAndValue {
         var entries: [ConnectMap.Entry] = []
-        var (keys, values) = (CommonSchema(), CommonSchema())
+        var keys = CommonSchema()
+        var values = CommonSchema()
         while !tokens.take("}") {
             guard let key = try value(depth: depth + 1), tokens.take(":") else {
                 throw NotACollection()
@@ -150,7 +151,8 @@ extension TypeInference {
         builder.valueSchema = keys.schema == nil ? nil : values.schema
         var result = UniqueEntries()
         for entry in entries {
-            var (key, value) = (entry.key, entry.value)
+            var key = entry.key
+            var value = entry.value
             if let schema = builder.keySchema { key = try convert(key, to: schema) }
             if let schema = builder.valueSchema { value = try convert(value, to: schema) }
             result.set(key, value)

@@ -73,7 +73,8 @@ extension ConnectValue {
             case .map(let map):
                 var texts: [String] = []
                 for entry in map.entries {
-                    let (key, value) = (try entry.key.javaText, try entry.value.javaText)
+                    let key = try entry.key.javaText
+                    let value = try entry.value.javaText
                     texts.append("\(key)=\(value)")
                 }
                 return "{\(texts.joined(separator: ", "))}"

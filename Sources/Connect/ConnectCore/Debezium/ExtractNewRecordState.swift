@@ -134,7 +134,8 @@ struct ExtractNewRecordState: Transformation {
     private mutating func newRow(
         _ state: ConnectStruct, _ event: ChangeEvent, _ isDelete: Bool
     ) throws(DataError) -> SchemaAndValue {
-        let (added, rewrites) = (fields, deletes.rewrites)
+        let added = fields
+        let rewrites = deletes.rewrites
         let kind = RowKind(row: state.schema, envelope: event.envelope.schema)
         let schema = try schemas.value(kind) { kind throws(DataError) in
             var builder = SchemaBuilder(.struct, basicsOf: kind.row)

@@ -113,7 +113,8 @@ struct JSONSchemaDataReader {
     private mutating func map(
         _ json: JSONValue, _ schema: ConnectSchema
     ) throws(DataError) -> ConnectMap {
-        let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
+        let keys = schema.keySchema ?? .string
+        let values = schema.valueSchema ?? .string
         var entries = UniqueEntries()
         if keys.type == .string, !keys.isOptional, let object = json.object {
             for member in object.members {
@@ -157,10 +158,14 @@ struct JSONSchemaDataReader {
     ) throws(DataError) -> ConnectStruct {
         try budget.charge(schema.fields.count)
         let simple = schema.fields.first { isSimple(json, $0.schema) }
-        var (best, most): (ConnectField?, Int) = (simple, 0)
+        var best: ConnectField? = simple
+        var most = 0
         for field in schema.fields where simple == nil {
             let count = try commonMembers(json, field.schema)
-            if count > most { (best, most) = (field, count) }
+            if count > most {
+                best = field
+                most = count
+            }
         }
         guard let best else {
             throw DataError("the value (\(json.kind)) matches none of the union's types")

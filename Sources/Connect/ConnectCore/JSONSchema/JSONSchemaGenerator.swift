@@ -41,7 +41,8 @@ struct JSONSchemaGenerator {
     private func required(
         _ schema: ConnectSchema, _ place: Members
     ) throws(DataError) -> JSONValue {
-        var (type, rest): (Members, Members) = ([], [])
+        var type: Members = []
+        var rest: Members = []
         var connectType: String? = schema.type.rawValue
         switch schema.type {
         case .int8, .int16, .int32, .int64: type = [("type", .string("integer"))]
@@ -113,7 +114,8 @@ struct JSONSchemaGenerator {
     /// Converts a map schema to a JSON object if its keys are non-optional strings, and otherwise
     /// to an array of objects with `key` and `value`.
     private func map(_ schema: ConnectSchema) throws(DataError) -> (type: Members, rest: Members) {
-        let (keys, values) = (schema.keySchema ?? .string, schema.valueSchema ?? .string)
+        let keys = schema.keySchema ?? .string
+        let values = schema.valueSchema ?? .string
         if keys.type == .string, !keys.isOptional {
             return (
                 [("type", .string("object"))],

@@ -231,7 +231,8 @@ struct JSONSchemaStructs {
         func first(_ kinds: String...) -> Int? {
             parts.last { kinds.contains(nodes[$0].shape.name) }
         }
-        let (text, number) = (first("string"), first("integer", "number"))
+        let text = first("string")
+        let number = first("integer", "number")
         var chosen = first("allOf", "anyOf", "oneOf")
         if chosen == nil, first("const") != nil { chosen = text ?? number }
         if chosen == nil, let values = first("enum") { chosen = text == nil ? number : values }

@@ -67,7 +67,8 @@ package enum JavaArray {
 
     /// Decodes modified UTF-8, and also the standard UTF-8 that earlier releases stored.
     fileprivate static func string(modifiedUTF8 bytes: ArraySlice<UInt8>) -> String {
-        var (rest, units) = (bytes, [UInt16]())
+        var rest = bytes
+        var units = [UInt16]()
         while let lead = rest.first {
             let length = min(max((~lead).leadingZeroBitCount, 1), 4)
             let sequence = rest.prefix(length)

@@ -37,7 +37,8 @@ enum JavaNumbers {
             text.append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10))
             rest /= 10
         } while rest > 0
-        var (low, high) = (start, text.count - 1)
+        var low = start
+        var high = text.count - 1
         while low < high {
             text.swapAt(low, high)
             low += 1

@@ -54,7 +54,8 @@ struct ProtobufConverter: Converter {
         let target: RegistryCache.Target
         if substitutes.last != nil, let found = substitutes[[UTF8Key(subject), UTF8Key(form.text)]]
         {
-            (target, form) = (RegistryCache.Target(id: found.id), found.form)
+            target = RegistryCache.Target(id: found.id)
+            form = found.form
         } else {
             waiting = schema
             target = try link.target(of: form.text, under: subject)

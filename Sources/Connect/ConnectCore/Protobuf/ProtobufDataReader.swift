@@ -109,7 +109,8 @@ private struct MessageDecoder {
                     guard case .range(let range) = value else { throw Self.wireTypeMismatch }
                     let sides = try self.values(
                         ProtobufReader(reader.bytes, range), entry, depth + 1)
-                    let (key, side) = (entry.fields[0], entry.fields[1])
+                    let key = entry.fields[0]
+                    let side = entry.fields[1]
                     maps[index, default: UniqueEntries()].set(
                         sides[0] ?? key.defaultValue,
                         try present(sides[1], side, depth, isNeeded: true))
@@ -242,7 +243,8 @@ private struct MessageDecoder {
         _ given: ProtobufReader
     ) throws(DataError) -> (numbers: [Int: Int64], data: [UInt8]) {
         var reader = given
-        var (numbers, data): ([Int: Int64], [UInt8]) = ([:], [])
+        var numbers: [Int: Int64] = [:]
+        var data: [UInt8] = []
         while let (number, value) = try reader.next() {
             switch value {
             case .range(let range) where number == 1: data = Array(reader.bytes[range])

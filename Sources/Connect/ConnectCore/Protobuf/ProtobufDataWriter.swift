@@ -39,7 +39,8 @@ struct ProtobufDataWriter {
                 [seconds / 3600, seconds / 60 % 60, seconds % 60, time % 1000 * 1_000_000],
                 to: &writer)
         case (.timestamp, .date(let time)):
-            let (seconds, rest) = (time / 1000, time % 1000)
+            let seconds = time / 1000
+            let rest = time % 1000
             let isBefore = rest < 0
             Self.write(
                 [Int(seconds) - (isBefore ? 1 : 0), Int(rest + (isBefore ? 1000 : 0)) * 1_000_000],

@@ -32,7 +32,8 @@ struct SetSchemaMetadata: PartTransformation {
             if data.value.isNull { return .keep }
             throw DataError("SetSchemaMetadata: the record's \(part) has no schema")
         }
-        let (newName, newVersion) = (name, version)
+        let newName = name
+        let newVersion = version
         let updated = schemas.value(schema) { schema in
             var builder = SchemaBuilder(schema)
             builder.name = newName ?? schema.name

@@ -74,9 +74,8 @@ struct ConnectorKeys {
     private var converters: [ConfigKeyInfo] {
         let classes = catalog.converters.plugins.map(\.className)
         let headers = catalog.headerConverters.plugins.map(\.className)
-        let (reason, ofHeaders) = (
-            catalog.converters.unknownClassReason, catalog.headerConverters.unknownClassReason
-        )
+        let reason = catalog.converters.unknownClassReason
+        let ofHeaders = catalog.headerConverters.unknownClassReason
         return converter("key", "Key", 6, classes, reason) { catalog.converters[$0]?.className }
             + converter("value", "Value", 8, classes, reason) { catalog.converters[$0]?.className }
             + converter("header", "Header", 10, headers, ofHeaders) {

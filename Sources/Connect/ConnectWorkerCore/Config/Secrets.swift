@@ -72,7 +72,8 @@ extension String {
     /// resolved `value`. A variable ends at the first occurrence of the text that follows it.
     fileprivate func secretParts(in value: String) -> [(secret: String, shown: String)] {
         var parts: [(secret: String, shown: String)] = []
-        var (template, rest) = (self[...], value[...])
+        var template = self[...]
+        var rest = value[...]
         while let start = template.firstRange(of: "${")?.lowerBound,
             let end = template[start...].firstIndex(of: "}"), rest.hasPrefix(template[..<start])
         {

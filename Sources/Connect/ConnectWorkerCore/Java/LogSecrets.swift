@@ -41,7 +41,8 @@ package struct LogSecrets: Sendable {
 
     /// Returns a line with its secrets redacted.
     package func hide(_ line: ArraySlice<UInt8>) -> String {
-        var (rest, shown) = (line, [UInt8]())
+        var rest = line
+        var shown = [UInt8]()
         while let byte = rest.first {
             if let entry = index[Int(byte)].first(where: { rest.starts(with: $0.secret) }) {
                 shown += entry.shown

@@ -42,7 +42,8 @@ package struct CrossOriginPolicy: Sendable {
 
     private static func matches(_ pattern: String, _ origin: String) -> Bool {
         guard let star = pattern.firstIndex(of: "*") else { return pattern == origin }
-        let (start, end) = (pattern[..<star], pattern[pattern.index(after: star)...])
+        let start = pattern[..<star]
+        let end = pattern[pattern.index(after: star)...]
         return origin.hasPrefix(start) && origin.dropFirst(start.count).hasSuffix(end)
     }
 }

@@ -99,7 +99,8 @@ public final class DistributedWorker: Sendable {
     /// Creates or updates the connectors with these configs in the background, checking every 500
     /// ms until the config topic has them. A worker writes them only while it is the leader.
     func keep(_ configs: [[String: String]]) {
-        let (api, cluster) = (api, cluster)
+        let api = api
+        let cluster = cluster
         Task {
             for config in configs {
                 let name = config["name"] ?? ""

@@ -13,9 +13,8 @@ struct OwnOffsetStorage: TransactionalOffsets {
     let log: Logger
 
     func offsets(of connector: String) async throws -> SourceOffsets {
-        let (first, second) = (
-            try await own.offsets(of: connector), try await common.offsets(of: connector)
-        )
+        let first = try await own.offsets(of: connector)
+        let second = try await common.offsets(of: connector)
         return SourceOffsets { first[$0] ?? second[$0] }
     }
 

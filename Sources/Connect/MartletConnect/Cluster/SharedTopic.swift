@@ -293,7 +293,8 @@ final class SharedTopic: Sendable {
 
     /// Writes a record without waiting for its acknowledgement.
     func post(key: [UInt8], value: [UInt8]?) async {
-        let (log, name) = (log, topic.name)
+        let log = log
+        let name = topic.name
         do throws(ClientError) {
             try await producer.enqueue(ProducerRecord(topic: name, key: key, value: value)) {
                 if case .failure(let error) = $0 {

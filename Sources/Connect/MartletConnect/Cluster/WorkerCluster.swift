@@ -166,7 +166,8 @@ final class WorkerCluster: Sendable {
     private func reportAssignment() {
         let assignment = worker.updateCluster { cluster, _ in cluster.assignment }
         guard let assignment, assignment.generation >= 0 else { return }
-        let (connectors, tasks) = (assignment.share.connectors.count, assignment.share.tasks.count)
+        let connectors = assignment.share.connectors.count
+        let tasks = assignment.share.tasks.count
         let role = assignment.leadership == nil ? "follows \(assignment.leaderURL)" : "leads"
         let has = "\(connectors) connectors and \(tasks) tasks"
         log.info(

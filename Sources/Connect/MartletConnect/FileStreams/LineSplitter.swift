@@ -34,7 +34,10 @@ struct LineSplitter {
                 guard end < bytes.count else { return nil }
                 if bytes[end] == UInt8(ascii: "\n") { end += 1 }
             }
-            defer { (start, searched) = (end, end) }
+            defer {
+                start = end
+                searched = end
+            }
             return (String(decoding: bytes[start..<searched], as: UTF8.self), end - start)
         }
         return nil

@@ -147,7 +147,8 @@ final class JavaHost: Sendable {
             let isEarly =
                 state.launch.map { $0.time.duration(to: .now) < Self.stableAfter } ?? false
             if !isEarly { state.delays.reset() }
-            let (launch, delay) = (Launch(), isEarly ? state.delays.next(using: &random) : 0)
+            let launch = Launch()
+            let delay = isEarly ? state.delays.next(using: &random) : 0
             state.launch = launch
             state.supervisor = Task { await self.supervise(launch, after: .milliseconds(delay)) }
             return launch

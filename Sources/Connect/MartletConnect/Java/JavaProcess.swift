@@ -49,7 +49,8 @@ final class JavaProcess: Sendable {
     init(_ command: JavaCommand, _ known: Secrets, log: Logger, respond: @escaping Responder)
         throws(RunFailure)
     {
-        let (channel, errors) = (try Self.socketPair(), try Self.socketPair())
+        let channel = try Self.socketPair()
+        let errors = try Self.socketPair()
         socket = channel.own
         self.log = log
         secrets.withLock { $0.add(known, of: "worker") }
@@ -212,7 +213,8 @@ final class JavaProcess: Sendable {
     private func read(_ errors: Int32, _ pid: pid_t, _ respond: @escaping Responder)
         throws(RunFailure)
     {
-        var (reader, logged) = (HostMessageReader(), [UInt8]())
+        var reader = HostMessageReader()
+        var logged = [UInt8]()
         var buffer = [UInt8](repeating: 0, count: 64 << 10)
         var watched = [socket, errors].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
         while true {
@@ -276,7 +278,8 @@ final class JavaProcess: Sendable {
 
     /// The codes 3 and 4 are those of Watchdog.java.
     private static func exit(status: Int32, killReason: String?) -> Exit {
-        let (signal, code) = (status & 0x7f, status >> 8 & 0xff)
+        let signal = status & 0x7f
+        let code = status >> 8 & 0xff
         guard signal == 0 else {
             let cause = killReason.map { "because \($0)" } ?? "by signal \(signal)"
             return Exit(description: "the JVM was killed \(cause)", wasKilled: true)

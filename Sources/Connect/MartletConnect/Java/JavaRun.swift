@@ -78,7 +78,9 @@ struct JavaRun: Sendable {
     private func follow(
         _ events: AsyncStream<Event>, of number: Int64, in process: JavaProcess
     ) async throws -> End {
-        var (hasStarted, isStopping, hasExpired) = (false, false, false)
+        var hasStarted = false
+        var isStopping = false
+        var hasExpired = false
         // The stop timer, and the responses in progress.
         var pending: [Task<Void, any Error>] = []
         defer { for task in pending { task.cancel() } }

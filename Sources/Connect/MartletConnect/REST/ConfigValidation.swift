@@ -21,7 +21,8 @@ extension ConnectAPI {
     func validation(
         of config: [String: String?], _ choice: RuntimeChoice, connects: Bool
     ) async throws(APIError) -> ConfigValidation {
-        let (environment, given) = (worker.environment, config.compactMapValues { $0 })
+        let environment = worker.environment
+        let given = config.compactMapValues { $0 }
         guard let name = given["connector.class"] else {
             throw APIError(400, "Connector config contains no connector type")
         }

@@ -118,7 +118,8 @@ extension ConnectAPI {
         _ request: Request, _ replaces: Bool, after first: ValidConfig
     ) async throws(APIError) -> (String, isNew: Bool) {
         let valid = try await validate(request, replaces, after: first)
-        let (name, config) = (valid.name, valid.config)
+        let name = valid.name
+        let config = valid.config
         let prefixes = (try? worker.environment.plugins.connector(config))?.prefixes ?? []
         for key in valid.unknownKeys where !prefixes.contains(where: key.hasPrefix) {
             worker.environment.log.warning(
@@ -165,7 +166,8 @@ extension ConnectAPI {
     private func taskErrors(
         _ kind: ConnectorKind, _ config: [String: String]
     ) -> [(key: String, error: String)] {
-        let (settings, log) = (worker.environment.settings, worker.environment.log)
+        let settings = worker.environment.settings
+        let log = worker.environment.log
         let errors = ClientConfigs(worker: settings.properties, connector: config, log: log)
             .overrideErrors(kind)
         guard kind == .source, settings.createsTopics else { return errors }

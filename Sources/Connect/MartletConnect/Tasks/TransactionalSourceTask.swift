@@ -69,7 +69,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     /// Schedules closing the producer without flushing after `offset.flush.timeout.ms`, which
     /// bounds all waits for Kafka during shutdown.
     private func abandonLater() {
-        let (limit, producer) = (task.worker.flushTimeout, producer)
+        let limit = task.worker.flushTimeout
+        let producer = producer
         abandonTimer.withLock { abandonTimer in
             guard abandonTimer == nil else { return }
             abandonTimer = Task {

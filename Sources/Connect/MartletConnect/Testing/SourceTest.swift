@@ -50,7 +50,9 @@ private struct SourceRun<Source: SourceConnector> {
     private var committed = 0
 
     init(_ test: ConnectorTest, _ expected: [ConnectValue], isExact: Bool) {
-        (self.test, self.expected, self.isExact) = (test, expected, isExact)
+        self.test = test
+        self.expected = expected
+        self.isExact = isExact
         random = SplitMix64(seed: test.seed)
         count()
     }

@@ -44,7 +44,8 @@ package final class TableFormat: Sendable {
         self.table = table
         self.log = log
         failures = settings.conversionFailures
-        let (names, filters) = (settings.names, settings.filters)
+        let names = settings.names
+        let filters = settings.filters
         topic = names.topic(of: table)
         var keyFields: [Field] = []
         for name in filters.messageKey(of: table, columns: columns.map(\.name)) ?? primaryKey {

@@ -37,7 +37,8 @@ package struct TransactionEvents: Sendable {
     ///
     /// - Parameter time: the transaction's time, in µs since 1970.
     package mutating func begin(id: String, time: Int64) -> ConnectRecord {
-        (total, tables) = (0, [])
+        total = 0
+        tables = []
         return record(id, ["BEGIN", .string(id), .null, .null, .int64(time / 1000)])
     }
 

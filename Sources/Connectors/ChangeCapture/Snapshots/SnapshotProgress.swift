@@ -59,7 +59,8 @@ package struct SnapshotProgress: Sendable, Equatable {
 
     /// Advances to the next table.
     mutating func finishTable() {
-        (lastKey, maximumKey) = (nil, nil)
+        lastKey = nil
+        maximumKey = nil
         tables.removeFirst()
         tablesText = text
         if tables.isEmpty { signal = nil }

@@ -8,11 +8,9 @@ struct BodyReplacements {
     /// - Throws: `DataError` for an invalid pattern, or if a pattern has no replacement.
     init(_ settings: HTTPSinkSettings) throws(DataError) {
         guard !settings.replacedPatterns.isEmpty else { return }
-        let (patterns, replacements) = (
-            settings.replacedPatterns.split(separator: settings.patternSeparator),
-            settings.replacements.split(
-                separator: settings.patternSeparator, omittingEmptySubsequences: false)
-        )
+        let patterns = settings.replacedPatterns.split(separator: settings.patternSeparator)
+        let replacements = settings.replacements.split(
+            separator: settings.patternSeparator, omittingEmptySubsequences: false)
         guard patterns.count == replacements.count else {
             throw DataError(
                 "it has \(patterns.count) entries, but regex.replacements has \(replacements.count)"

@@ -24,7 +24,8 @@ final class Compaction {
 
     /// Prepares the jobs. New files have the table's current schema.
     init(_ jobs: [CompactionPlan.Job], table: OpenTable) throws(DataError) {
-        (self.table, remaining) = (table, jobs[...])
+        self.table = table
+        remaining = jobs[...]
         encoding = try FileEncoding(table.metadata.schema, table: table, maxGroupSize: 32 << 20)
     }
 
@@ -61,7 +62,8 @@ final class Compaction {
     ///   and call this again.
     func commit() throws -> MaintenanceStep {
         let files = try SnapshotFiles(of: table.metadata.currentSnapshot, in: table)
-        var (added, removed) = ([DataFile](), files.dangling)
+        var added = [DataFile]()
+        var removed = files.dangling
         for (inputs, move) in rewrites {
             var lateDeletes: [Int] = []
             for (index, input) in inputs.enumerated() {
@@ -109,7 +111,8 @@ final class Compaction {
         } else {
             if let output, output.rowCount > 0 { move.target = try output.finish() }
             rewrites.append((files, move))
-            (move, output) = (FileMove(), nil)
+            move = FileMove()
+            output = nil
             budget -= Self.fileCost
             remaining.removeFirst()
         }

@@ -117,7 +117,8 @@ final class FileRemoval {
     /// Returns the manifest lists at both ends of each run of snapshots. A file is live in
     /// consecutive snapshots, so one that a run shares with another snapshot is in one of these.
     private static func ends(of waiting: ArraySlice<Expired>) -> [String] {
-        let (ids, parents) = (Set(waiting.map(\.id)), Set(waiting.compactMap(\.parentID)))
+        let ids = Set(waiting.map(\.id))
+        let parents = Set(waiting.compactMap(\.parentID))
         return waiting.filter { !parents.contains($0.id) || $0.parentID.map(ids.contains) != true }
             .map(\.manifestList)
     }

@@ -41,7 +41,8 @@ struct MetadataAudit {
                     + "Check that the warehouse is mounted and complete.")
         }
         try table.reload()
-        (metadata, currentName) = (table.metadata, table.loaded.metadataLocation.fileName)
+        metadata = table.metadata
+        currentName = table.loaded.metadataLocation.fileName
         unknown[currentName] = nil
         oldest = claimAncestors(of: metadata).first
         // The catalog may delete that file with the next commit.

@@ -53,7 +53,8 @@ package final class TableMaintenance {
     /// Starts the maintenance of a table. Keep it for as long as the table is open, because it
     /// remembers which files wait for deletion.
     package init(_ table: OpenTable) {
-        (self.table, removal) = (table, FileRemoval(table))
+        self.table = table
+        removal = FileRemoval(table)
         clockOffset = table.environment.now() - table.environment.uptime()
     }
 
@@ -218,7 +219,8 @@ package final class TableMaintenance {
     /// Returns the sequence number that the table had at least `minSnapshotAge` ago. Snapshots'
     /// timestamps are not used for this, because other clocks have set them.
     private func settledSequenceNumber() throws -> Int64 {
-        let (latest, uptime) = (table.metadata.lastSequenceNumber, uptime)
+        let latest = table.metadata.lastSequenceNumber
+        let uptime = uptime
         if sightings.last?.sequenceNumber != latest { sightings.append((uptime, latest)) }
         let age = try table.properties.minSnapshotAge
         let old = sightings.prefix { uptime - $0.uptime >= age }.count

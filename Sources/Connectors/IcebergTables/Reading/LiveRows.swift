@@ -18,7 +18,8 @@ package struct LiveRows {
 
     /// Opens a file, to read it without the ascending positions in `deleted`.
     init(_ file: DataFile, deleted: [Int], as layout: ParquetLayout, in table: OpenTable) throws {
-        (self.file, self.deleted) = (file, deleted)
+        self.file = file
+        self.deleted = deleted
         guard deleted.count < file.recordCount else { return }
         // One request for a small file is cheaper than one for its footer and each column.
         let whole =
@@ -65,7 +66,8 @@ extension OpenTable {
     func positions(in deletes: [DataFile], of file: DataFile) throws -> [Int] {
         guard !deletes.isEmpty else { return [] }
         let layout = try IcebergSchema.positionDeletes.parquetLayout()
-        let (pathSlot, positionSlot) = (layout.fields[0].slot, layout.fields[1].slot)
+        let pathSlot = layout.fields[0].slot
+        let positionSlot = layout.fields[1].slot
         let path = Array(file.path.utf8)
         var positions: [Int] = []
         var row = ParquetRow()

@@ -10,7 +10,10 @@ package struct RowLocation: Hashable, Sendable {
     package var position: Int
 
     /// Creates a location from its parts.
-    package init(file: Int, position: Int) { (self.file, self.position) = (file, position) }
+    package init(file: Int, position: Int) {
+        self.file = file
+        self.position = position
+    }
 }
 
 /// Writes the rows of one batch to data files, in the partitions of the table's default spec.
@@ -33,7 +36,8 @@ package final class DataFileWriter {
         var memory = 0
 
         init(number: Int, partition: [IcebergLiteral?]) {
-            (self.number, self.partition) = (number, partition)
+            self.number = number
+            self.partition = partition
         }
     }
 
@@ -60,7 +64,9 @@ package final class DataFileWriter {
     package init(
         _ table: OpenTable, schema: IcebergSchema, memoryLimit: Int = 64 << 20
     ) throws(DataError) {
-        (self.table, spec, self.memoryLimit) = (table, table.metadata.spec, memoryLimit)
+        self.table = table
+        spec = table.metadata.spec
+        self.memoryLimit = memoryLimit
         targetFileSize = try table.properties.targetFileSize
         encoding = try FileEncoding(
             schema, table: table, maxGroupSize: min(memoryLimit / 2, targetFileSize))
@@ -111,7 +117,12 @@ package final class DataFileWriter {
     }
 
     /// Discards the open files. The finished files stay.
-    package func abandon() { (parts, current, memory, openFiles) = ([:], nil, 0, 0) }
+    package func abandon() {
+        parts = [:]
+        current = nil
+        memory = 0
+        openFiles = 0
+    }
 
     private func selectPart() -> Part {
         current = parts[partitioner.tuple]
@@ -126,7 +137,8 @@ package final class DataFileWriter {
     private func encode(_ part: Part) throws -> OutputFile {
         let output = OutputFile(table, encoding, specID: spec.id, partition: part.partition)
         for row in part.waiting { try output.append(row) }
-        (part.output, part.waiting) = (output, [])
+        part.output = output
+        part.waiting = []
         return output
     }
 
@@ -163,6 +175,8 @@ package final class DataFileWriter {
         if part.output?.isOpen == true { openFiles -= 1 }
         finished[part.number] = try (part.output ?? encode(part)).finish()
         setMemory(of: part, to: 0)
-        (parts[part.partition], part.output, current) = (nil, nil, nil)
+        parts[part.partition] = nil
+        part.output = nil
+        current = nil
     }
 }

@@ -11,7 +11,8 @@ final class OutputFile {
 
     /// Starts a file in a partition of the given spec.
     init(_ table: OpenTable, _ encoding: FileEncoding, specID: Int, partition: [IcebergLiteral?]) {
-        (self.table, self.encoding) = (table, encoding)
+        self.table = table
+        self.encoding = encoding
         encoder = encoding.newEncoder()
         file = DataFile(
             content: encoding.content,
@@ -43,7 +44,8 @@ final class OutputFile {
         try write(encoder.end())
         try sink?.finish()
         sink = nil
-        (file.recordCount, file.size) = (encoder.rowCount, encoder.fileSize)
+        file.recordCount = encoder.rowCount
+        file.size = encoder.fileSize
         file.splitOffsets = encoder.groupOffsets
         try encoding.describe(encoder.columns, in: &file)
         return file

@@ -20,7 +20,9 @@ package final class PendingSnapshot {
 
     /// Creates a snapshot whose operation is `replace`, unless `replacing` is nil.
     init(_ table: OpenTable, adding: [DataFile], replacing: [DataFile]?) {
-        (self.table, added, replaced) = (table, adding, replacing)
+        self.table = table
+        added = adding
+        replaced = replacing
         id = max(1, Int64(table.environment.random() >> 1))
     }
 
@@ -170,7 +172,8 @@ private struct ManifestOutput {
     private var written: [ManifestFile] = []
 
     init(_ table: OpenTable, snapshotID: Int64) throws(DataError) {
-        (self.table, self.snapshotID) = (table, snapshotID)
+        self.table = table
+        self.snapshotID = snapshotID
         targetSize = try table.properties.size("commit.manifest.target-size-bytes") ?? 8 << 20
     }
 
@@ -192,7 +195,8 @@ private struct ManifestOutput {
             table: table.metadata)
         try table.files.write(bytes, to: file.path)
         written.append(file)
-        (entries, size) = ([], 0)
+        entries = []
+        size = 0
         return written
     }
 }

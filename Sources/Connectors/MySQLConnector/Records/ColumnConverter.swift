@@ -88,7 +88,8 @@ struct ColumnConverter: Sendable {
     )
         -> Parts?
     {
-        let (modes, digits) = (config.capture.modes, column.length ?? 0)
+        let modes = config.capture.modes
+        let digits = column.length ?? 0
         switch kind {
         case .year:
             return (.integer(.int32, mask: -1), SemanticTypes.time("Year", .int32), .int32(0))
@@ -133,7 +134,8 @@ struct ColumnConverter: Sendable {
             return (.geometry(type), type.schema, type.zero)
         case .vector:
             var schema = SchemaBuilder(array: .float32)
-            (schema.name, schema.version) = ("io.debezium.data.FloatVector", 1)
+            schema.name = "io.debezium.data.FloatVector"
+            schema.version = 1
             return (.vector, schema, .array([]))
         case .uuid: return (.uuid, SemanticTypes.data("Uuid"), .string(""))
         case .inet4, .inet6:

@@ -14,7 +14,8 @@ struct SchemaChangeRecords: Sendable {
 
     init(_ context: CaptureContext) {
         self.context = context
-        let (names, dialect) = (context.config.capture.names, context.config.capture.dialect)
+        let names = context.config.capture.names
+        let dialect = context.config.capture.dialect
         let strings = ConnectSchema.optional(.array(.string))
         columnSchema = .struct(
             name: names.schema("io.debezium.connector.schema.Column"), version: 1,

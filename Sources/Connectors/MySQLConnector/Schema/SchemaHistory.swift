@@ -38,9 +38,8 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
             case "FileSchemaHistory", "FileDatabaseHistory": self = .file(required("file.filename"))
             case "MemorySchemaHistory", "MemoryDatabaseHistory": self = .memory
             case "KafkaSchemaHistory", "KafkaDatabaseHistory":
-                let (topic, servers) = (
-                    required("kafka.topic"), required("kafka.bootstrap.servers")
-                )
+                let topic = required("kafka.topic")
+                let servers = required("kafka.bootstrap.servers")
                 self = servers.isEmpty ? .memory : Self.clients(topic, servers, &values)
             default:
                 values.reject(

@@ -85,7 +85,8 @@ final class ChunkReader: ChunkSource {
         _ selection: TableSelection, _ key: ChunkKey, _ filter: String?, after last: [JavaValue]?,
         upTo maximum: [JavaValue]?
     ) async throws -> SnapshotChunk {
-        let (table, schemas) = (selection.table, schemas)
+        let table = selection.table
+        let schemas = schemas
         let count = schemas.context.config.capture.chunkRows
         let connection = try await connection.get()
         // A TIMESTAMP key is compared in UTC, where no time is ambiguous.
@@ -126,7 +127,9 @@ final class ChunkReader: ChunkSource {
         [TextRow], isComplete: Bool
     ) {
         var response = connection.send(statement)
-        var (rows, size, isComplete) = ([TextRow](), 0, true)
+        var rows = [TextRow]()
+        var size = 0
+        var isComplete = true
         while !response.isDone {
             for row in try await connection.rows(of: &response) {
                 isComplete = size < SnapshotChunk.maxBytes

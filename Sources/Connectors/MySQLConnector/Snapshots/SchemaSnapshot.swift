@@ -30,7 +30,8 @@ struct SchemaSnapshot {
     init(_ schemas: SchemaTracker, tables all: [TableID], _ connection: MySQLConnection)
         async throws
     {
-        let (config, server) = (schemas.context.config, schemas.server)
+        let config = schemas.context.config
+        let server = schemas.server
         let tables = Self.recorded(all, config)
         func apply(_ statement: String, in database: String) throws -> [SchemaChange] {
             try schemas.apply(statement, database: database)
@@ -95,7 +96,9 @@ struct SchemaSnapshot {
                 + "FROM information_schema.SCHEMATA")
         return UTF8Dictionary(
             rows.map { row in
-                let (name, charset, collation) = (row[0] ?? "", row[1] ?? "", row[2] ?? "")
+                let name = row[0] ?? ""
+                let charset = row[1] ?? ""
+                let collation = row[2] ?? ""
                 return (
                     name,
                     "CREATE DATABASE \(name.quotedName) CHARSET \(charset) COLLATE \(collation)"

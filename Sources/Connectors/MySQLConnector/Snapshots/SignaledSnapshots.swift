@@ -33,7 +33,8 @@ final class SignaledSnapshots {
     init?(_ schemas: SchemaTracker, _ stream: BinlogStream, after stored: ConnectMap?) {
         let context = schemas.context
         guard context.config.readsSignals else { return nil }
-        (self.schemas, self.context) = (schemas, context)
+        self.schemas = schemas
+        self.context = context
         marks = LogWatermarks(wake: stream.wake)
         let table = context.config.capture.isReadOnly ? nil : context.config.capture.signalTable
         let chunks = ChunkReader(schemas, table.map { .table(TableID($0)) } ?? .log(marks))
@@ -56,7 +57,8 @@ final class SignaledSnapshots {
         -> [SourceRecord]
     {
         let found = try await define(incremental.progress.tables.prefix(1), at: cursor)
-        let (schemas, config) = (schemas, context.config)
+        let schemas = schemas
+        let config = context.config
         return found
             + (try await incremental.take(id: id, type: type, data: data, at: position(cursor)) {
                 // The history may lack tables that were added to the include list.
@@ -74,7 +76,8 @@ final class SignaledSnapshots {
     }
 
     private func position(_ cursor: BinlogCursor) -> IncrementalSnapshot.Position {
-        let (source, records) = (cursor.source, context.records)
+        let source = cursor.source
+        let records = context.records
         return .init(offset: cursor.offset.map()) {
             source.value(records, database: $0.schema, table: $0.name, .incremental)
         }

@@ -48,7 +48,8 @@ struct SnapshotView {
         }
         if config.ignoresGTIDs { offset.gtids = nil }
         offset.seconds = WallClock.microseconds / 1_000_000
-        (self.connection, self.offset) = (connection, offset)
+        self.connection = connection
+        self.offset = offset
         keepsLock = config.locking == .extended
     }
 

@@ -41,7 +41,8 @@ final class BinlogReader {
         _ stream: BinlogStream, _ schemas: SchemaTracker, from offset: BinlogOffset,
         progress: ConnectMap?
     ) {
-        let (context, config) = (schemas.context, schemas.context.config)
+        let context = schemas.context
+        let config = schemas.context.config
         self.stream = stream
         self.schemas = schemas
         self.context = context
@@ -249,7 +250,8 @@ final class BinlogReader {
         _ operation: RowsEvent.Operation, _ table: CapturedTable, _ old: [ColumnValue],
         _ new: [ColumnValue]
     ) throws(DataError) -> [ConnectRecord] {
-        let (records, format) = (context.records, table.format)
+        let records = context.records
+        let format = table.format
         let source = cursor.source.value(records, database: table.id.database, table: table.id.name)
         switch operation {
         case .insert: return records.create(format, try table.row(new), source: source)

@@ -40,7 +40,10 @@ struct MappedTables {
     mutating func invalidate() { announced = [:] }
 
     /// Forgets the announcements and the formats, at the start of a file.
-    mutating func removeAll() { (announced, formats) = ([:], [:]) }
+    mutating func removeAll() {
+        announced = [:]
+        formats = [:]
+    }
 
     /// Bounds the number of announcements. Call it between transactions.
     mutating func trim() { if announced.count > Self.maxCount { removeAll() } }

@@ -93,7 +93,8 @@ package struct BinaryJSON {
         var reader = PacketReader(bytes)
         switch type {
         case 246:
-            let (precision, scale) = (try reader.count(1), try reader.count(1))
+            let precision = try reader.count(1)
+            let scale = try reader.count(1)
             guard scale <= precision else { throw .malformed("invalid decimal in a JSON document") }
             text += try ColumnValue.decimal(&reader, precision: precision, scale: scale).utf8
         case 7, 10, 11, 12, 17, 18, 19:

@@ -11,7 +11,8 @@ package struct TransactionPayload: Sendable {
             var value = PacketReader(try reader.packedBytes())
             if field == 2 { isCompressed = try value.packed() == 0 }
         }
-        (bytes, self.isCompressed) = (reader.rest(), isCompressed)
+        bytes = reader.rest()
+        self.isCompressed = isCompressed
     }
 }
 
@@ -88,7 +89,8 @@ package struct TransactionPayload: Sendable {
         guard ZSTD_isError(hint) == 0, read > 0 || written > 0 || hint == 0 else {
             throw .malformed("a compressed transaction is corrupt or truncated")
         }
-        (input, isComplete) = (input.dropFirst(read), hint == 0)
+        input = input.dropFirst(read)
+        isComplete = hint == 0
         return written
     }
 }

@@ -8,7 +8,8 @@ extension PostgresSourceSettings {
     /// A hash of the keys that select the tables of a filtered publication; nil in other modes.
     var tableFilterHash: String? {
         guard publications == .filtered else { return nil }
-        let (schemas, tables) = (capture.filters.namespaces, capture.filters.tables)
+        let schemas = capture.filters.namespaces
+        let tables = capture.filters.tables
         let lists = [schemas.included, schemas.excluded, tables.included, tables.excluded]
         let text = ([publication] + lists.map { $0.map(\.text).joined(separator: "\0") })
             .joined(separator: "\n")

@@ -41,10 +41,12 @@ struct DriverOptions: Sendable {
             throw JDBCError("the driver option \(rejection.error)", key: option.key)
         }
         if let user = self["user"] {
-            (address.user, address.userKey) = (user, options["user"]?.key)
+            address.user = user
+            address.userKey = options["user"]?.key
         }
         if let password = self["password"] {
-            (address.password, address.passwordKey) = (Secret(password), options["password"]?.key)
+            address.password = Secret(password)
+            address.passwordKey = options["password"]?.key
         }
         try applyTLS(to: &address)
         try applySession(to: &address)

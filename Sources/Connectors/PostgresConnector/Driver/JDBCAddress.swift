@@ -58,7 +58,9 @@ extension PostgresAddress {
                 HostPort(host: parts.host.isEmpty ? "localhost" : parts.host, port: Int(number)))
         }
         guard let first = servers.first else { return }
-        (host, port, otherServers) = (first.host, first.port, Array(servers.dropFirst()))
+        host = first.host
+        port = first.port
+        otherServers = Array(servers.dropFirst())
     }
 
     private mutating func addOptions(

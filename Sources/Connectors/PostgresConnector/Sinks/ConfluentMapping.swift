@@ -54,7 +54,9 @@ struct ConfluentMapping: RowMapping {
         switch record.value.value {
         case .struct: break
         case .string where acceptsStrings && record.value.schema != nil: break
-        case .null where settings.deletes: (change.operation, change.value) = (.delete, .null)
+        case .null where settings.deletes:
+            change.operation = .delete
+            change.value = .null
         case .null:
             throw DataError(
                 "the record has a null value; set delete.enabled=true to delete its row")

@@ -52,7 +52,8 @@ struct DebeziumMapping: RowMapping {
         if let envelope {
             let code = envelope["op"]?.string
             if code == "t" {
-                (change.operation, change.value) = (.truncate, .null)
+                change.operation = .truncate
+                change.value = .null
                 return settings.truncates ? change : nil
             }
             if code == "d" { change.operation = .delete }

@@ -221,7 +221,8 @@ struct DebeziumSinkSettings: TableSinkSettings {
         func reject(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
             if isWrong { errors.append((key.rawValue, reason)) }
         }
-        let (insertMode, keyMode) = (settings.insertMode.value, settings.keyMode.value)
+        let insertMode = settings.insertMode.value
+        let keyMode = settings.keyMode.value
         reject(
             .deletes, when: settings.deletes && (keyMode == .none || keyMode == .kafka),
             "delete.enabled=true requires primary.key.mode=record_key, record_value or "

@@ -106,7 +106,8 @@ enum DebeziumValues {
             return nil
         }
         let isLittleEndian = wkb[0] == 1
-        let (flags, hasSRID): (Int, UInt8) = (isLittleEndian ? 4 : 1, 0x20)
+        let flags: Int = isLittleEndian ? 4 : 1
+        let hasSRID: UInt8 = 0x20
         if let srid = fields["srid"]?.integer, srid != 0, wkb[flags] & hasSRID == 0 {
             let bytes = (0..<4).map { UInt8(truncatingIfNeeded: srid >> (8 * $0)) }
             wkb[flags] |= hasSRID

@@ -178,7 +178,8 @@ struct JDBCSinkSettings: TableSinkSettings {
         func reject(_ key: CodingKeys, when isWrong: Bool, _ reason: String) {
             if isWrong { errors.append((key.rawValue, reason)) }
         }
-        let (insertMode, keyMode) = (settings.insertMode.value, settings.keyMode.value)
+        let insertMode = settings.insertMode.value
+        let keyMode = settings.keyMode.value
         reject(
             .keyFields, when: keyMode == .kafka && ![0, 3].contains(settings.keyFields.count),
             "pk.fields must name three columns with pk.mode=kafka: topic, partition, offset")

@@ -28,7 +28,10 @@ extension DeclaredType {
         var length = Self.length(of: base, Int(modifier))
         var scale: Int? = Self.scale(of: base, Int(modifier))
         if let selected {
-            if name == "numeric", modifier < 0 { (length, scale) = (0, nil) }
+            if name == "numeric", modifier < 0 {
+                length = 0
+                scale = nil
+            }
             if selected.defaultValue?.contains("nextval(") == true {
                 name = Self.serialNames[name] ?? name
             }

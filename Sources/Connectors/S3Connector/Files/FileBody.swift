@@ -45,7 +45,8 @@ struct BlockBody: FileBody {
     mutating func end() throws -> [UInt8] {
         guard pieceCount > 0 else { return [] }
         let packed = try packing.pack(piece, count: pieceCount)
-        (piece, pieceCount) = ([], 0)
+        piece = []
+        pieceCount = 0
         return packed
     }
 }

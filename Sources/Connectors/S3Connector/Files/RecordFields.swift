@@ -7,7 +7,8 @@ extension ConnectRecord {
     /// - Throws: `DataError` naming the field if it does not exist.
     func field(_ path: String) throws(DataError) -> ConnectValue {
         if let found = value.value.member(path) { return found }
-        var (current, schema) = (value.value, value.schema)
+        var current = value.value
+        var schema = value.schema
         for name in path.split(separator: ".").map({ String($0) }) {
             let member = schema?.field(name)?.schema
             // Below a null, only the schema shows whether the field exists.
@@ -15,7 +16,8 @@ extension ConnectRecord {
             guard let next = isBelowNull ? .null : current.member(name) else {
                 throw DataError("the record value has no field \(path)")
             }
-            (current, schema) = (next, member)
+            current = next
+            schema = member
         }
         return current
     }

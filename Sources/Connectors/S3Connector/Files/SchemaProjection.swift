@@ -57,7 +57,8 @@ struct SchemaProjection {
     /// Returns whether the parameters are equal, apart from documentation and aliases. An enum,
     /// whose symbols are parameters, may gain symbols.
     private static func parametersFit(_ source: ConnectSchema, _ target: ConnectSchema) -> Bool {
-        let (from, to) = (significantParameters(source), significantParameters(target))
+        let from = significantParameters(source)
+        let to = significantParameters(target)
         return from.contains { $0.name.hasSuffix(".Enum") } ? from.isSubset(of: to) : from == to
     }
 

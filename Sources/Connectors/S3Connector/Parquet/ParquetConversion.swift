@@ -110,7 +110,8 @@ extension ConnectSchema {
         case (.array, .array(let elements)):
             return .list(try elements.map((valueSchema ?? .optionalString).parquetValue))
         case (.map, .map(let map)):
-            let (keys, values) = (keySchema ?? .string, valueSchema ?? .optionalString)
+            let keys = keySchema ?? .string
+            let values = valueSchema ?? .optionalString
             return .list(
                 try map.entries.map { entry throws(DataError) in
                     .group([try keys.parquetValue(entry.key), try values.parquetValue(entry.value)])
@@ -123,7 +124,8 @@ extension ConnectSchema {
 
     /// Returns the unscaled value of a decimal, after checking that it fits the column's precision.
     private func checkedDigits(_ decimal: ConnectDecimal) throws(DataError) -> [UInt8] {
-        let (bytes, precision) = (try unscaled(decimal), try decimalPrecision())
+        let bytes = try unscaled(decimal)
+        let precision = try decimalPrecision()
         // A byte holds fewer than 2.5 decimal digits, so most values need no exact digit count.
         guard let precision, bytes.count * 5 / 2 >= precision else { return bytes }
         let text = ConnectDecimal(unscaled: bytes, scale: 0).description

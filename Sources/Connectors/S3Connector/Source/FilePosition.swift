@@ -12,7 +12,9 @@ struct FilePosition: Equatable {
     let isComplete: Bool
 
     init(file: String, count: Int, isComplete: Bool) {
-        (self.file, self.count, self.isComplete) = (file, count, isComplete)
+        self.file = file
+        self.count = count
+        self.isComplete = isComplete
     }
 
     /// Parses a stored source offset. Returns nil if it is malformed.

@@ -104,7 +104,8 @@ public struct S3Records: AsyncSequence {
                 try await Task.sleep(for: .milliseconds(source.settings.pollInterval))
             }
             let page = try await source.client.list(source.files.prefix, after: nextPage)
-            (nextPage, hasListed) = (page.next, true)
+            nextPage = page.next
+            hasListed = true
             waiting = try source.files.files(page.objects)[...]
         }
 

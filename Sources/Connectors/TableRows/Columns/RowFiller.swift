@@ -92,14 +92,17 @@ struct RowFiller {
         let children = plan.columns[parent].children
         let base = members.count - children.lowerBound
         members.append(contentsOf: repeatElement(-1, count: children.count))
-        var (index, guess, isMarked) = (object.start, children.lowerBound, false)
+        var index = object.start
+        var guess = children.lowerBound
+        var isMarked = false
         for _ in 0..<object.count / 2 {
             let key = values[index]
             index = values[key.next].next
             if key.kind == .duplicate { continue }
             guard key.kind == .string else { throw misfit(object, parent, plan) }
             if let child = plan.column(named: key, in: parent, guess: guess, values) {
-                (members[base + child], guess) = (key.next, child + 1)
+                members[base + child] = key.next
+                guess = child + 1
             } else if !values.isVoid(values[key.next]) {
                 if !isMarked { values.markDuplicates(in: object) }
                 isMarked = true
@@ -129,7 +132,8 @@ struct RowFiller {
             (.map, .object) where shape.kind == .map || value.count == 0 || !values.isVoid(value):
             if value.count == 0 { return row.addEmptyList(column.slot, repetition: repetition) }
             if column.kind == .map { values.markDuplicates(in: value) }
-            var (next, repetition) = (value.start, repetition)
+            var next = value.start
+            var repetition = repetition
             for _ in 0..<value.count / column.children.count {
                 let isDuplicate = values[next].kind == .duplicate
                 for child in column.children {

@@ -68,7 +68,8 @@ struct RowPlan {
     private mutating func add(
         _ children: [(IcebergField, ParquetNode)], to parent: Int, ancestors: [Int]
     ) {
-        let (outer, first) = (shapes[columns[parent].shape], columns.count)
+        let outer = shapes[columns[parent].shape]
+        let first = columns.count
         columns[parent].children = first..<first + children.count
         for (field, node) in children {
             var column = Column(kind: .structure, slot: node.slot, shape: Shapes.any)
@@ -153,8 +154,12 @@ extension RowPlan.Column {
         case .uuid: kind = .uuid
         case .binary: kind = .binary
         case .decimal(let precision, let digits):
-            (kind, size, scale) = (.decimal, precision, digits)
-        case .fixed(let length): (kind, size) = (.fixed, length)
+            kind = .decimal
+            size = precision
+            scale = digits
+        case .fixed(let length):
+            kind = .fixed
+            size = length
         case .structure: kind = .structure
         case .list: kind = .list
         case .map: kind = .map

@@ -14,10 +14,15 @@ struct SchemaDraft {
         private(set) var children: [Node] = []
         private var indexes: UTF8Dictionary<Int> = [:]
 
-        init(name: String) { (self.name, existing) = (name, nil) }
+        init(name: String) {
+            self.name = name
+            existing = nil
+        }
 
         init(_ field: IcebergField) {
-            (name, existing, type) = (field.name, field, field.type)
+            name = field.name
+            existing = field
+            type = field.type
             children = field.type.children.map(Node.init)
             indexes = UTF8Dictionary(children.enumerated().map { ($1.name, $0) })
         }
@@ -47,7 +52,8 @@ struct SchemaDraft {
     init(_ table: TableColumns, declaring shape: Int, in shapes: Shapes, isMetadata: Bool = false)
         throws(DataError)
     {
-        (self.table, self.shapes) = (table, shapes)
+        self.table = table
+        self.shapes = shapes
         root = Node(IcebergField(id: 0, name: "", type: .structure(table.schema.fields)))
         for field in shapes[shape].fields where !isMetadata {
             try Self.checkTopLevel(shapes.names[field])
@@ -193,7 +199,8 @@ struct SchemaDraft {
         _ fields: [IcebergField], prefix: String, _ paths: inout UTF8Dictionary<(String, Bool)>
     ) throws(DataError) {
         for field in fields {
-            let (path, isNew) = (prefix + field.name, field.id > table.lastID)
+            let path = prefix + field.name
+            let isNew = field.id > table.lastID
             guard !isNew || (1...RowLimits.nameLength).contains(field.name.utf8.count) else {
                 throw DataError(
                     "field \(path.excerpt) needs a name of 1 to \(RowLimits.nameLength) bytes")

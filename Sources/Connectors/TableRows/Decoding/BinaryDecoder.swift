@@ -13,7 +13,10 @@ struct BinaryDecoder {
 
     /// Creates a decoder for the data that follows a prefix of `start` bytes.
     init(_ input: [UInt8], from start: Int, _ shapes: Shapes) {
-        (self.input, self.shapes, position, end) = (input, shapes, start, input.count)
+        self.input = input
+        self.shapes = shapes
+        position = start
+        end = input.count
     }
 
     /// Decodes the whole input.
@@ -39,7 +42,8 @@ struct BinaryDecoder {
     }
 
     @inline(__always) private mutating func varint() throws(DataError) -> UInt64 {
-        var (value, shift): (UInt64, UInt64) = (0, 0)
+        var value: UInt64 = 0
+        var shift: UInt64 = 0
         while position < end {
             let byte = input[position]
             position &+= 1
@@ -196,7 +200,8 @@ struct BinaryDecoder {
                 try skip(tag, &values, depth: depth)
                 continue
             }
-            let (field, slot) = (shapes.fields[index], record.start + index - first)
+            let field = shapes.fields[index]
+            let slot = record.start + index - first
             do throws(DataError) {
                 let value = try protobuf(shapes[field.shape], tag, values[slot], &values, depth)
                 try values.spend(field.oneof.count)
@@ -226,8 +231,10 @@ struct BinaryDecoder {
 
     /// Limits reading to a length-delimited value. Returns the previous `end`.
     private mutating func enter() throws(DataError) -> Int {
-        let (range, outer) = (try take(Int64(bitPattern: try varint())), end)
-        (position, end) = (range.lowerBound, range.upperBound)
+        let range = try take(Int64(bitPattern: try varint()))
+        let outer = end
+        position = range.lowerBound
+        end = range.upperBound
         return outer
     }
 

@@ -27,7 +27,8 @@ extension Values {
     ) throws(DataError) -> Value {
         try Self.check(depth: depth)
         let isObject = reader.peek() == .brace
-        var (container, isFirst) = (Value(isObject ? .object : .list), true)
+        var container = Value(isObject ? .object : .list)
+        var isFirst = true
         try reader.open(isObject ? .brace : .bracket)
         while try reader.next(until: isObject ? .closingBrace : .closingBracket, isFirst: &isFirst)
         {

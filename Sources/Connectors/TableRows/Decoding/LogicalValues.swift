@@ -75,7 +75,8 @@ extension Values {
             throw DataError("its \(name) is \(quote(part)), which is outside \(range)")
         }
         if shape.meaning == .date {
-            let (year, month) = (try part("year", 1...9999), try part("month", 1...12))
+            let year = try part("year", 1...9999)
+            let month = try part("month", 1...12)
             let day = try part("day", 1...CalendarDate.length(ofMonth: month, in: year))
             return Value(.date, Int64(CalendarDate.days(year, month, day)))
         }
@@ -126,7 +127,10 @@ extension Values {
     private static func unscaled(_ text: ArraySlice<UInt8>, scale: Int) -> Int128? {
         let digits = text.prefix { $0 | 0x20 != UInt8(ascii: "e") }
         // Zeros are applied late, so that trailing ones cannot overflow.
-        var (number, zeros, power, isFraction) = (Int128(0), 0, scale, false)
+        var number = Int128(0)
+        var zeros = 0
+        var power = scale
+        var isFraction = false
         for byte in digits where byte != UInt8(ascii: "-") {
             if byte == UInt8(ascii: ".") {
                 isFraction = true
@@ -136,7 +140,8 @@ extension Values {
             if isFraction { power -= 1 }
             guard byte != UInt8(ascii: "0") else { continue }
             guard let shifted = number.scaled(by: zeros), shifted < .max - 9 else { return nil }
-            (number, zeros) = (shifted + Int128(byte & 0xf), 0)
+            number = shifted + Int128(byte & 0xf)
+            zeros = 0
         }
         if digits.count < text.count, number != 0 {
             let exponent = String(decoding: text.dropFirst(digits.count + 1), as: UTF8.self)
@@ -169,7 +174,8 @@ extension Values {
             for index in digits.indices {
                 let (quotient, digit) = (Int(digits[index]) * factor + carry)
                     .quotientAndRemainder(dividingBy: 10)
-                (carry, digits[index]) = (quotient, UInt8(digit))
+                carry = quotient
+                digits[index] = UInt8(digit)
             }
             while carry > 0 {
                 digits.append(UInt8(carry % 10))

@@ -30,7 +30,8 @@ final class RecordFormat {
         } else {
             row = isWrapped ? shapes.add(.record, of: [("value", root)]) : root.shape
         }
-        (self.shapes, self.root) = (shapes, root)
+        self.shapes = shapes
+        self.root = root
     }
 
     /// Creates the format of the values that the mapper itself supplies for these columns.
@@ -110,12 +111,14 @@ struct RecordFormats {
         throws(DataError) -> (Value, RecordFormat)
     {
         let language = entry.schema.language
-        var (start, known) = (language == .protobuf ? 6 : 5, entry.first)
+        var start = language == .protobuf ? 6 : 5
+        var known = entry.first
         if language == .protobuf, input.count < 6 || input[5] != 0 {
             guard let (prefix, count) = MessagePrefix.read(input, hasIndexes: true) else {
                 throw DataError("the value has no valid Protobuf message indexes")
             }
-            (start, known) = (count, try format(entry, prefix.messageIndexes))
+            start = count
+            known = try format(entry, prefix.messageIndexes)
         }
         let format = if let known { known } else { try format(entry, [0]) }
         guard language == .json else {
@@ -124,7 +127,8 @@ struct RecordFormats {
                 try decoder.decode(format.root, isAvro: language == .avro, into: &values), format
             )
         }
-        var (reader, schemaText) = (JSONReader(input.span), Range<Int>?.none)
+        var reader = JSONReader(input.span)
+        var schemaText = Range<Int>?.none
         reader.position = start
         reader.skipByteOrderMark()
         let value = try values.json(&reader, schemaText: &schemaText)
@@ -169,7 +173,8 @@ struct RecordFormats {
     private mutating func json(_ input: [UInt8], _ values: inout Values) throws(DataError)
         -> (Value, RecordFormat)?
     {
-        var (reader, schemaText) = (JSONReader(input.span), Range<Int>?.none)
+        var reader = JSONReader(input.span)
+        var schemaText = Range<Int>?.none
         // JsonConverter repeats the schema in each value, where it is most of the bytes.
         if let (prefix, format) = lastEnvelope,
             input.span.extracting(first: prefix.count).equals(prefix.span)

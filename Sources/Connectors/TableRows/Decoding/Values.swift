@@ -24,16 +24,22 @@ struct Value {
 
     var bits: Int64 = 0
     /// The first byte or child, their number, and the next value in the same list or object.
-    private var (first, length, following): (Int32, Int32, Int32) = (0, 0, 0)
+    private var first: Int32 = 0
+    private var length: Int32 = 0
+    private var following: Int32 = 0
     var kind = Kind.null
 
-    init(_ kind: Kind = .null, _ bits: Int64 = 0) { (self.kind, self.bits) = (kind, bits) }
+    init(_ kind: Kind = .null, _ bits: Int64 = 0) {
+        self.kind = kind
+        self.bits = bits
+    }
 
     init(_ kind: Kind, real: Double) { self.init(kind, Int64(bitPattern: real.bitPattern)) }
 
     init(_ kind: Kind, _ range: Range<Int>, bits: Int64 = 0) {
         self.init(kind, bits)
-        (start, count) = (range.lowerBound, range.count)
+        start = range.lowerBound
+        count = range.count
     }
 
     var start: Int {
@@ -75,7 +81,8 @@ struct Values {
         bytes.removeAll(keepingCapacity: bytes.capacity < 1 << 21)
         all.append(Value())
         if !input.isEmpty { bytes += input }
-        (remaining, maxBytes) = (RowLimits.values - 1, input.count + RowLimits.addedBytes)
+        remaining = RowLimits.values - 1
+        maxBytes = input.count + RowLimits.addedBytes
     }
 
     /// Counts work against the limit of values.
@@ -168,7 +175,8 @@ struct Values {
         if value.kind == .record, let field = shapes.field(named: name, of: shape) {
             return all[value.start + field - shape.fields.lowerBound]
         }
-        var (found, index) = (Value(), value.start)
+        var found = Value()
+        var index = value.start
         for _ in 0..<(value.kind == .object ? value.count / 2 : 0) {
             let member = all[all[index].next]
             if equals(all[index], name) { found = member }

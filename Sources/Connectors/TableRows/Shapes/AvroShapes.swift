@@ -95,12 +95,24 @@ struct AvroShapes {
         guard shape.meaning == .plain else { return shape }
         switch (properties["logicalType"]?.string, shape.kind) {
         case ("date", .int): shape.meaning = .date
-        case ("time-millis", .int): (shape.meaning, shape.scale) = (.time, 1000)
-        case ("time-micros", .long): (shape.meaning, shape.scale) = (.time, 1)
-        case ("timestamp-millis", .long): (shape.meaning, shape.scale) = (.timestamptz, 1000)
-        case ("timestamp-micros", .long): (shape.meaning, shape.scale) = (.timestamptz, 1)
-        case ("local-timestamp-millis", .long): (shape.meaning, shape.scale) = (.timestamp, 1000)
-        case ("local-timestamp-micros", .long): (shape.meaning, shape.scale) = (.timestamp, 1)
+        case ("time-millis", .int):
+            shape.meaning = .time
+            shape.scale = 1000
+        case ("time-micros", .long):
+            shape.meaning = .time
+            shape.scale = 1
+        case ("timestamp-millis", .long):
+            shape.meaning = .timestamptz
+            shape.scale = 1000
+        case ("timestamp-micros", .long):
+            shape.meaning = .timestamptz
+            shape.scale = 1
+        case ("local-timestamp-millis", .long):
+            shape.meaning = .timestamp
+            shape.scale = 1000
+        case ("local-timestamp-micros", .long):
+            shape.meaning = .timestamp
+            shape.scale = 1
         case ("uuid", .string): shape.meaning = .uuid
         case ("uuid", .fixed) where shape.size == 16: shape.meaning = .uuid
         case ("decimal", .bytes), ("decimal", .fixed):

@@ -35,7 +35,10 @@ struct Shape: Equatable {
     /// The scale of a decimal, or the microseconds in one unit of a time.
     var scale = 0
 
-    init(_ kind: Kind, _ meaning: Meaning = .plain) { (self.kind, self.meaning) = (kind, meaning) }
+    init(_ kind: Kind, _ meaning: Meaning = .plain) {
+        self.kind = kind
+        self.meaning = meaning
+    }
 
     /// The type of a new column; nil unless it is primitive.
     var primitive: IcebergType? {
@@ -71,7 +74,8 @@ struct Shape: Equatable {
     mutating func setDecimal(precision: Int?, scale: Int?) {
         let limit = RowLimits.decimalDigits
         guard let scale, (-limit...limit).contains(scale), precision ?? 1 > 0 else { return }
-        (meaning, self.scale) = (.decimal, scale)
+        meaning = .decimal
+        self.scale = scale
         size = min(precision ?? 38 + min(scale, 0), limit)
         if size < 1 { size = limit }
     }
@@ -84,10 +88,18 @@ struct Shape: Equatable {
         let isInteger = kind == .int || kind == .long
         switch connect ?? debezium {
         case "Date" where isInteger, "time.Date" where isInteger: meaning = .date
-        case "Time" where isInteger: (meaning, scale) = (.time, 1000)
-        case "Timestamp" where isInteger: (meaning, scale) = (.timestamptz, 1000)
-        case "time.Timestamp" where isInteger: (meaning, scale) = (.timestamp, 1000)
-        case "time.MicroTimestamp" where isInteger: (meaning, scale) = (.timestamp, 1)
+        case "Time" where isInteger:
+            meaning = .time
+            scale = 1000
+        case "Timestamp" where isInteger:
+            meaning = .timestamptz
+            scale = 1000
+        case "time.Timestamp" where isInteger:
+            meaning = .timestamp
+            scale = 1000
+        case "time.MicroTimestamp" where isInteger:
+            meaning = .timestamp
+            scale = 1
         case "time.ZonedTimestamp" where kind == .string: meaning = .timestamptz
         case "data.Uuid" where kind == .string: meaning = .uuid
         case "data.VariableScaleDecimal" where kind == .record: meaning = .variableDecimal

@@ -28,7 +28,9 @@ package struct TableCommit: CatalogBody {
     package init(
         requirements: [TableRequirement], updates: [TableUpdate], identifier: TableIdentifier? = nil
     ) {
-        (self.requirements, self.updates, self.identifier) = (requirements, updates, identifier)
+        self.requirements = requirements
+        self.updates = updates
+        self.identifier = identifier
     }
 
     package init(json: JSONValue) throws(DataError) {
@@ -63,8 +65,13 @@ package struct CreateTableRequest: CatalogBody {
         properties: [String: String] = [:], location: String? = nil, sortOrder: JSONValue? = nil,
         isStaged: Bool = false
     ) {
-        (self.name, self.schema, self.spec, self.properties) = (name, schema, spec, properties)
-        (self.location, self.sortOrder, self.isStaged) = (location, sortOrder, isStaged)
+        self.name = name
+        self.schema = schema
+        self.spec = spec
+        self.properties = properties
+        self.location = location
+        self.sortOrder = sortOrder
+        self.isStaged = isStaged
     }
 
     package init(json: JSONValue) throws(DataError) {
@@ -96,7 +103,8 @@ package struct StorageCredential: Equatable, Sendable {
     package var config: [String: String]
 
     package init(prefix: String, config: [String: String]) {
-        (self.prefix, self.config) = (prefix, config)
+        self.prefix = prefix
+        self.config = config
     }
 }
 
@@ -121,8 +129,10 @@ package struct LoadTableResponse: Equatable, Sendable {
         metadata: TableMetadata, metadataLocation: String?, config: [String: String] = [:],
         credentials: [StorageCredential] = []
     ) {
-        (self.metadata, self.metadataLocation) = (metadata, metadataLocation)
-        (self.config, self.credentials) = (config, credentials)
+        self.metadata = metadata
+        self.metadataLocation = metadataLocation
+        self.config = config
+        self.credentials = credentials
     }
 
     /// Parses the body, or throws if it is invalid or too large.
@@ -166,7 +176,9 @@ package struct IcebergErrorBody: CatalogBody {
     package var code: Int
 
     package init(message: String, type: String, code: Int) {
-        (self.message, self.type, self.code) = (message, type, code)
+        self.message = message
+        self.type = type
+        self.code = code
     }
 
     /// Creates the response that reports an error about a table.

@@ -26,7 +26,9 @@ package struct LoadedTable {
     package var files: any TableFiles
 
     package init(metadata: TableMetadata, metadataLocation: String, files: any TableFiles) {
-        (self.metadata, self.metadataLocation, self.files) = (metadata, metadataLocation, files)
+        self.metadata = metadata
+        self.metadataLocation = metadataLocation
+        self.files = files
     }
 }
 
@@ -50,7 +52,8 @@ package struct CatalogError: Error, Equatable, CustomStringConvertible {
     package let description: String
 
     package init(_ kind: Kind, _ description: String) {
-        (self.kind, self.description) = (kind, description)
+        self.kind = kind
+        self.description = description
     }
 }
 

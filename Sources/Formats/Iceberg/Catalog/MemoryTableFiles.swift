@@ -37,7 +37,8 @@ package final class MemoryTableFiles: TableFiles {
         private var bytes: [UInt8]? = []
 
         init(_ files: MemoryTableFiles, _ location: String) {
-            (self.files, self.location) = (files, location)
+            self.files = files
+            self.location = location
         }
 
         func append(_ more: [UInt8]) { bytes? += more }

@@ -46,7 +46,10 @@ package struct ListedFile: Equatable, Sendable {
     package var location: String
     package var size: Int
 
-    package init(location: String, size: Int) { (self.location, self.size) = (location, size) }
+    package init(location: String, size: Int) {
+        self.location = location
+        self.size = size
+    }
 }
 
 /// A failed operation on a table's files.
@@ -58,6 +61,7 @@ package struct TableFileError: Error, Equatable, CustomStringConvertible {
     package let description: String
 
     package init(_ kind: Kind, _ description: String) {
-        (self.kind, self.description) = (kind, description)
+        self.kind = kind
+        self.description = description
     }
 }

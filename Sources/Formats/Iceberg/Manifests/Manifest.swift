@@ -14,9 +14,11 @@ package enum Manifest {
         guard let first = entries.first?.file, let spec = table.spec(id: first.specID) else {
             throw DataError("the manifest \(path) has no entries, or an unknown partition spec")
         }
-        let (types, isData) = (try table.partitionTypes(of: spec), first.content == .data)
+        let types = try table.partitionTypes(of: spec)
+        let isData = first.content == .data
         var encoder = RecordEncoder()
-        var (files, rows) = ([0, 0, 0], [0, 0, 0])
+        var files = [0, 0, 0]
+        var rows = [0, 0, 0]
         for entry in entries {
             let file = entry.file
             guard file.specID == spec.id, (file.content == .data) == isData,
@@ -156,8 +158,11 @@ private struct EntryReader {
     let readsStatistics: Bool
 
     func entry(_ decoder: inout RecordDecoder, _ shape: AvroShape) throws -> ManifestEntry {
-        var (status, file): (ManifestEntry.Status?, DataFile?)
-        var (snapshotID, sequence, fileSequence): (Int64?, Int64?, Int64?)
+        var status: ManifestEntry.Status?
+        var file: DataFile?
+        var snapshotID: Int64?
+        var sequence: Int64?
+        var fileSequence: Int64?
         for (id, shape) in try decoder.fields(shape) {
             switch id {
             case 0: status = try decoder.integer(shape).flatMap(ManifestEntry.Status.init)

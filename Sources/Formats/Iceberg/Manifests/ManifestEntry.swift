@@ -36,13 +36,23 @@ package struct DataFile: Equatable, Sendable {
         keyMetadata: [UInt8]? = nil, splitOffsets: [Int]? = nil, equalityIDs: [Int]? = nil,
         sortOrderID: Int? = nil, referencedDataFile: String? = nil
     ) {
-        (self.content, self.path, self.format, self.specID) = (content, path, format, specID)
-        (self.partition, self.recordCount, self.size) = (partition, recordCount, size)
-        (self.columnSizes, self.valueCounts) = (columnSizes, valueCounts)
-        (self.nullCounts, self.nanCounts) = (nullCounts, nanCounts)
-        (self.lowerBounds, self.upperBounds) = (lowerBounds, upperBounds)
-        (self.keyMetadata, self.splitOffsets) = (keyMetadata, splitOffsets)
-        (self.equalityIDs, self.sortOrderID) = (equalityIDs, sortOrderID)
+        self.content = content
+        self.path = path
+        self.format = format
+        self.specID = specID
+        self.partition = partition
+        self.recordCount = recordCount
+        self.size = size
+        self.columnSizes = columnSizes
+        self.valueCounts = valueCounts
+        self.nullCounts = nullCounts
+        self.nanCounts = nanCounts
+        self.lowerBounds = lowerBounds
+        self.upperBounds = upperBounds
+        self.keyMetadata = keyMetadata
+        self.splitOffsets = splitOffsets
+        self.equalityIDs = equalityIDs
+        self.sortOrderID = sortOrderID
         self.referencedDataFile = referencedDataFile
     }
 }
@@ -66,8 +76,11 @@ package struct ManifestEntry: Equatable, Sendable {
         status: Status, snapshotID: Int64?, sequenceNumber: Int64? = nil,
         fileSequenceNumber: Int64? = nil, file: DataFile
     ) {
-        (self.status, self.snapshotID, self.file) = (status, snapshotID, file)
-        (self.sequenceNumber, self.fileSequenceNumber) = (sequenceNumber, fileSequenceNumber)
+        self.status = status
+        self.snapshotID = snapshotID
+        self.file = file
+        self.sequenceNumber = sequenceNumber
+        self.fileSequenceNumber = fileSequenceNumber
     }
 }
 
@@ -79,8 +92,10 @@ package struct PartitionSummary: Equatable, Sendable {
 
     package init(containsNull: Bool, containsNaN: Bool?, lowerBound: [UInt8]?, upperBound: [UInt8]?)
     {
-        (self.containsNull, self.containsNaN) = (containsNull, containsNaN)
-        (self.lowerBound, self.upperBound) = (lowerBound, upperBound)
+        self.containsNull = containsNull
+        self.containsNaN = containsNaN
+        self.lowerBound = lowerBound
+        self.upperBound = upperBound
     }
 }
 
@@ -110,12 +125,20 @@ package struct ManifestFile: Equatable, Sendable {
         deletedFiles: Int, addedRows: Int, existingRows: Int, deletedRows: Int,
         partitions: [PartitionSummary]? = nil, keyMetadata: [UInt8]? = nil
     ) {
-        (self.path, self.length, self.specID, self.content) = (path, length, specID, content)
-        (self.sequenceNumber, self.minSequenceNumber) = (sequenceNumber, minSequenceNumber)
-        (self.addedFiles, self.addedRows) = (addedFiles, addedRows)
-        (self.existingFiles, self.existingRows) = (existingFiles, existingRows)
-        (self.deletedFiles, self.deletedRows) = (deletedFiles, deletedRows)
-        (self.addedSnapshotID, self.partitions) = (addedSnapshotID, partitions)
+        self.path = path
+        self.length = length
+        self.specID = specID
+        self.content = content
+        self.sequenceNumber = sequenceNumber
+        self.minSequenceNumber = minSequenceNumber
+        self.addedFiles = addedFiles
+        self.addedRows = addedRows
+        self.existingFiles = existingFiles
+        self.existingRows = existingRows
+        self.deletedFiles = deletedFiles
+        self.deletedRows = deletedRows
+        self.addedSnapshotID = addedSnapshotID
+        self.partitions = partitions
         self.keyMetadata = keyMetadata
     }
 }

@@ -85,7 +85,9 @@ package enum ManifestList {
     private static func manifest(_ decoder: inout RecordDecoder, _ shape: AvroShape) throws
         -> ManifestFile
     {
-        var (path, partitions, key): (String?, [PartitionSummary]?, [UInt8]?)
+        var path: String?
+        var partitions: [PartitionSummary]?
+        var key: [UInt8]?
         var numbers = [Int?](repeating: nil, count: 18)
         for (id, shape) in try decoder.fields(shape) {
             switch id {

@@ -67,7 +67,10 @@ struct RecordDecoder {
     private static let corrupt = DataError("a record is truncated or corrupt")
     private static let mismatch = DataError("a field does not have the type that Iceberg specifies")
 
-    private init(_ input: [UInt8]) { (self.input, steps) = (input, 8 * input.count + 64) }
+    private init(_ input: [UInt8]) {
+        self.input = input
+        steps = 8 * input.count + 64
+    }
 
     /// Returns the records of a container file, each decoded by `read`.
     static func records<Record>(
@@ -78,7 +81,8 @@ struct RecordDecoder {
         let blocks = try container.blocks(in: file, isLast: true)
         guard let header = container.header else { throw corrupt }
         let shape = try AvroShape(try AvroSchema(header.schema, checks: .structure))
-        var (records, left): ([Record], Int) = ([], byteLimit)
+        var records: [Record] = []
+        var left: Int = byteLimit
         for block in blocks {
             let input = try AvroFile.decompress(block.bytes, codec: header.codec, limit: left)
             left -= input.count

@@ -41,9 +41,13 @@ package struct IcebergSnapshot: Equatable, Sendable {
         id: Int64, parentID: Int64?, sequenceNumber: Int64, timestamp: Int64, manifestList: String,
         summary: [String: String] = [:], schemaID: Int? = nil, extra: JSONObject = JSONObject()
     ) {
-        (self.id, self.parentID, self.sequenceNumber) = (id, parentID, sequenceNumber)
-        (self.timestamp, self.manifestList) = (timestamp, manifestList)
-        (self.schemaID, self.extra) = (schemaID, extra)
+        self.id = id
+        self.parentID = parentID
+        self.sequenceNumber = sequenceNumber
+        self.timestamp = timestamp
+        self.manifestList = manifestList
+        self.schemaID = schemaID
+        self.extra = extra
         self.summary = summary
     }
 
@@ -115,9 +119,11 @@ package struct SnapshotRef: Equatable, Sendable {
         snapshotID: Int64, isTag: Bool = false, minSnapshotsToKeep: Int? = nil,
         maxSnapshotAge: Int64? = nil, maxRefAge: Int64? = nil
     ) {
-        (self.snapshotID, self.isTag) = (snapshotID, isTag)
+        self.snapshotID = snapshotID
+        self.isTag = isTag
         self.minSnapshotsToKeep = minSnapshotsToKeep
-        (self.maxSnapshotAge, self.maxRefAge) = (maxSnapshotAge, maxRefAge)
+        self.maxSnapshotAge = maxSnapshotAge
+        self.maxRefAge = maxRefAge
     }
 }
 

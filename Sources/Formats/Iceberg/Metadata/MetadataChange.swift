@@ -68,7 +68,10 @@ private struct MetadataChange {
     private var added: (schema: Int?, spec: Int?, sortOrder: Int?)
     private var addedSnapshots: Set<Int64> = []
 
-    init(table: TableMetadata, now: Int64) { (self.table, self.now) = (table, now) }
+    init(table: TableMetadata, now: Int64) {
+        self.table = table
+        self.now = now
+    }
 
     mutating func apply(_ update: TableUpdate) throws {
         switch update {

@@ -74,7 +74,8 @@ package struct TableMetadata: Equatable, Sendable {
     /// Returns a snapshot, its parent and so on, up to the first that has expired.
     package func ancestors(of id: Int64) -> [IcebergSnapshot] {
         var indexes = Dictionary(zip(snapshots.map(\.id), snapshots.indices)) { $1 }
-        var (found, next): ([IcebergSnapshot], Int64?) = ([], id)
+        var found: [IcebergSnapshot] = []
+        var next: Int64? = id
         // Removing each visited snapshot ends a cycle of parents.
         while let id = next, let index = indexes.removeValue(forKey: id) {
             found.append(snapshots[index])

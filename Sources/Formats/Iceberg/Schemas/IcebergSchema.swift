@@ -8,7 +8,9 @@ package struct IcebergSchema: Hashable, Sendable {
     package var identifierFieldIDs: [Int]
 
     package init(id: Int = 0, fields: [IcebergField], identifierFieldIDs: [Int] = []) {
-        (self.id, self.fields, self.identifierFieldIDs) = (id, fields, identifierFieldIDs)
+        self.id = id
+        self.fields = fields
+        self.identifierFieldIDs = identifierFieldIDs
     }
 
     /// Returns the field with this ID, at any depth. The search is linear.
@@ -57,7 +59,8 @@ package struct IcebergSchema: Hashable, Sendable {
     package func withFreshIDs() -> IcebergSchema {
         var last = 0
         func renumbered(_ fields: [IcebergField]) -> [IcebergField] {
-            var (fields, first) = (fields, last + 1)
+            var fields = fields
+            var first = last + 1
             last += fields.count
             for (index, field) in fields.enumerated() {
                 fields[index].id = first
@@ -80,7 +83,9 @@ package struct IcebergSchema: Hashable, Sendable {
     /// Throws unless other engines can load the schema. They index fields by ID and by dotted path,
     /// so a column `a.b` conflicts with the field `b` of a struct `a`.
     package func validate() throws(DataError) {
-        var (ids, paths, pathBytes) = (Set<Int>(), UTF8Set(), 0)
+        var ids = Set<Int>()
+        var paths = UTF8Set()
+        var pathBytes = 0
         var identifiers = Set(identifierFieldIDs)
         func check(_ type: IcebergType, prefix: String, depth: Int, canIdentify: Bool)
             throws(DataError)

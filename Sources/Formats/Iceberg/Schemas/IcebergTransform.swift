@@ -159,7 +159,8 @@ package enum IcebergTransform: Hashable, Sendable, CustomStringConvertible {
         func joined(_ parts: Int...) -> String {
             parts.map { (0...9).contains($0) ? "0\($0)" : "\($0)" }.joined(separator: "-")
         }
-        let (years, days) = (number.flooredQuotient(12), number.flooredQuotient(24))
+        let years = number.flooredQuotient(12)
+        let days = number.flooredQuotient(24)
         let date = CalendarDate(epochDay: isDate ? number : days)
         return switch self {
         case .year: joined(1970 + number)

@@ -94,8 +94,11 @@ package struct IcebergField: Hashable, Sendable {
         extra: JSONObject = JSONObject()
     ) {
         self.name = name
-        (self.id, self.type, self.isRequired) = (id, type, isRequired)
-        (self.doc, self.extra) = (doc, extra)
+        self.id = id
+        self.type = type
+        self.isRequired = isRequired
+        self.doc = doc
+        self.extra = extra
     }
 }
 

@@ -10,7 +10,9 @@ package struct PartitionField: Hashable, Sendable {
 
     package init(sourceID: Int, fieldID: Int, name: String, transform: IcebergTransform) {
         self.name = name
-        (self.sourceID, self.fieldID, self.transform) = (sourceID, fieldID, transform)
+        self.sourceID = sourceID
+        self.fieldID = fieldID
+        self.transform = transform
     }
 }
 
@@ -23,13 +25,15 @@ package struct PartitionSpec: Hashable, Sendable {
     package var fields: [PartitionField]
 
     package init(id: Int = 0, fields: [PartitionField] = []) {
-        (self.id, self.fields) = (id, fields)
+        self.id = id
+        self.fields = fields
     }
 
     /// Throws unless the spec can partition rows of this schema.
     func validate(for schema: IcebergSchema) throws(DataError) {
         guard fields.count <= IcebergLimits.specFields else { throw Self.tooLarge }
-        var (names, ids) = (UTF8Set(), Set<Int>())
+        var names = UTF8Set()
+        var ids = Set<Int>()
         for field in fields {
             guard !field.name.isEmpty, names.insert(field.name).inserted,
                 ids.insert(field.fieldID).inserted

@@ -30,7 +30,8 @@ extension [UInt8] {
     @inline(__always)
     func compare(_ range: Range<Int>, _ other: [UInt8], _ otherRange: Range<Int>) -> Int {
         let length = Swift.min(range.count, otherRange.count)
-        let (start, otherStart) = (range.lowerBound, otherRange.lowerBound)
+        let start = range.lowerBound
+        let otherStart = otherRange.lowerBound
         var offset = 0
         while length - offset > 8,
             load(UInt64.self, at: start + offset)

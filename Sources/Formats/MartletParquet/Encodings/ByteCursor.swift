@@ -11,14 +11,20 @@ struct ByteCursor {
     private let isDecompressed: Bool
 
     init(_ bytes: [UInt8], origin: Int, isDecompressed: Bool = false) {
-        (self.bytes, self.origin, self.isDecompressed) = (bytes, origin, isDecompressed)
-        (position, end) = (0, bytes.count)
+        self.bytes = bytes
+        self.origin = origin
+        self.isDecompressed = isDecompressed
+        position = 0
+        end = bytes.count
     }
 
     /// Creates a cursor over part of another one, preserving positions.
     init(_ whole: ByteCursor, _ part: Range<Int>) {
-        (bytes, origin, isDecompressed) = (whole.bytes, whole.origin, whole.isDecompressed)
-        (position, end) = (part.lowerBound, part.upperBound)
+        bytes = whole.bytes
+        origin = whole.origin
+        isDecompressed = whole.isDecompressed
+        position = part.lowerBound
+        end = part.upperBound
     }
 
     /// The number of remaining bytes.

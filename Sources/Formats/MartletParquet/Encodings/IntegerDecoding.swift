@@ -36,7 +36,8 @@ extension RLEBitPacking {
     /// - Parameter width: bits of each number, up to 64.
     @inline(__always)
     static func unpack(_ index: Int, _ bytes: [UInt8], _ range: Range<Int>, width: Int) -> UInt64 {
-        let (start, shift) = (range.lowerBound + (index * width) >> 3, (index * width) & 7)
+        let start = range.lowerBound + (index * width) >> 3
+        let shift = (index * width) & 7
         var number = bytes.word(start, range.upperBound) &>> UInt64(shift)
         if shift + width > 64 { number |= UInt64(bytes[start + 8]) &<< UInt64(64 - shift) }
         return width == 64 ? number : number & ~(UInt64.max &<< UInt64(width))

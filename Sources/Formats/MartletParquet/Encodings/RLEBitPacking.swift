@@ -20,7 +20,8 @@ enum RLEBitPacking {
             if end - index >= 8 {
                 append(groups: start..<index, of: numbers, width, to: &bytes)
                 bytes += run(of: Int(number), count: end - index, width: width)
-                (start, index) = (end, end)
+                start = end
+                index = end
             } else {
                 index += 8
             }
@@ -49,7 +50,8 @@ enum RLEBitPacking {
         bytes.append(variable: UInt64(groups) << 1 | 1)
         // The last group is padded to eight numbers.
         let end = bytes.count + groups * width
-        var (bits, count): (UInt64, Int) = (0, 0)
+        var bits: UInt64 = 0
+        var count = 0
         for index in range {
             let number = UInt64(truncatingIfNeeded: numbers[index])
             bits |= number &<< UInt64(truncatingIfNeeded: count)

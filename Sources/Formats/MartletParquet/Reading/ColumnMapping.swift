@@ -30,8 +30,10 @@ struct ColumnMapping {
         source: Int, target: ParquetSlot? = nil, conversion: Conversion = .number,
         definitions: [Int] = []
     ) {
-        (self.source, self.target) = (source, target)
-        (self.conversion, self.definitions) = (conversion, definitions)
+        self.source = source
+        self.target = target
+        self.conversion = conversion
+        self.definitions = definitions
     }
 
     /// Consumes the reader's next cell, and adds the cells that it stands for.
@@ -41,7 +43,8 @@ struct ColumnMapping {
     mutating func copyCell(
         from reader: inout ColumnReader, to row: inout ParquetRow
     ) throws(DataError) {
-        let (repetition, definition) = (reader.repetition, reader.definition)
+        let repetition = reader.repetition
+        let definition = reader.definition
         let number = reader.take()
         for index in absentFields.indices where repetition <= absentFields[index].repetition {
             let last = absentFields[index].definitions.count - 1
@@ -83,7 +86,8 @@ struct ColumnMapping {
             let micros = Int128(day) * 86_400_000_000 + Int128(nanoseconds / 1000)
             result = nanoseconds % 1000 == 0 ? Int64(exactly: micros) : nil
         case .bytes:
-            let (range, start) = (PageValues.range(number), row.bytes.count)
+            let range = PageValues.range(number)
+            let start = row.bytes.count
             row.bytes.append(range, of: bytes)
             row.addBytes(from: start, slot, repetition: repetition)
             return slot.fixedLength == 0 || slot.fixedLength == range.count
@@ -150,7 +154,8 @@ struct ColumnMapping {
             let slot = target.slot
             var levels = outerLevels
             if source.slot.isOptional { levels.append(slot.isOptional ? slot.definition - 1 : -1) }
-            let (column, present) = (source.slot.columns.lowerBound, levels + [slot.definition])
+            let column = source.slot.columns.lowerBound
+            let present = levels + [slot.definition]
             switch (source.type, target.type) {
             case (.list, .list): try match(source.children[0], target.children[0], present)
             case (.map, .map):

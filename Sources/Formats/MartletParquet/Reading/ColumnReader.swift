@@ -33,7 +33,11 @@ struct ColumnReader {
         _ column: ParquetSchema.Column, codec: Int, count: Int, pages: ByteCursor,
         unread: Range<Int> = 0..<0
     ) {
-        (self.column, self.codec, left, cursor, self.unread) = (column, codec, count, pages, unread)
+        self.column = column
+        self.codec = codec
+        left = count
+        cursor = pages
+        self.unread = unread
     }
 
     /// Whether the current page has another cell.
@@ -77,7 +81,8 @@ struct ColumnReader {
             guard missing <= limit - cursor.count else {
                 throw corrupt("has a page that is invalid or exceeds the limit of \(limit) bytes")
             }
-            let (range, origin) = (unread.prefix(max(window, missing)), cursor.fileOffset)
+            let range = unread.prefix(max(window, missing))
+            let origin = cursor.fileOffset
             cursor = ByteCursor(try cursor.take(cursor.count) + read(range), origin: origin)
             unread = range.upperBound..<unread.upperBound
         }
@@ -86,7 +91,10 @@ struct ColumnReader {
     /// Decodes the next page, which may have no cells.
     mutating func readPage(_ budget: inout DecodingBudget) throws(DataError) {
         budget.release(pageBytes)
-        (repetitions, definitions, values, pageBytes) = ([], [], PageValues(), 0)
+        repetitions = []
+        definitions = []
+        values = PageValues()
+        pageBytes = 0
         let fileOffset = cursor.fileOffset
         let header = try ThriftValue(&cursor)
         guard let size = header.number(2), let compressedSize = header.number(3),
@@ -98,7 +106,8 @@ struct ColumnReader {
             let origin = cursor.fileOffset
             cursor = ByteCursor(Array(try cursor.take(cursor.count)), origin: origin)
         }
-        let (kind, remaining) = (header.number(1), budget.remaining)
+        let kind = header.number(1)
+        let remaining = budget.remaining
         do {
             try budget.spend(size)
             switch kind {
@@ -191,7 +200,9 @@ struct ColumnReader {
         guard (0...min(left, Self.countLimit)).contains(count) else { throw tooMany(count) }
         try budget.spend(count * 4 * (min(1, column.repetition) + min(1, column.definition)))
         left -= count
-        (next, nextValue, self.count) = (0, 0, 0)
+        next = 0
+        nextValue = 0
+        self.count = 0
         return count
     }
 

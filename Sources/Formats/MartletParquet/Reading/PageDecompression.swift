@@ -43,7 +43,8 @@ enum PageDecompression {
         var position = 0
         while position < page.count {
             guard position + 8 <= page.count else { return nil }
-            let (room, count) = (length(at: position), length(at: position + 4))
+            let room = length(at: position)
+            let count = length(at: position + 4)
             position += 8
             guard count <= page.count - position, room <= size - plain.count else { return nil }
             plain += try lz4Block(page[position..<position + count], size: room)

@@ -51,7 +51,9 @@ package struct ParquetReader {
     ///   - size: the file size in bytes.
     ///   - memoryLimit: the maximum estimated size in bytes of the decoded pages and records.
     package init(size: Int, memoryLimit: Int = 4 << 30) {
-        (self.size, self.memoryLimit, tailStart) = (size, memoryLimit, max(0, size - 1 << 16))
+        self.size = size
+        self.memoryLimit = memoryLimit
+        tailStart = max(0, size - 1 << 16)
     }
 
     /// The type of the records, a group; nil until the footer has been read.

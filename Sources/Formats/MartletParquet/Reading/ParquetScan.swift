@@ -48,7 +48,8 @@ package struct ParquetScan {
             try footer.receive(self.read(range))
         }
         guard let schema = footer.schema else { preconditionFailure("the footer was not read") }
-        (columns, groups) = (schema.columns, footer.groups)
+        columns = schema.columns
+        groups = footer.groups
         mappings = try ColumnMapping.all(from: schema, to: layout)
         window = max(1, memoryLimit / 8 / max(1, mappings.count))
         budget = DecodingBudget(limit: memoryLimit)
@@ -120,7 +121,8 @@ package struct ParquetScan {
         var cursors: [Range<Int>: ByteCursor] = [:]
         while let first = pending.popFirst() {
             let start = first.lowerBound
-            var (run, end) = ([first], first.upperBound)
+            var run = [first]
+            var end = first.upperBound
             while let next = pending.first, next.lowerBound == end {
                 run.append(pending.removeFirst())
                 end = next.upperBound

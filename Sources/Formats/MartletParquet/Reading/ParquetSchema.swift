@@ -73,7 +73,8 @@ struct ParquetSchema {
                 let child = try element()
                 let name = child.text(4) ?? ""
                 var field = try node(child, path + [name], definition, repetition, depth + 1)
-                (field.name, field.id) = (name, child.number(9))
+                field.name = name
+                field.id = child.number(9)
                 fields.append(field)
             }
             return fields
@@ -141,8 +142,10 @@ struct ParquetSchema {
         private mutating func list(
             _ repeated: ThriftValue, _ path: [String], _ level: Level, _ depth: Int
         ) throws(DataError) -> ParquetNode {
-            let (definition, repetition) = (level.definition + 1, level.repetition + 1)
-            let (name, outer) = (repeated.text(4) ?? "", path.dropLast().last ?? "")
+            let definition = level.definition + 1
+            let repetition = level.repetition + 1
+            let name = repeated.text(4) ?? ""
+            let outer = path.dropLast().last ?? ""
             let isElement =
                 repeated.number(5) != 1 || name == "array" || name == "\(outer)_tuple"
             let element: ParquetNode

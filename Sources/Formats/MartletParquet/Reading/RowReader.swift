@@ -9,7 +9,8 @@ struct RowReader {
     private var batchBytes = 0
 
     init(_ record: ParquetNode, _ columns: [ColumnReader], memoryLimit: Int) {
-        (self.record, self.columns) = (record, columns)
+        self.record = record
+        self.columns = columns
         budget = DecodingBudget(limit: memoryLimit)
     }
 
@@ -31,7 +32,8 @@ struct RowReader {
 
     private mutating func value(_ node: ParquetNode) throws(DataError) -> ParquetValue {
         try spend(DecodingBudget.valueBytes)
-        let (slot, first) = (node.slot, node.slot.columns.lowerBound)
+        let slot = node.slot
+        let first = node.slot.columns.lowerBound
         if let storage = slot.storage {
             guard let number = try take(first) else { return .null }
             if storage.isBytes { try spend(PageValues.range(number).count) }

@@ -59,7 +59,9 @@ struct ColumnChunk {
     init(_ column: ParquetLayout.Column, _ codec: ParquetCodec, columnCount: Int = 1) {
         // A reader decodes a page of each column at once, also of those that are all null.
         countLimit = min(1 << 16, max(1 << 10, (1 << 23) / columnCount))
-        (self.column, self.codec, statistics) = (column, codec, ColumnStatistics(column))
+        self.column = column
+        self.codec = codec
+        statistics = ColumnStatistics(column)
         // Java's writer has no dictionaries of fixed bytes by default, so readers rarely see them.
         usesDictionary = column.storage != .boolean && column.storage != .fixedBytes
     }
@@ -156,7 +158,8 @@ struct ColumnChunk {
         } else {
             content.append(0..<page.plain.count, of: page.plain.bytes)
         }
-        let (count, encoding) = (page.count, usesDictionary ? 8 : 0)
+        let count = page.count
+        let encoding = usesDictionary ? 8 : 0
         parts += try packed(content, type: 0) { header in
             header.structure(5) {
                 $0.int32(1, count)
@@ -168,7 +171,9 @@ struct ColumnChunk {
         }
         statistics.valueCount += count
         retainedSize = statistics.storedSize + statistics.size + dictionary.size
-        (page.repetitions, page.definitions, page.count) = ([], [], 0)
+        page.repetitions = []
+        page.definitions = []
+        page.count = 0
         page.plain.removeAll()
     }
 
@@ -233,7 +238,8 @@ struct ColumnChunk {
         try advance(to: rowCount)
         try endPage()
         page = Page()
-        let (count, dataSize) = (dictionary.count, statistics.storedSize)
+        let count = dictionary.count
+        let dataSize = statistics.storedSize
         if count > 0 {
             let front = try packed(dictionary.plain, type: 2) { header in
                 header.structure(7) {

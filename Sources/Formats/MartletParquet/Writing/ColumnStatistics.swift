@@ -33,7 +33,8 @@ struct ColumnStatistics {
     var nullCount = 0
     private var nanCount = 0
     /// The bounds of a column of numbers, as returned by `sortKey`.
-    private var (lowKey, highKey) = (Int64.max, Int64.min)
+    private var lowKey = Int64.max
+    private var highKey = Int64.min
     /// The bounds of a column of bytes.
     private var bytes: (low: [UInt8], high: [UInt8])?
 
@@ -41,7 +42,8 @@ struct ColumnStatistics {
     private static let boundLimit = 128
 
     init(_ column: ParquetLayout.Column) {
-        (storage, width) = (column.storage, column.width)
+        storage = column.storage
+        width = column.width
         switch column.type {
         case .decimal, .compactDecimal: order = .signed
         case .string: order = .text
@@ -62,7 +64,9 @@ struct ColumnStatistics {
     /// Extends the bounds by the PLAIN-encoded values in `range`. Booleans take one byte each.
     mutating func extend(_ plain: [UInt8], in range: Range<Int>) {
         guard !storage.isBytes else { return extendBytes(plain, in: range) }
-        var (low, high, offset) = (lowKey, highKey, range.lowerBound)
+        var low = lowKey
+        var high = highKey
+        var offset = range.lowerBound
         while offset < range.upperBound {
             let bits =
                 switch width {
@@ -75,11 +79,13 @@ struct ColumnStatistics {
             {
                 nanCount += 1
             } else {
-                (low, high) = (min(low, sortKey(bits)), max(high, sortKey(bits)))
+                low = min(low, sortKey(bits))
+                high = max(high, sortKey(bits))
             }
             offset += width
         }
-        (lowKey, highKey) = (low, high)
+        lowKey = low
+        highKey = high
     }
 
     private mutating func extendBytes(_ plain: [UInt8], in range: Range<Int>) {
@@ -90,7 +96,8 @@ struct ColumnStatistics {
                 : offset + 4..<offset + 4 + Int(plain.load(UInt32.self, at: offset))
         }
         var last = value(at: range.lowerBound)
-        var (low, high) = (last, last)
+        var low = last
+        var high = last
         while last.upperBound < range.upperBound {
             last = value(at: last.upperBound)
             if precedes(plain, high, plain, last) {
@@ -141,7 +148,8 @@ struct ColumnStatistics {
         valueCount += other.valueCount
         nullCount += other.nullCount
         nanCount += other.nanCount
-        (lowKey, highKey) = (min(lowKey, other.lowKey), max(highKey, other.highKey))
+        lowKey = min(lowKey, other.lowKey)
+        highKey = max(highKey, other.highKey)
         if let bounds = other.bytes { extendBytes(bounds.low, bounds.high) }
     }
 

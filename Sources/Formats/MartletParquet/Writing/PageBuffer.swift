@@ -26,7 +26,8 @@ struct PageBuffer {
     @inline(__always)
     mutating func append(_ range: Range<Int>, of other: [UInt8], hasLength: Bool) {
         precondition(range.lowerBound >= 0 && range.upperBound <= other.count, "out of bounds")
-        let (offset, start) = (count, count + (hasLength ? 4 : 0))
+        let offset = count
+        let start = count + (hasLength ? 4 : 0)
         let part = start..<start + range.count
         if part.upperBound + 4 > bytes.count { extend(range.count + 8) }
         let length = UInt32(range.count).littleEndian
@@ -48,5 +49,8 @@ struct PageBuffer {
     }
 
     /// Empties the buffer, and keeps its array.
-    mutating func removeAll() { (peak, count) = (size, 0) }
+    mutating func removeAll() {
+        peak = size
+        count = 0
+    }
 }

@@ -127,11 +127,18 @@ extension ParquetLayout.Element {
             logical.int32(1, scale)
             logical.int32(2, precision)
         }
-        let (isUTC, unit): (Bool, Int)
+        let isUTC: Bool
+        let unit: Int
         switch type {
-        case .time, .timestamp: (isUTC, unit) = (true, 1)
-        case .timeMicros: (isUTC, unit) = (false, 2)
-        case .timestampMicros(let flag): (isUTC, unit) = (flag, 2)
+        case .time, .timestamp:
+            isUTC = true
+            unit = 1
+        case .timeMicros:
+            isUTC = false
+            unit = 2
+        case .timestampMicros(let flag):
+            isUTC = flag
+            unit = 2
         default: return
         }
         logical.boolean(1, isUTC)

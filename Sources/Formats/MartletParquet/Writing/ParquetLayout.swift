@@ -85,11 +85,20 @@ package struct ParquetLayout: Sendable {
         _ outerRepetition: Int
     ) throws(DataError) -> ParquetNode {
         let path = outerPath + [field.name]
-        var (type, repetition) = (field.type, outerRepetition)
-        var (id, isOptional): (Int?, Bool) = (nil, false)
-        if case .id(let number, let wrapped) = type { (id, type) = (number, wrapped) }
-        if case .optional(let wrapped) = type { (isOptional, type) = (true, wrapped) }
-        let (definition, firstColumn) = (outerDefinition + (isOptional ? 1 : 0), columns.count)
+        var type = field.type
+        var repetition = outerRepetition
+        var id: Int?
+        var isOptional = false
+        if case .id(let number, let wrapped) = type {
+            id = number
+            type = wrapped
+        }
+        if case .optional(let wrapped) = type {
+            isOptional = true
+            type = wrapped
+        }
+        let definition = outerDefinition + (isOptional ? 1 : 0)
+        let firstColumn = columns.count
         var element = Element(
             name: field.name, repetition: isOptional ? .optional : .required, type: type, id: id)
         var children: [ParquetNode] = []
@@ -99,12 +108,14 @@ package struct ParquetLayout: Sendable {
             elements.append(element)
             children = try nodes(fields, path, definition, repetition)
         case .list(let item):
-            (element.childCount, repetition) = (1, repetition + 1)
+            element.childCount = 1
+            repetition += 1
             elements += [element, Element(name: "list", repetition: .repeated, childCount: 1)]
             children = try nodes(
                 [.init("element", item)], path + ["list"], definition + 1, repetition)
         case .map(let key, let value):
-            (element.childCount, repetition) = (1, repetition + 1)
+            element.childCount = 1
+            repetition += 1
             elements += [element, Element(name: "key_value", repetition: .repeated, childCount: 2)]
             let entry: [ParquetType.Field] = [.init("key", key), .init("value", value)]
             let nodes = try nodes(entry, path + ["key_value"], definition + 1, repetition)
@@ -118,7 +129,8 @@ package struct ParquetLayout: Sendable {
             ]
         default:
             let (storage, width) = try Self.storage(type, of: path)
-            (element.storage, element.length) = (storage, storage == .fixedBytes ? width : 0)
+            element.storage = storage
+            element.length = storage == .fixedBytes ? width : 0
             elements.append(element)
             columns.append(
                 Column(

@@ -89,7 +89,9 @@ package struct ParquetWriter: Sendable {
         for index in chunks.indices { chunks[index].movePages(to: &bytes) }
         footer.groups.append(.init(position: fileSize, rowCount: groupRowCount, chunks: summaries))
         fileSize += bytes.count
-        (chunks, groupRowCount, size) = ([], 0, 0)
+        chunks = []
+        groupRowCount = 0
+        size = 0
         return bytes
     }
 

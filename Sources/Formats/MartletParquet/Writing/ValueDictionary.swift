@@ -24,16 +24,19 @@ struct ValueDictionary {
     ///
     /// - Parameter width: the size of each value; 0 for values with a length prefix.
     mutating func indexes(of page: PageBuffer, width: Int, limit: Int) -> [UInt32]? {
-        let (values, isFirst) = (page.bytes, entries.isEmpty)
+        let values = page.bytes
+        let isFirst = entries.isEmpty
         var indexes = [UInt32](repeating: 0, count: page.count / (width > 0 ? width : 4))
         var output = indexes.mutableSpan
-        var (count, start) = (0, 0)
+        var count = 0
+        var start = 0
         if slots.isEmpty { grow() }
         while start < page.count {
             let end = start + (width > 0 ? width : 4 + Int(values.load(UInt32.self, at: start)))
             guard let index = index(of: start..<end, in: values, limit: limit) else { return nil }
             output[count] = index
-            (count, start) = (count + 1, end)
+            count += 1
+            start = end
             if count == Self.sampleCount, isFirst, entries.count > count - count / 64 { return nil }
         }
         indexes.removeLast(indexes.count - count)
@@ -42,7 +45,8 @@ struct ValueDictionary {
 
     @inline(__always)
     private mutating func index(of range: Range<Int>, in values: [UInt8], limit: Int) -> UInt32? {
-        var (state, offset): (UInt64, Int) = (0, range.lowerBound)
+        var state: UInt64 = 0
+        var offset: Int = range.lowerBound
         while range.upperBound &- offset > 8 {
             state ^= values.load(UInt64.self, at: offset)
             state = (state ^ state >> 32) &* 0x9e37_79b9_7f4a_7c15

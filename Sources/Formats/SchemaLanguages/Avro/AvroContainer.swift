@@ -36,10 +36,12 @@ package struct AvroContainer {
     package mutating func blocks(in bytes: [UInt8], isLast: Bool) throws -> [Block] {
         rest += bytes
         var blocks: [Block] = []
-        var (cursor, used) = (Cursor(bytes: rest), 0)
+        var cursor = Cursor(bytes: rest)
+        var used = 0
         do {
             let header = try self.header ?? Self.readHeader(&cursor)
-            (self.header, used) = (header, cursor.position)
+            self.header = header
+            used = cursor.position
             while used < rest.count {
                 let block = Block(count: try cursor.number(), bytes: try cursor.data())
                 guard try cursor.take(16) == header.marker, block.count >= 0 else {
@@ -83,7 +85,10 @@ package struct AvroContainer {
         private var reader: ZigZagReader
         private let end: Int
 
-        init(bytes: [UInt8]) { (reader, end) = (ZigZagReader(bytes), bytes.count) }
+        init(bytes: [UInt8]) {
+            reader = ZigZagReader(bytes)
+            end = bytes.count
+        }
 
         var position: Int { reader.position }
 

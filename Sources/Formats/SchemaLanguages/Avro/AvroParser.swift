@@ -308,13 +308,15 @@ extension String {
     /// The JSON text with spaces in place of `//` and `/* */` comments, which Avro's Java parser
     /// allows. An unclosed comment remains, so that parsing fails at its position.
     fileprivate var withoutJSONComments: String {
-        let (slash, star) = (UInt8(ascii: "/"), UInt8(ascii: "*"))
+        let slash = UInt8(ascii: "/")
+        let star = UInt8(ascii: "*")
         guard utf8.contains(slash) else { return self }
         var bytes = Array(utf8)
         var index = 0
         var isInString = false
         while index + 1 < bytes.count {
-            let (byte, next) = (bytes[index], bytes[index + 1])
+            let byte = bytes[index]
+            let next = bytes[index + 1]
             var end = index + (isInString && byte == UInt8(ascii: "\\") ? 2 : 1)
             if byte == UInt8(ascii: "\"") { isInString.toggle() }
             if !isInString, byte == slash, next == slash || next == star {

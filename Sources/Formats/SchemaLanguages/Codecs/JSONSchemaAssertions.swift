@@ -90,7 +90,8 @@ struct JSONSchemaAssertions {
             for (keyword, isExclusive) in limits {
                 guard case .number(let limit)? = rules[keyword] else { continue }
                 try budget.spend((text.utf8.count + limit.utf8.count) / 32)
-                let (number, bound) = (DecimalNumber(text), DecimalNumber(limit))
+                let number = DecimalNumber(text)
+                let bound = DecimalNumber(limit)
                 guard number == bound ? isExclusive : (number > bound) == isUpper else { continue }
                 let relation = isUpper == isExclusive ? "less" : "greater"
                 return {

@@ -98,7 +98,8 @@ private struct JSONSchemaChecker {
     private mutating func fits(
         _ value: JSONValue, _ schema: JSONValue, isEvaluation: Bool = true
     ) throws(DataError) -> Bool {
-        let (wasProbing, outer) = (isProbing, isEvaluation ? nil : evaluated.take())
+        let wasProbing = isProbing
+        let outer = isEvaluation ? nil : evaluated.take()
         isProbing = true
         defer {
             isProbing = wasProbing

@@ -34,9 +34,8 @@ extension ProtobufCodec {
         let layout = try layout(message)
         var fields = Fields()
         for part in parts {
-            var (plain, grouped) = (
-                ProtobufReader(bytes, part), ProtobufFieldsWithGroups(bytes, part)
-            )
+            var plain = ProtobufReader(bytes, part)
+            var grouped = ProtobufFieldsWithGroups(bytes, part)
             while let (number, value) =
                 try layout.hasDelimitedFields ? grouped.next(budget) : plain.next()
             {

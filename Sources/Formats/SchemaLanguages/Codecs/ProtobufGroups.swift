@@ -27,7 +27,9 @@ struct ProtobufFieldsWithGroups {
         let tag = try skipToken()
         guard tag & 7 == 3 else { return try reader.next() }
         let start = rest.lowerBound
-        var (end, depth, last) = (start, 1, tag)
+        var end = start
+        var depth = 1
+        var last = tag
         while depth > 0 {
             try budget.spend()
             end = rest.lowerBound

@@ -87,7 +87,8 @@ extension ProtobufLayout {
         guard var field = Self.field(field, in: scope, types, ProtobufFeatures(), oneof: nil) else {
             return
         }
-        (field.name, field.jsonName) = ("[\(name)]", "[\(name)]")
+        field.name = "[\(name)]"
+        field.jsonName = "[\(name)]"
         add(field, isExtension: true)
     }
 

@@ -77,7 +77,8 @@ struct DecimalNumber: Comparable {
                 var borrow: UInt8 = 0
                 for index in modulus.indices.reversed() {
                     let difference = remainder[index] + 10 - modulus[index] - borrow
-                    (remainder[index], borrow) = (difference % 10, difference < 10 ? 1 : 0)
+                    remainder[index] = difference % 10
+                    borrow = difference < 10 ? 1 : 0
                 }
             }
         }

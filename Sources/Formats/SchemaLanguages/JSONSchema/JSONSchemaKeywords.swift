@@ -71,12 +71,14 @@ struct JSONSchemaKeywords {
         if object["exclusiveMaximum"]?.boolean == nil {
             rules.exclusiveMaximum = try number("exclusiveMaximum")
         } else if object["exclusiveMaximum"]?.boolean == true {
-            (rules.exclusiveMaximum, rules.maximum) = (rules.maximum, nil)
+            rules.exclusiveMaximum = rules.maximum
+            rules.maximum = nil
         }
         if object["exclusiveMinimum"]?.boolean == nil {
             rules.exclusiveMinimum = try number("exclusiveMinimum")
         } else if object["exclusiveMinimum"]?.boolean == true {
-            (rules.exclusiveMinimum, rules.minimum) = (rules.minimum, nil)
+            rules.exclusiveMinimum = rules.minimum
+            rules.minimum = nil
         }
         if let value = object["multipleOf"] {
             try budget.spend(on: value)

@@ -19,7 +19,8 @@ extension JSONSchemaComparison {
             guard (1...unpaired.count - index).contains(missing) else { break }
             var visited: Set<Int> = []
             if let free = try freePartner(of: part, new, partners, from: next) {
-                (partners[free], next) = (part, free + 1)
+                partners[free] = part
+                next = free + 1
                 missing -= 1
             } else if try reassign(part, new, &partners, &visited) {
                 missing -= 1

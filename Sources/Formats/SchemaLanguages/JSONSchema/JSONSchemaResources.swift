@@ -71,7 +71,8 @@ struct JSONSchemaResources: Sendable {
     private mutating func add(
         _ json: JSONValue, name: String, _ dialect: JSONSchemaDialect, _ budget: SchemaBudget
     ) throws(DataError) {
-        let (index, name) = (resources.count, URIReference(name).resource)
+        let index = resources.count
+        let name = URIReference(name).resource
         let identifier = URIReference((json["$id"] ?? json["id"])?.string ?? "")
         let uri = identifier.resolved(against: name)
         try add(Resource(json: json, uri: uri, dialect: dialect, root: index), budget)
@@ -129,7 +130,8 @@ struct JSONSchemaResources: Sendable {
         if let text = dialect.identifier(of: object),
             object["$ref"] == nil || dialect.appliesReferenceSiblings
         {
-            let (identifier, base) = (URIReference(text), resources[outer].uri)
+            let identifier = URIReference(text)
+            let base = resources[outer].uri
             if !isRoot, !identifier.resource.isEmpty {
                 try budget.spend((text.utf8.count + base.utf8.count) / 8)
                 index = resources.count
@@ -175,7 +177,8 @@ struct JSONSchemaResources: Sendable {
     ) throws(DataError) -> Int? {
         let name = reference.resource
         guard !name.isEmpty else { return base }
-        let (own, root) = (resources[base].uri, resources[resources[base].root].uri)
+        let own = resources[base].uri
+        let root = resources[resources[base].root].uri
         try budget.spend(1 + (name.utf8.count + own.utf8.count + root.utf8.count) / 8)
         let uri = reference.resolved(against: own)
         if let index = byName[name] ?? byURI[uri] ?? byName[uri] { return index }

@@ -67,7 +67,8 @@ extension JSONSchemaComparison {
                 "the \(roles.reader) schema adds multipleOf \(new)")
         }
         try budget.spend(2 * DecimalNumber.cost(old, new))
-        let (before, after) = (DecimalNumber(old), DecimalNumber(new))
+        let before = DecimalNumber(old)
+        let after = DecimalNumber(new)
         if before.isMultiple(of: after) { return [] }
         return try incompatibility(
             after.isMultiple(of: before) ? "MULTIPLE_OF_EXPANDED" : "MULTIPLE_OF_CHANGED",

@@ -19,11 +19,13 @@ struct URIReference {
         query = rest.drop { $0 != UInt8(ascii: "?") }
         rest = rest.dropLast(query.count)
         if let colon = rest.prefix(while: { $0 != Self.slash }).firstIndex(of: UInt8(ascii: ":")) {
-            (scheme, rest) = (rest[...colon], rest[(colon + 1)...])
+            scheme = rest[...colon]
+            rest = rest[(colon + 1)...]
         }
         if rest.starts(with: "//".utf8) {
             let end = rest.dropFirst(2).firstIndex(of: Self.slash) ?? rest.endIndex
-            (authority, rest) = (rest[..<end], rest[end...])
+            authority = rest[..<end]
+            rest = rest[end...]
         }
         path = rest
     }

@@ -130,7 +130,8 @@ private struct DescriptorReader {
         if json.text("type") == "TYPE_GROUP", !omitsLabels,
             let name = type.split(separator: ".").last, let group = types.take(String(name))
         {
-            (field.type, field.group) = (group.name, group)
+            field.type = group.name
+            field.group = group
         }
         return field
     }

@@ -138,7 +138,8 @@ struct ProtobufParser {
         let number = try tokens.integer("the number of field \(name)")
         var field = ProtobufField(label, type, name, number, try bracketedOptions())
         if type == "group", tokens.next == .symbol(UInt8(ascii: "{")) {
-            (field.type, field.name) = (name, name.lowercased())
+            field.type = name
+            field.name = name.lowercased()
             field.group = try body(of: name, depth: depth)
         } else {
             try tokens.expect(";")

@@ -94,7 +94,10 @@ enum AvroLogicalType: Equatable {
 
     private static func text(_ count: Int64, per units: Int64) -> String? {
         var (whole, part) = count.quotientAndRemainder(dividingBy: units)
-        if part < 0 { (whole, part) = (whole - 1, part + units) }
+        if part < 0 {
+            whole -= 1
+            part += units
+        }
         guard seconds.contains(whole) else { return nil }
         return ISOInstant(seconds: whole, nanoseconds: Int32(part * (1_000_000_000 / units))).text()
     }

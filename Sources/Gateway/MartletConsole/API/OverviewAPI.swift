@@ -22,7 +22,8 @@ extension ConsoleAPI {
     /// only the topics and groups that the user may describe now.
     private func history(_ call: ConsoleCall) async throws -> JSONValue {
         await sampler.view()
-        let (topic, group) = (call.query["topic"], call.query["group"])
+        let topic = call.query["topic"]
+        let group = call.query["group"]
         let topics = Set(
             try await snapshots.current().topics
                 .filter { topic == nil ? !$0.isInternal : $0.name == topic }.map(\.name))

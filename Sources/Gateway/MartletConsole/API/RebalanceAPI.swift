@@ -30,7 +30,8 @@ extension ConsoleAPI {
         // Plan in a detached task: it takes seconds on a large cluster, and must not block the
         // event loop that serves the connections.
         let plan = await Task.detached { RebalancePlanner.plan(layout, goals) }.value
-        let (before, after) = (layout.holdings, layout.applying(plan).holdings)
+        let before = layout.holdings
+        let after = layout.applying(plan).holdings
         let brokers = layout.brokers.map { broker -> JSONValue in
             .object([
                 "id": .integer(broker.id), "before": Self.row(before[broker.id]),

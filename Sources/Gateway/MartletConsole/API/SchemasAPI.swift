@@ -184,7 +184,8 @@ extension ConsoleAPI {
     /// Returns the bytes of a key or value. Invalid text is a `problem` rather than a failure of
     /// the request, because the page validates as the user types.
     private func encode(_ body: BodyFields) async throws -> JSONValue {
-        let (format, text) = (try body.text("format"), try body.text("text"))
+        let format = try body.text("format")
+        let text = try body.text("text")
         if let fixed = FixedWidthFormat(rawValue: format) {
             guard let bytes = fixed.encode(text.javaTrimmed) else {
                 return ["problem": "'\(text.prefix(100))' is not a valid \(format)"]

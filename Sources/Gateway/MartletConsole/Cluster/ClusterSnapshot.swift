@@ -135,17 +135,21 @@ extension ClusterSnapshot {
         async let point = admin.recoveryPoint(of: brokers)
         async let earliest = admin.availableOffsets(ids, .earliest)
         let ends = await admin.availableOffsets(ids, .latest)
-        let (starts, sizes) = await (earliest, directories)
+        let starts = await earliest
+        let sizes = await directories
         let tiers = await statuses.statuses
         let seconds = mark.map { (time - $0.time) / .seconds(1) } ?? 0
         var snapshot = self
-        (snapshot.disks, snapshot.bytes, snapshot.measuredAt) = (sizes.disks, sizes.brokers, time)
+        snapshot.disks = sizes.disks
+        snapshot.bytes = sizes.brokers
+        snapshot.measuredAt = time
         snapshot.recoveryPoint = await point
         for (position, topic) in topics.enumerated() {
             let before = mark?.partitions(of: topic) ?? []
             snapshot.topics[position].setFigures { part, index in
                 let id = TopicPartition(topic: topic.name, partition: part.number)
-                (part.start, part.end) = (starts.found[id], ends.found[id])
+                part.start = starts.found[id]
+                part.end = ends.found[id]
                 part.bytes = part.leader.flatMap { sizes.logs[Sizes.Replica(id: id, broker: $0)] }
                 part.remoteBytes = tiers[id]?.remoteBytes
                 if seconds > 0, index < before.count, let old = before[index], let end = part.end {
@@ -167,15 +171,20 @@ extension ClusterSnapshot {
     /// Returns the snapshot with the figures that `other` has for the same partitions.
     func withFigures(of other: ClusterSnapshot) -> ClusterSnapshot {
         var snapshot = self
-        (snapshot.disks, snapshot.bytes) = (other.disks, other.bytes)
-        (snapshot.measuredAt, snapshot.recoveryPoint) = (other.measuredAt, other.recoveryPoint)
+        snapshot.disks = other.disks
+        snapshot.bytes = other.bytes
+        snapshot.measuredAt = other.measuredAt
+        snapshot.recoveryPoint = other.recoveryPoint
         for (position, topic) in topics.enumerated() {
             guard let known = other.topic(topic.name), known.id == topic.id else { continue }
             snapshot.topics[position].setFigures { part, index in
                 guard index < known.partitions.count else { return nil }
                 let old = known.partitions[index]
-                (part.start, part.end) = (old.start, old.end)
-                (part.rate, part.bytes, part.remoteBytes) = (old.rate, old.bytes, old.remoteBytes)
+                part.start = old.start
+                part.end = old.end
+                part.rate = old.rate
+                part.bytes = old.bytes
+                part.remoteBytes = old.remoteBytes
                 return known.problem
             }
         }

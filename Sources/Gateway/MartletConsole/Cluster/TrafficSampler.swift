@@ -63,7 +63,9 @@ actor TrafficSampler {
                 await rest()
                 if untilUnused, lastViewed.map({ .now - $0 > .seconds(3600) }) ?? true { break }
             }
-            (history, previous, work) = (TrafficHistory(), nil, nil)
+            history = TrafficHistory()
+            previous = nil
+            work = nil
         }
     }
 

@@ -21,7 +21,8 @@ struct TopicConsumer: Sendable {
 extension GroupLag {
     /// Returns the groups that consume a topic, among those that the user may describe.
     func consumers(of topic: ClusterSnapshot.Topic) async throws -> [TopicConsumer] {
-        let (admin, name) = (clients.admin, topic.name)
+        let admin = clients.admin
+        let name = topic.name
         let found = try await admin.listGroups().concurrentMap { group in
             var progress = try await admin.progressIfExists(group)
             progress.offsets = progress.offsets.filter { $0.key.topic == name }

@@ -74,7 +74,9 @@ struct RecordFollower: Sendable {
             }
             try await send(
                 .object(["rows": .array(waiting.map(\.json)), "skipped": .integer(skipped)]))
-            (waiting, skipped, lastSent) = ([], 0, .now)
+            waiting = []
+            skipped = 0
+            lastSent = .now
         }
     }
 }

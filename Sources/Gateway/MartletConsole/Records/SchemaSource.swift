@@ -72,7 +72,10 @@ final class SchemaCodecs: Sendable {
         let budget = SchemaBudget()
         guard let schema = try? registry.parsedSchema(key.id, under: key.subject, budget: budget)
         else { return nil }
-        if state.bytes > Self.maxBytes { (state.codecs, state.bytes) = ([:], 0) }
+        if state.bytes > Self.maxBytes {
+            state.codecs = [:]
+            state.bytes = 0
+        }
         state.bytes += budget.allocatedBytes + 1024
         state.codecs[key] = ReadableCodec(id: key.id, schema)
         return state.codecs[key]

@@ -114,7 +114,8 @@ actor ConsumerInstance {
     func subscribe(to topics: [String]) throws {
         try openConsumer().consumer.subscribe(to: topics) { [weak self] in await self?.rebalance($0)
         }
-        (self.topics, pattern) = (topics, nil)
+        self.topics = topics
+        pattern = nil
     }
 
     func subscribe(pattern text: String) throws {
@@ -122,7 +123,8 @@ actor ConsumerInstance {
         try openConsumer().consumer.subscribe(
             pattern: text, matching: { pattern.matches($0) },
             onRebalance: { [weak self] in await self?.rebalance($0) })
-        (topics, self.pattern) = ([text], pattern)
+        topics = [text]
+        self.pattern = pattern
     }
 
     /// Leaves the group. A later subscription rejoins it.
@@ -367,7 +369,8 @@ actor ConsumerInstance {
             let size = (record.keySize ?? 0) + (record.valueSize ?? 0)
             guard records.isEmpty || records.bytes.count + size <= maxBytes else { break }
             do throws(RESTError) {
-                var (key, value) = (record.key, record.value)
+                var key = record.key
+                var value = record.value
                 if let schemas = options.schemas {
                     key = try await decode(key, isKey: true, of: record, schemas)
                     value = try await decode(value, isKey: false, of: record, schemas)

@@ -116,7 +116,8 @@ struct SchemaRecords: Sendable {
         _ codec: SchemaCodec, _ subject: String
     ) -> (DataFormat, SchemaChoice) {
         var choice = SchemaChoice()
-        (choice.id, choice.subject) = (codec.id, subject)
+        choice.id = codec.id
+        choice.subject = subject
         let format: DataFormat =
             switch codec.language {
             case .avro: .avro

@@ -69,7 +69,8 @@ final class CatalogService: Sendable {
     private func perform(_ request: Request, _ memory: MemoryBudget.Reservation) async throws
         -> CatalogResponse
     {
-        let (method, path) = (request.method.rawValue, request.uri.path)
+        let method = request.method.rawValue
+        let path = request.uri.path
         let route = try CatalogRoute(method, path.dropFirst(Self.root.count))
         if route.changes, api.settings.isReadOnly { try ReadOnlyRules.check(method, path) }
         if route.operation == .token { return try await issueToken(request, memory) }

@@ -52,7 +52,8 @@ extension SchemaContent {
     ///
     /// - Parameter isExact: false to also match if only one of them has `confluent:version`.
     func hasContract(of other: RegisteredSchema, isExact: Bool) -> Bool {
-        var (own, others) = (metadata, other.content.metadata)
+        var own = metadata
+        var others = other.content.metadata
         let versions = (SchemaMetadata.version(of: own), SchemaMetadata.version(of: others))
         if !isExact, versions.0 == nil ? versions.1 != nil : versions == (other.version, nil) {
             own = SchemaMetadata.setting(version: nil, in: own)

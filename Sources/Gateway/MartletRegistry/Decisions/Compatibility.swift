@@ -57,9 +57,8 @@ extension RegistryState {
                         + "subject's compatibility to NONE")
             }
             if !found.isEmpty {
-                let (text, shown) = (
-                    version.content.text, version.content.text.prefix(Self.maxShownLength)
-                )
+                let text = version.content.text
+                let shown = version.content.text.prefix(Self.maxShownLength)
                 return found.map(\.description) + [
                     "{oldSchemaVersion: \(version.version)}",
                     "{oldSchema: '\(shown)\(shown.endIndex == text.endIndex ? "" : "…")'}",

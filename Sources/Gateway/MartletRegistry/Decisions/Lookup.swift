@@ -146,14 +146,18 @@ extension String {
             guard number.contains(where: { ".eE".utf8.contains($0) }) else { return nil }
             return Double(String(decoding: number, as: UTF8.self))?.bitPattern
         }
-        var (own, others) = (ArraySlice(utf8), ArraySlice(other.utf8))
-        var (isInString, isEscaped) = (false, false)
+        var own = ArraySlice(utf8)
+        var others = ArraySlice(other.utf8)
+        var isInString = false
+        var isEscaped = false
         while let byte = own.first {
             if !isInString, "-0123456789".utf8.contains(byte) {
-                let (left, right) = (number(own), number(others))
+                let left = number(own)
+                let right = number(others)
                 guard left.elementsEqual(right) || bits(left) != nil && bits(left) == bits(right)
                 else { return false }
-                (own, others) = (own[left.endIndex...], others[right.endIndex...])
+                own = own[left.endIndex...]
+                others = others[right.endIndex...]
                 continue
             }
             guard own.popFirst() == others.popFirst() else { return false }

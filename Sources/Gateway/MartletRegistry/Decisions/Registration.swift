@@ -9,7 +9,8 @@ extension RegistryState {
     func register(
         _ request: SchemaRequest, under subject: SubjectName, normalizes: Bool, force: Bool
     ) throws(RegistryError) -> (records: [RegistryRecord], schema: RegisteredSchema) {
-        let (mode, settings) = (mode(of: subject), settings(of: subject))
+        let mode = mode(of: subject)
+        let settings = settings(of: subject)
         let normalizes = !mode.isImport && (normalizes || settings.normalizes)
         // Serializers register their schema when they start, so this must succeed in every mode.
         if mode != .readWrite || !settings.hasDefaultsOrOverrides, !request.changesTags,
@@ -80,7 +81,8 @@ extension RegistryState {
         let last = live(subject).last
         var content = settings.completed(request.content, after: last)
         if request.isEmpty, let last = last?.content {
-            (content.language, content.text) = (last.language, last.text)
+            content.language = last.language
+            content.text = last.text
             content.references = last.references
         }
         guard request.changesTags else { return content }
@@ -193,7 +195,8 @@ extension SubjectSettings {
                 merged[member.name] = .object(
                     JSONObject((old.members + new.members).map { ($0.name, $0.value) }))
             case (.array(let old)?, .array(let new)):
-                let (elements, names) = (Set(new), Set(new.map { $0["name"].filled }))
+                let elements = Set(new)
+                let names = Set(new.map { $0["name"].filled })
                 merged[member.name] = .array(
                     old.filter { !elements.contains($0) && !names.contains($0["name"]) } + new)
             default: merged[member.name] = member.value

@@ -24,7 +24,8 @@ extension RegistryState {
             guard SubjectSettings.names.contains(name) else { continue }
             settings[name] = try Self.setting(name, member.value)
         }
-        var (value, response) = (JSONObject(), JSONObject())
+        var value = JSONObject()
+        var response = JSONObject()
         if let subject { value["subject"] = .string(subject.text) }
         for name in SubjectSettings.names {
             value[name] = settings[name]

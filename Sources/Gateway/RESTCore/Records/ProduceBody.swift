@@ -22,7 +22,8 @@ public struct ProduceBody: Sendable {
         let format: DataFormat = format == .binary ? .binary : .json
         var reader = JSONReader(bytes.span)
         var found: [ProducerRecord] = []
-        var (key, value): (SchemaChoice?, SchemaChoice?)
+        var key: SchemaChoice?
+        var value: SchemaChoice?
         try reader.members { reader, name throws(RESTError) in
             switch name {
             case "records":
@@ -50,7 +51,9 @@ public struct ProduceBody: Sendable {
             throw RESTError(
                 422, "records must not be empty. Example: {\"records\":[{\"value\":\"…\"}]}")
         }
-        (records, keySchema, valueSchema) = (found, key, value)
+        records = found
+        keySchema = key
+        valueSchema = value
     }
 
     private static func record(

@@ -25,7 +25,8 @@ struct HandshakeKeys {
     func decrypt(_ record: [UInt8], number: Int) throws -> [UInt8] {
         let counter: [UInt8] = [0, 0, 0, 0] + UInt64(number).bigEndianBytes
         let nonce: [UInt8] = zip(vector, counter).map { $0 ^ $1 }
-        let (header, box) = (Array(record.prefix(5)), nonce + Array(record.dropFirst(5)))
+        let header = Array(record.prefix(5))
+        let box = nonce + Array(record.dropFirst(5))
         if suite == .chaCha20 {
             return Array(
                 try ChaChaPoly.open(.init(combined: box), using: key, authenticating: header))

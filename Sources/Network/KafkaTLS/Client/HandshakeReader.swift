@@ -20,7 +20,9 @@ final class HandshakeReader: ChannelInboundHandler, RemovableChannelHandler {
     func handlerAdded(context: ChannelHandlerContext) { closed = context.channel.closeFuture }
 
     func handlerRemoved(context: ChannelHandlerContext) {
-        (flight, secret, closed) = (ServerFlight(), nil, nil)
+        flight = ServerFlight()
+        secret = nil
+        closed = nil
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -15,9 +15,13 @@ struct DES {
     /// Decrypts one big-endian block.
     func decrypt(_ block: UInt64) -> UInt64 {
         let permuted = Self.select(Self.initialPermutation, of: block, width: 64)
-        var (left, right) = (UInt32(permuted >> 32), UInt32(truncatingIfNeeded: permuted))
+        var left = UInt32(permuted >> 32)
+        var right = UInt32(truncatingIfNeeded: permuted)
         for keys in passes {
-            for key in keys { (left, right) = (right, left ^ Self.round(right, key)) }
+            for key in keys {
+                left ^= Self.round(right, key)
+                swap(&left, &right)
+            }
             swap(&left, &right)
         }
         return Self.select(Self.finalPermutation, of: UInt64(left) << 32 | UInt64(right), width: 64)

@@ -76,7 +76,8 @@ struct RSAPublicKey {
             var carry: UInt64 = 0
             for index in factor.indices {
                 let digit = factor[index]
-                (factor[index], carry) = (digit << 1 | carry, digit >> 63)
+                factor[index] = digit << 1 | carry
+                carry = digit >> 63
             }
             reduce(&factor, carry: carry)
         }

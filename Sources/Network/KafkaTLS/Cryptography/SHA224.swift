@@ -37,15 +37,22 @@ struct SHA224: HashFunction {
         func mix(_ word: UInt32, _ rotations: Int...) -> UInt32 {
             rotations.reduce(0) { $0 ^ word.rotatedRight(by: $1) }
         }
-        var (state, words) = (start, block)
+        var state = start
+        var words = block
         for index in 16..<64 {
-            let (early, late) = (words[index - 15], words[index - 2])
+            let early = words[index - 15]
+            let late = words[index - 2]
             let first: UInt32 = mix(early, 7, 18) ^ (early >> 3)
             let second: UInt32 = mix(late, 17, 19) ^ (late >> 10)
             words.append(words[index - 16] &+ first &+ words[index - 7] &+ second)
         }
         for (word, constant) in zip(words, constants) {
-            let (a, b, c, e, f, g) = (state[0], state[1], state[2], state[4], state[5], state[6])
+            let a = state[0]
+            let b = state[1]
+            let c = state[2]
+            let e = state[4]
+            let f = state[5]
+            let g = state[6]
             let choice: UInt32 = (e & f) ^ (~e & g)
             let majority: UInt32 = (a & b) ^ (a & c) ^ (b & c)
             let sum: UInt32 = state.removeLast() &+ mix(e, 6, 11, 25) &+ choice &+ constant &+ word

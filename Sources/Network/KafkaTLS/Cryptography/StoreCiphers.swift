@@ -30,7 +30,8 @@ extension PasswordEncrypted.Cipher {
         guard secret.count == keySize + vectorSize, !data.isEmpty,
             data.count.isMultiple(of: max(1, vectorSize))
         else { return nil }
-        let (key, vector) = (Array(secret.prefix(keySize)), secret.dropFirst(keySize))
+        let key = Array(secret.prefix(keySize))
+        let vector = secret.dropFirst(keySize)
         switch self {
         case .aes128, .aes192, .aes256:
             let key = SymmetricKey(data: key)
@@ -61,7 +62,8 @@ extension PasswordEncrypted.Cipher {
 
     private static func decryptRC4(_ data: [UInt8], _ key: [UInt8]) -> [UInt8] {
         var state = Array(UInt8.min...UInt8.max)
-        var (first, second): (UInt8, UInt8) = (0, 0)
+        var first: UInt8 = 0
+        var second: UInt8 = 0
         for index in state.indices {
             second &+= state[index] &+ key[index % key.count]
             state.swapAt(index, Int(second))

@@ -50,7 +50,8 @@ struct StorePassword {
     /// JKS XORs the key with a stream of SHA-1 digests, each computed from the password and the
     /// previous digest, starting from a salt. A trailing digest verifies the result.
     private func decrypt(jksKey bytes: [UInt8]) throws -> [UInt8] {
-        let (size, password) = (20, utf16)
+        let size = 20
+        let password = utf16
         var digest = Array(bytes.prefix(size))
         var plain = Array(bytes.dropFirst(size).dropLast(size))
         for index in plain.indices {
@@ -81,7 +82,8 @@ struct StorePassword {
 
     /// Returns the candidates for the key followed by the initialization vector.
     private func secrets(for encrypted: PasswordEncrypted) throws -> [[UInt8]] {
-        let (salt, iterations) = (encrypted.salt, encrypted.iterations)
+        let salt = encrypted.salt
+        let iterations = encrypted.iterations
         let keySize = encrypted.cipher.keySize
         switch encrypted.derivation {
         case .pkcs12:

@@ -46,7 +46,8 @@ struct PathSearch {
 
     /// Returns whether `path`, which ends with the anchor, can be extended to a valid one.
     private mutating func complete(_ path: [X509Certificate]) -> Bool {
-        let (issuer, isAnchor) = (path[0], path.count == 1)
+        let issuer = path[0]
+        let isAnchor = path.count == 1
         for (index, next) in chain.enumerated()
         where next.namesIssuer(issuer) && !path.contains(where: { $0.encoded == next.encoded }) {
             do throws(CertificateFault) {

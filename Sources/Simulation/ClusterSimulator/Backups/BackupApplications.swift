@@ -24,7 +24,8 @@ final class BackupApplications {
 
     /// - Parameter generation: The number of earlier clusters.
     init(_ world: SimulatedWorld, _ plan: BackupPlan, generation: Int) {
-        (self.world, self.plan) = (world, plan)
+        self.world = world
+        self.plan = plan
         client = SimulatedClient(world, "producer")
         pipelines = plan.pipelines.map { BackupPipeline(world, $0) }
         next = RecordID(producer: UInt16(generation), number: 0)
@@ -70,7 +71,8 @@ final class BackupApplications {
     /// Writes inputs until the faults have ended, and then one more.
     private func produce() {
         next.number += 1
-        let (id, isLast) = (next, world.isHealed)
+        let id = next
+        let isLast = world.isHealed
         client.write([id.bytes(padding: 60)], key: "", to: BackupPlan.inputs) { [self] offset in
             acknowledged.append(BackupInput(offset: offset, id: id))
             hasProducedAll = isLast

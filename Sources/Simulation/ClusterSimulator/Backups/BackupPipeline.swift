@@ -36,7 +36,8 @@ final class BackupPipeline {
     private var topic: String { BackupPlan.inputs.topic }
 
     init(_ world: SimulatedWorld, _ kind: Kind) {
-        (self.world, self.kind) = (world, kind)
+        self.world = world
+        self.kind = kind
         client = SimulatedClient(world, "pipeline-\(kind)")
     }
 
@@ -76,7 +77,8 @@ final class BackupPipeline {
         let request = InitProducerIDRequest(transactionalID: name, transactionTimeoutMs: 60_000)
         client.repeatCall(request, version: 4, to: .transaction(name)) { [self] response in
             guard response.message.errorCode == 0 else { return false }
-            (producerID, epoch) = (response.message.producerID, response.message.producerEpoch)
+            producerID = response.message.producerID
+            epoch = response.message.producerEpoch
             sequences = [:]
             poll()
             return true
@@ -204,7 +206,9 @@ final class BackupPipeline {
         return step(request, version: kind == .version2 ? 5 : 4, to: .transaction(name)) {
             [self] response in
             if kind == .version2, response.errorCode == 0 {
-                (producerID, epoch, sequences) = (response.producerID, response.producerEpoch, [:])
+                producerID = response.producerID
+                epoch = response.producerEpoch
+                sequences = [:]
             }
             return response.errorCode
         }

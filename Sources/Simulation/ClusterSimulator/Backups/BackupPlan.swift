@@ -25,7 +25,10 @@ struct BackupPlan: Sendable {
         losses = draws.chance(20) ? 2 : 1
         pointIntervalMs = draws.chance(60) ? 500 : 1500
         pipelines = [draws.chance(60) ? .version2 : .version1] + (draws.chance(30) ? [.plain] : [])
-        if draws.chance(50) { (queue.updatesPerSnapshot, queue.pruneMs) = (2, 1000) }
+        if draws.chance(50) {
+            queue.updatesPerSnapshot = 2
+            queue.pruneMs = 1000
+        }
     }
 
     /// A one-line description of the plan.
@@ -40,15 +43,28 @@ extension SimulationOptions {
     mutating func addBackupWorkloads() {
         let plan = BackupPlan(seed: seed)
         var store = TierPlan(seed: seed)
-        (store.topics, store.mirrored, store.copyLagMs) = ([], nil, 0)
+        store.topics = []
+        store.mirrored = nil
+        store.copyLagMs = 0
         store.latencyMs = min(store.latencyMs, 20)
-        (backups, tiers, brokerSessionMs) = (plan, store, TierPlan.sessionMs)
-        (producers, groupMembers, offsetGroups, transactionalProducers) = (0, 0, 0, 0)
-        (churns, compacts, deletesRecords) = (false, false, false)
-        (partitions, segmentBytes, skewMs) = (1, store.segmentBytes, 1500)
-        (latencyUs, syncUs) = (min(latencyUs, 5000), min(syncUs, 5000))
+        backups = plan
+        tiers = store
+        brokerSessionMs = TierPlan.sessionMs
+        producers = 0
+        groupMembers = 0
+        offsetGroups = 0
+        transactionalProducers = 0
+        churns = false
+        compacts = false
+        deletesRecords = false
+        partitions = 1
+        segmentBytes = store.segmentBytes
+        skewMs = 1500
+        latencyUs = min(latencyUs, 5000)
+        syncUs = min(syncUs, 5000)
         // A cluster lives for only a few seconds.
-        (crashMs, diskFaultMs) = (crashMs / 2, diskFaultMs / 2)
+        crashMs /= 2
+        diskFaultMs /= 2
         if resetMs > 0 { resetMs = max(resetMs, 400) }
         cleaning = CleaningPlan(seed: seed, hasFollowers: topology.nodes.count > 1)
         cleaning?.roundMs = 700

@@ -25,7 +25,8 @@ final class BackupSimulation {
     private static let lastFaultsMs: ClosedRange<Int64> = 0...2000
 
     init(_ options: SimulationOptions, _ plan: BackupPlan, print: ((String) -> Void)?) {
-        (self.options, self.plan) = (options, plan)
+        self.options = options
+        self.plan = plan
         draws = Draws(seed: options.seed ^ 0xD15A_57E2)
         world = SimulatedWorld(options)
         world.trace.print = print

@@ -15,7 +15,8 @@ extension ClusterChecker {
                 ($0.log.logStartOffset, $0.log.flushedOffset, $0.log.isRetired)
             }
             if isCancelled { continue }
-            let (name, directory) = (cell.topicPartition, cell.logDirectory)
+            let name = cell.topicPartition
+            let directory = cell.logDirectory
             // The recovery point may be as high as the log start offset, because data below that is
             // never read. A log may start inside a batch, which recovery checks unless the whole
             // batch is below the recovery point.

@@ -61,7 +61,8 @@ final class ClientShell<Machine: ClientMachine> {
         wake = .max
         for item in machine.takeWork(now: now) { item.run() }
         machine.advance(now: now)
-        let (effects, outputs) = (machine.takeEffects(), machine.takeOutputs())
+        let effects = machine.takeEffects()
+        let outputs = machine.takeOutputs()
         if let next = machine.nextWake { advance(at: max(next.nanoseconds, world.scheduler.now)) }
         for effect in effects { carryOut(effect) }
         for output in outputs where !isStopped { notify(output) }

@@ -36,7 +36,8 @@ final class DamageChecker: DamageRules {
     private var exposed: Set<String> = []
 
     init(_ world: SimulatedWorld, _ plan: DamagePlan) {
-        (self.world, self.plan) = (world, plan)
+        self.world = world
+        self.plan = plan
         ledgers = plan.topics.map { RecordLedger(world, $0) }
     }
 
@@ -86,14 +87,16 @@ final class DamageChecker: DamageRules {
     /// Checks that each acknowledged record still exists, unless it may have been deleted.
     func audit(_ ledger: RecordLedger) {
         let key = ledger.topic.key
-        var (live, aside): ([Record], [Record]) = ([], [])
+        var live: [Record] = []
+        var aside: [Record] = []
         do throws(FileError) {
             for node in healthyBrokers { live += try liveRecords(of: key, on: node) }
             for node in world.nodes { aside += try setAsideRecords(of: key, on: node) }
         } catch {
             return world.violation("\(key): cannot read the replicas: \(error)")
         }
-        let (inLogs, inSetAside) = (Self.offsets(of: live), Self.offsets(of: aside))
+        let inLogs = Self.offsets(of: live)
+        let inSetAside = Self.offsets(of: aside)
         var newest: [UInt16: Int64] = [:]
         for (number, offset) in Array(inLogs) + Array(inSetAside) where ledger.topic == .keyed {
             let recordKey = ledger.entries[number].key

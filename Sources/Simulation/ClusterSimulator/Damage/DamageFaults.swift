@@ -17,7 +17,8 @@ final class DamageFaults {
     private static let dayMs: Int64 = 86_400_000
 
     init(_ world: SimulatedWorld, _ checker: DamageChecker) {
-        (self.world, self.checker) = (world, checker)
+        self.world = world
+        self.checker = checker
         victim = world.nodes[Int(checker.plan.victim) - 1]
         draws = Draws(seed: world.options.seed ^ 0xDA3A_FA17)
     }

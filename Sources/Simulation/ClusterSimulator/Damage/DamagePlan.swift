@@ -93,17 +93,31 @@ struct DamagePlan: Sendable {
 extension SimulationOptions {
     /// Replaces the load with that of `DamageScenario`, and makes the other faults rare.
     mutating func addDamageWorkloads(_ plan: DamagePlan) {
-        (seconds, isFlushed, churns, compacts) = (12, true, false, false)
-        (producers, groupMembers, offsetGroups, transactionalProducers) = (0, 0, 0, 0)
-        (partitions, segmentBytes, groupSessionMs) = (1, plan.segmentBytes, 0)
+        seconds = 12
+        isFlushed = true
+        churns = false
+        compacts = false
+        producers = 0
+        groupMembers = 0
+        offsetGroups = 0
+        transactionalProducers = 0
+        partitions = 1
+        segmentBytes = plan.segmentBytes
+        groupSessionMs = 0
         deletesRecords = deletesRecords && plan.topics.contains(.log)
         // The disks and clocks of the other nodes are correct.
-        (diskFaultMs, skewMs) = (0, 0)
-        (crashMs, partitionMs, haltMs) = (crashMs * 2, partitionMs * 3, haltMs * 3)
+        diskFaultMs = 0
+        skewMs = 0
+        crashMs *= 2
+        partitionMs *= 3
+        haltMs *= 3
         if resetMs > 0 { resetMs = 3000 }
         brokerSessionMs = DamagePlan.sessionMs
         configs.merge(DamagePlan.nodeConfigs) { $1 }
-        if plan.movesReplicas { (changes.directories, changes.moveMs) = (2, 1000) }
+        if plan.movesReplicas {
+            changes.directories = 2
+            changes.moveMs = 1000
+        }
     }
 }
 

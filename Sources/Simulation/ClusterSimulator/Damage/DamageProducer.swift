@@ -18,7 +18,9 @@ final class DamageProducer {
     private static let sharedKeys = 4
 
     init(_ world: SimulatedWorld, _ checker: any DamageRules, _ ledger: RecordLedger) {
-        (self.world, self.checker, self.ledger) = (world, checker, ledger)
+        self.world = world
+        self.checker = checker
+        self.ledger = ledger
         client = SimulatedClient(world, "producer-\(ledger.topic)")
     }
 

@@ -22,8 +22,12 @@ final class DamageReader {
         _ ledger: RecordLedger, _ checker: any DamageRules, _ client: SimulatedClient,
         replica: Int32?, done: @escaping (_ position: Int64) -> Void
     ) {
-        (world, self.checker, self.ledger, self.client) = (client.world, checker, ledger, client)
-        (self.replica, self.done) = (replica, done)
+        world = client.world
+        self.checker = checker
+        self.ledger = ledger
+        self.client = client
+        self.replica = replica
+        self.done = done
     }
 
     /// Starts at the leader's earliest offset, as a new consumer group does.

@@ -18,7 +18,8 @@ final class DamageScenario: Scenario {
     private var plan: DamagePlan { checker.plan }
 
     init(_ world: SimulatedWorld, _ checker: DamageChecker) {
-        (self.world, self.checker) = (world, checker)
+        self.world = world
+        self.checker = checker
         admin = AdminWorkload(world)
         client = SimulatedClient(world, "damage-admin")
     }

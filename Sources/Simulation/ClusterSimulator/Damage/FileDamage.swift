@@ -25,7 +25,10 @@ struct FileDamage {
     init(
         _ key: PartitionKey, in logDirectory: String, on disk: MemoryFileSystem, draws: Draws
     ) throws(FileError) {
-        (self.key, self.logDirectory, self.disk, self.draws) = (key, logDirectory, disk, draws)
+        self.key = key
+        self.logDirectory = logDirectory
+        self.disk = disk
+        self.draws = draws
         directory = "\(logDirectory)/\(key)"
         let shared = try disk.files(in: logDirectory).filter { $0.hasSuffix("checkpoint") }
         var paths: [String] = []

@@ -32,7 +32,8 @@ final class RecordLedger {
     private var failedKeys: Set<UInt16> = []
 
     init(_ world: SimulatedWorld, _ topic: DamagePlan.Topic) {
-        (self.world, self.topic) = (world, topic)
+        self.world = world
+        self.topic = topic
     }
 
     /// Records a batch that is about to be sent. Returns the numbers of its records.

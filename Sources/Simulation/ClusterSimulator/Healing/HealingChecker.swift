@@ -23,7 +23,8 @@ final class HealingChecker: DamageRules {
     private var verifiedAt: Int64 = 0
 
     init(_ world: SimulatedWorld, _ plan: HealingPlan) {
-        (self.world, self.plan) = (world, plan)
+        self.world = world
+        self.plan = plan
         ledger = RecordLedger(world, plan.topic)
         world.onReport = { [unowned self] in record($1, of: $0) }
     }
@@ -56,7 +57,10 @@ final class HealingChecker: DamageRules {
     }
 
     /// Ends the exemptions of damaged nodes.
-    func recordRecovery() { (damaged, reports) = ([], []) }
+    func recordRecovery() {
+        damaged = []
+        reports = []
+    }
 
     private func record(_ event: NodeEvent, of node: Int32) {
         let message = event.words

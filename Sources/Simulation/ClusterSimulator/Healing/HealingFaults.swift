@@ -9,7 +9,9 @@ struct HealingFaults {
     private let draws: Draws
 
     init(_ checker: HealingChecker, draws: Draws) {
-        (world, self.checker, self.draws) = (checker.world, checker, draws)
+        world = checker.world
+        self.checker = checker
+        self.draws = draws
     }
 
     /// Returns a random broker, usually the leader.
@@ -112,7 +114,8 @@ struct HealingFaults {
         for node in draws.pick(Int(draws.draw(2...3)), of: checker.brokers) {
             let range = next..<next + draws.draw(2...6)
             next = range.upperBound + (draws.chance(50) ? 0 : draws.draw(1...12))
-            let (files, zeroes) = (checker.files(on: node), draws.chance(40))
+            let files = checker.files(on: node)
+            let zeroes = draws.chance(40)
             for batch in files.batches where range.contains(batch.offset) && batch.offset < end {
                 damage(batch, of: files, on: node, zeroes: zeroes)
             }

@@ -72,11 +72,25 @@ extension SimulationOptions {
     /// Replaces the load and all faults with those of `HealingScenario`, which ends the fault
     /// period itself.
     mutating func addHealingWorkload(_ plan: HealingPlan) {
-        (seconds, isFlushed, churns, compacts, deletesRecords) = (600, true, false, false, false)
-        (producers, groupMembers, offsetGroups, transactionalProducers) = (0, 0, 0, 0)
-        (partitions, segmentBytes, groupSessionMs) = (1, plan.segmentBytes, 0)
-        (crashMs, resetMs, diskFaultMs) = (0, 0, 0)
-        (partitionMs, haltMs, clogMs, skewMs) = (0, 0, 0, 0)
+        seconds = 600
+        isFlushed = true
+        churns = false
+        compacts = false
+        deletesRecords = false
+        producers = 0
+        groupMembers = 0
+        offsetGroups = 0
+        transactionalProducers = 0
+        partitions = 1
+        segmentBytes = plan.segmentBytes
+        groupSessionMs = 0
+        crashMs = 0
+        resetMs = 0
+        diskFaultMs = 0
+        partitionMs = 0
+        haltMs = 0
+        clogMs = 0
+        skewMs = 0
         brokerSessionMs = HealingPlan.sessionMs
         configs["metadata.max.idle.interval.ms"] = nil
         configs.merge([

@@ -10,7 +10,8 @@ final class HealingScenario: Scenario {
     private var readers = 0
 
     init(_ world: SimulatedWorld, _ checker: HealingChecker) {
-        (self.world, self.checker) = (world, checker)
+        self.world = world
+        self.checker = checker
         draws = Draws(seed: world.options.seed ^ 0x4EA1_FA17)
         steps = HealingSteps(checker, draws: draws)
         admin = AdminWorkload(world)

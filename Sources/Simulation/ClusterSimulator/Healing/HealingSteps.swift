@@ -18,7 +18,9 @@ struct HealingSteps {
     private static let recoveryMs: Int64 = 60_000
 
     init(_ checker: HealingChecker, draws: Draws) {
-        (world, self.checker, self.draws) = (checker.world, checker, draws)
+        world = checker.world
+        self.checker = checker
+        self.draws = draws
         faults = HealingFaults(checker, draws: draws)
     }
 
@@ -143,7 +145,8 @@ struct HealingSteps {
 
     /// Leadership does not flap. It may move once, and once more for a preferred election.
     private func slowDisks() -> [HealingStep] {
-        let (epoch, stallMs) = (checker.partition?.leaderEpoch ?? 0, checker.plan.stallMs)
+        let epoch = checker.partition?.leaderEpoch ?? 0
+        let stallMs = checker.plan.stallMs
         return [
             .run(faults.slowDisks), .pause(ms: stallMs...4 * stallMs),
             expect("leadership flaps between slow disks", withinMs: 0) {

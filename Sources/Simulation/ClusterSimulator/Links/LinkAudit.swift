@@ -54,9 +54,8 @@ final class LinkAudit {
         }
         try compare(key, at: site, with: source, upTo: point, isComplete: isOrderly)
         let batches = site.logs[key]?.batches ?? []
-        let (copied, own) = (
-            batches.filter { $0.start < point }, batches.filter { $0.start >= point }
-        )
+        let copied = batches.filter { $0.start < point }
+        let own = batches.filter { $0.start >= point }
         try require(own.allSatisfy(\.header.isControl), at: site, "\(key) has grown after \(point)")
         try require(Self.open(in: batches).isEmpty, at: site, "\(key) has an open transaction")
         let aborted = report?.aborted.filter { $0.partition == key.partition }.map(\.producerID)
@@ -133,7 +132,8 @@ final class LinkAudit {
         promotedEnd = site.end(of: key)
         for (group, possible) in source.commits.sorted(by: { $0.key < $1.key }) {
             let found = try admin.offset(of: group, at: site)
-            let (offset, end) = (found.committedOffset, site.end(of: key))
+            let offset = found.committedOffset
+            let end = site.end(of: key)
             try require(
                 offset <= end
                     && found.committedLeaderEpoch <= site.partition(key)?.leaderEpoch ?? 0,
@@ -262,7 +262,9 @@ final class LinkAudit {
         let start = site.read(key, on: site.leader(of: key)) { $0.log.logStartOffset.rawValue } ?? 0
         // A coordinator may still write the marker of a transaction whose records were set aside.
         let end = site.end(of: key)
-        var (position, batches, visible) = (start, [DecodedBatch](), [Record]())
+        var position = start
+        var batches = [DecodedBatch]()
+        var visible = [Record]()
         try admin.expect("\(site.name): \(key) cannot be read from \(position)", everyMs: 1) {
             guard position < end else { return true }
             let part = FetchRequest.FetchPartition(
@@ -277,7 +279,8 @@ final class LinkAudit {
             guard case .inFrame(let range) = data.records else { return false }
             batches += try DecodedBatch.all(in: Array(response.body[range]))
             let (records, next) = site.client.committedRecords(data, of: response, from: position)
-            (visible, position) = (visible + records, next)
+            visible += records
+            position = next
             return false
         }
         return (start, batches.filter { $0.start < end }, visible)
@@ -285,7 +288,8 @@ final class LinkAudit {
 
     /// Returns the records that are not in a transaction, or in one with a commit marker.
     private static func visible(in batches: [DecodedBatch]) -> [Record] {
-        var (records, commits) = ([Record](), [ProducerID: Bool]())
+        var records = [Record]()
+        var commits = [ProducerID: Bool]()
         for batch in batches.reversed() {
             let header = batch.header
             if header.isControl {
@@ -301,7 +305,8 @@ final class LinkAudit {
     /// Checks that each record that was ever acknowledged or committed is in the log, or was set
     /// aside and reported, unless it may be deleted.
     private func account(for key: PartitionKey, at site: LinkSite) throws {
-        let (batches, former) = (site.logs[key]?.batches ?? [], site.former[key] ?? [])
+        let batches = site.logs[key]?.batches ?? []
+        let former = site.former[key] ?? []
         let acknowledged = site.acknowledged.filter { $0.key == key }.map(\.record)
         // A failover may abort a transaction whose marker it has not copied.
         let kept = Set(former.isEmpty ? Self.visible(in: batches) : batches.flatMap(\.records))

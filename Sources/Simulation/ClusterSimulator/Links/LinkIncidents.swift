@@ -67,7 +67,8 @@ extension LinkSimulation {
 
     /// Replaces the empty log of A's only node with messages in formats 0 and 1.
     func writeLegacyMessages() throws {
-        let (node, path) = (a.brokers[0], "/data/\(events)/00000000000000000000.log")
+        let node = a.brokers[0]
+        let path = "/data/\(events)/00000000000000000000.log"
         try admin.expect("A does not create its log") { node.holds(path) }
         node.kill()
         func bigEndian(_ value: Int64, bytes: Int) -> [UInt8] {
@@ -180,7 +181,8 @@ extension LinkSimulation {
     }
 
     private func missTombstone() throws {
-        let (key, name) = (LinkPlan.keyed, "delete.retention.ms")
+        let key = LinkPlan.keyed
+        let name = "delete.retention.ms"
         func setRetention(_ ms: String) throws {
             try admin.alter(key.topic, [(name, ms)], at: a)
             try admin.expect("B does not copy \(name)") {
@@ -316,7 +318,8 @@ extension LinkSimulation {
         try admin.write([[0]], to: events, at: b, accepted: [.policyViolation])
         try call(deletion(before: 0), at: b, accepted: .policyViolation)
         try addPartitions(upTo: 9, at: b, accepted: [.policyViolation])
-        let (name, coordinator) = ("local", SimulatedClient.Destination.transaction("local"))
+        let name = "local"
+        let coordinator = SimulatedClient.Destination.transaction("local")
         func initialize() throws -> InitProducerIDResponse {
             let request = InitProducerIDRequest(transactionalID: name, transactionTimeoutMs: 60_000)
             return try admin.call(request, version: 4, at: b, to: coordinator) { $0.errorCode }

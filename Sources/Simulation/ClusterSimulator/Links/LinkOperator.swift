@@ -48,7 +48,8 @@ final class LinkOperator {
         while try !condition() {
             if scheduler.now >= deadline {
                 guard healed == nil else { throw Violation(text: failure()) }
-                (healed, deadline) = (heal(), scheduler.now + Self.timeoutMs * 1_000_000)
+                healed = heal()
+                deadline = scheduler.now + Self.timeoutMs * 1_000_000
             }
             try run(ms: everyMs...everyMs)
         }
@@ -255,7 +256,8 @@ final class LinkOperator {
 
     /// Sets the start offset of a new share group in `LinkPlan.events`.
     func startShareGroup(_ group: String, at site: LinkSite) throws {
-        let (key, offset) = (LinkPlan.events, site.end(of: LinkPlan.events))
+        let key = LinkPlan.events
+        let offset = site.end(of: LinkPlan.events)
         let request = AlterShareGroupOffsetsRequest(
             groupID: group,
             topics: [.init(topicName: key.topic, partitions: [.init(startOffset: offset)])])
@@ -297,7 +299,8 @@ final class LinkOperator {
 
     /// Returns the statuses of the brokers that respond.
     func status(at site: LinkSite) throws -> [BrokerLinkStatus] {
-        var (statuses, waiting) = ([BrokerLinkStatus](), site.brokers.count)
+        var statuses = [BrokerLinkStatus]()
+        var waiting = site.brokers.count
         for broker in site.brokers {
             let request = DescribeConfigsRequest(resources: [
                 .init(

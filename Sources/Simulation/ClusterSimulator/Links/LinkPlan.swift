@@ -145,10 +145,18 @@ extension SimulationOptions {
     /// Configures the faults for `LinkSimulation`, which has its own workloads.
     mutating func addLinkWorkloads() {
         links = LinkPlan(seed: seed)
-        (producers, groupMembers, offsetGroups, transactionalProducers) = (0, 0, 0, 0)
-        (churns, compacts, deletesRecords) = (false, false, false)
-        (partitions, skewMs, brokerSessionMs) = (min(partitions, 2), 0, TierPlan.sessionMs)
-        (partitionMs, haltMs) = (partitionMs * 2, haltMs * 2)
+        producers = 0
+        groupMembers = 0
+        offsetGroups = 0
+        transactionalProducers = 0
+        churns = false
+        compacts = false
+        deletesRecords = false
+        partitions = min(partitions, 2)
+        skewMs = 0
+        brokerSessionMs = TierPlan.sessionMs
+        partitionMs *= 2
+        haltMs *= 2
         if resetMs > 0 { resetMs = max(resetMs, 1000) }
         cleaning = CleaningPlan(seed: seed, hasFollowers: true)
         cleaning?.roundMs = 900
@@ -185,7 +193,10 @@ extension SimulationOptions {
         }
         guard plan.has([.tieredSource, .tieredCopy, .restored][index]) else { return options }
         var store = TierPlan(seed: options.seed)
-        (store.topics, store.mirrored, store.copyLagMs, store.latencyMs) = ([], nil, 0, 5)
+        store.topics = []
+        store.mirrored = nil
+        store.copyLagMs = 0
+        store.latencyMs = 5
         options.tiers = store
         options.configs.merge(store.nodeConfigs) { own, _ in own }
         return options

@@ -25,7 +25,9 @@ final class LinkSimulation {
     var draws: Draws { admin.draws }
 
     init(_ options: SimulationOptions, _ plan: LinkPlan, print: ((String) -> Void)?) {
-        (self.options, self.plan, self.print) = (options, plan, print)
+        self.options = options
+        self.plan = plan
+        self.print = print
         admin = LinkOperator(seed: options.seed)
         audit = LinkAudit(admin)
         a = LinkSite(options.site(0, of: plan), admin.scheduler, print: print)
@@ -134,7 +136,8 @@ final class LinkSimulation {
 
     /// Fills A, and gives B the past that a new cluster would lack.
     private func prepare() throws {
-        let (controller, brokers) = (plan.topologies[0].controllers[0], plan.topologies[0].brokers)
+        let controller = plan.topologies[0].controllers[0]
+        let brokers = plan.topologies[0].brokers
         try admin.create(
             "events", partitions: options.partitions,
             brokers: plan.has(.diverged) ? brokers.filter { $0 != controller } + [controller] : nil,

@@ -107,7 +107,8 @@ final class LinkSite {
     private func published(_ view: BrokerView) {
         guard view.imageOffset > imageOffset else { return }
         let before = image
-        (image, imageOffset) = (view.image, view.imageOffset)
+        image = view.image
+        imageOffset = view.imageOffset
         let all = Self.topics.compactMap { image.topics[$0] }.flatMap { topic in
             topic.partitions.map {
                 Sampled(
@@ -136,7 +137,8 @@ final class LinkSite {
     }
 
     private func configsChanged(of topic: String) {
-        let (old, state) = (states[topic], image.linkState(of: topic))
+        let old = states[topic]
+        let state = image.linkState(of: topic)
         states[topic] = state
         let json = image.configs[.topic(topic)]["martlet.link.report"]
         reports[topic] = json.flatMap { JSONFields($0) }.map(LinkReport.init)
@@ -185,7 +187,8 @@ final class LinkSite {
         guard let partition = sampled.first(where: { $0.key == key }) else { return }
         read(key, on: node) { replica in
             startHistory(of: partition, with: replica.log)
-            let (next, committed) = (end(of: key), replica.highWatermark)
+            let next = end(of: key)
+            let committed = replica.highWatermark
             guard committed.rawValue > next,
                 let found = Self.batches(of: replica.log, from: next, upTo: committed)
             else { return }
@@ -205,7 +208,8 @@ final class LinkSite {
     }
 
     private func sample(_ key: PartitionKey, _ replica: PartitionReplica) {
-        let (log, next) = (replica.log, logs[key]?.batches.last?.header.nextOffset ?? .zero)
+        let log = replica.log
+        let next = logs[key]?.batches.last?.header.nextOffset ?? .zero
         if let first = logs[key]?.batches.first?.header,
             log.logEndOffset < next
                 || log.logStartOffset > max(first.lastOffset, Offset(deletable[key] ?? 0))

@@ -21,7 +21,8 @@ final class LinkWriter {
     private unowned let site: LinkSite
     private let client: SimulatedClient
     private var next: RecordID
-    private var (producerID, epoch) = (Int64(-1), Int16(-1))
+    private var producerID = Int64(-1)
+    private var epoch = Int16(-1)
     private var sequences: [PartitionKey: Int32] = [:]
     private var written: [(key: PartitionKey, record: Record)] = []
     private var isAbandoned = false
@@ -38,13 +39,19 @@ final class LinkWriter {
 
     /// Starts a producer, which writes once `isWriting` is set.
     init(_ site: LinkSite, _ kind: Kind, number: UInt16) {
-        (self.site, self.kind, next) = (site, kind, RecordID(producer: number, number: 0))
+        self.site = site
+        self.kind = kind
+        next = RecordID(producer: number, number: 0)
         client = SimulatedClient(site.world, "writer-\(number)")
         if kind == .plain { pause() } else { initialize() }
     }
 
     /// Stops without completing the current write or transaction.
-    func abandon() { (isAbandoned, isWriting, isIdle) = (true, false, true) }
+    func abandon() {
+        isAbandoned = true
+        isWriting = false
+        isIdle = true
+    }
 
     private func initialize() {
         let request = InitProducerIDRequest(
@@ -52,7 +59,9 @@ final class LinkWriter {
         let step = step(request, version: 4, to: isTransactional ? .transaction(name) : .anyone) {
             [self] response in
             guard let response else { return nil }
-            (producerID, epoch, sequences) = (response.producerID, response.producerEpoch, [:])
+            producerID = response.producerID
+            epoch = response.producerEpoch
+            sequences = [:]
             return response.errorCode
         }
         step(pause)
@@ -63,7 +72,8 @@ final class LinkWriter {
         world.scheduler.after(world.draw(10...500) * 1_000_000) { [self] in
             guard !isAbandoned else { return }
             guard isWriting else { return pause() }
-            (isIdle, written) = (false, [])
+            isIdle = false
+            written = []
             run((isTransactional ? transaction() : single())[...])
         }
     }
@@ -139,7 +149,8 @@ final class LinkWriter {
 
     /// Commits for one of several groups, so that new ones keep appearing.
     private func commit() -> Step {
-        let (group, offset) = ("group-\(next.producer)-\(next.number / 8)", (last?.offset ?? 0) + 1)
+        let group = "group-\(next.producer)-\(next.number / 8)"
+        let offset = (last?.offset ?? 0) + 1
         let entry = OffsetCommitRequest.OffsetCommitRequestPartition(
             committedOffset: offset, committedLeaderEpoch: client.leaderEpoch(of: LinkPlan.events),
             committedMetadata: "at \(offset)")
@@ -204,7 +215,9 @@ final class LinkWriter {
         return step(request, version: kind == .version2 ? 5 : 4, to: .transaction(name)) {
             [self] response in
             if let response, response.errorCode == 0, kind == .version2 {
-                (producerID, epoch, sequences) = (response.producerID, response.producerEpoch, [:])
+                producerID = response.producerID
+                epoch = response.producerEpoch
+                sequences = [:]
             }
             guard commits else { return response?.errorCode }
             if response?.errorCode == 0 { site.acknowledged += written }

@@ -25,12 +25,16 @@ struct ReplicaState: CustomStringConvertible {
         let replica = cell.enter()
         defer { cell.leave() }
         let log = replica.log
-        (self.node, generation, self.cell) = (node.id, node.generation, cell)
+        self.node = node.id
+        generation = node.generation
+        self.cell = cell
         leaderEpoch = replica.leaderEpoch?.rawValue
         currentEpoch = replica.currentEpoch?.rawValue
-        (start, localStart) = (log.logStartOffset.rawValue, log.localStartOffset.rawValue)
+        start = log.logStartOffset.rawValue
+        localStart = log.localStartOffset.rawValue
         uploadedEnd = log.uploadedEnd?.rawValue ?? -1
-        (highWatermark, end) = (replica.highWatermark.rawValue, log.logEndOffset.rawValue)
+        highWatermark = replica.highWatermark.rawValue
+        end = log.logEndOffset.rawValue
         epochs = log.epochHistory
     }
 

@@ -29,7 +29,9 @@ final class StoredPartition {
     private let prefixes: [String]
 
     init(_ world: SimulatedWorld, _ topic: TopicImage, _ image: PartitionImage) {
-        (self.world, self.image, topicID) = (world, image, topic.id)
+        self.world = world
+        self.image = image
+        topicID = topic.id
         key = PartitionKey(topic: topic.name, partition: image.id)
         self.topic = TierPlan.Topic(rawValue: topic.name)
         let layout = BucketLayout(topicID: topic.id, partition: image.id)
@@ -56,7 +58,8 @@ final class StoredPartition {
     /// Checks a batch of a log that is not compacted against all earlier reads, and against the
     /// epochs of these replicas.
     func check(_ batch: DecodedBatch, in source: String, against replicas: [ReplicaState]) {
-        let (offset, epoch) = (batch.header.baseOffset, batch.header.partitionLeaderEpoch)
+        let offset = batch.header.baseOffset
+        let epoch = batch.header.partitionLeaderEpoch
         for replica in replicas where offset.rawValue >= replica.start {
             // A crash can undo an advance of the log start offset after the epochs were trimmed to
             // it. The records that reappear were deleted on purpose, and have no epochs.

@@ -38,7 +38,9 @@ final class TierChecker {
     private static let intervalNs: Int64 = 200_000_000
 
     init(_ world: SimulatedWorld, _ plan: TierPlan, _ store: SimulatedStore) {
-        (self.world, self.plan, self.store) = (world, plan, store)
+        self.world = world
+        self.plan = plan
+        self.store = store
     }
 
     /// The partitions of the topics that exist.
@@ -73,7 +75,8 @@ final class TierChecker {
         let name = TierPlan.Topic.switched.rawValue
         if view.image.configs[.topic(name)].flagIfSet(.remoteStorageEnable) == false {
             if !isDisabled { world.tierCounts.count(.disabledTiering) }
-            (isDisabled, untieredUntil) = (true, .max)
+            isDisabled = true
+            untieredUntil = .max
         } else {
             isDisabled = false
             if untieredUntil == .max { untieredUntil = imageOffset }

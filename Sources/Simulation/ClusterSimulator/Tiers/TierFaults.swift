@@ -18,7 +18,9 @@ final class TierFaults {
 
     init?(_ world: SimulatedWorld) {
         guard let store = world.store, let plan = world.options.tiers else { return nil }
-        (self.world, self.store, self.plan) = (world, store, plan)
+        self.world = world
+        self.store = store
+        self.plan = plan
     }
 
     func start() {

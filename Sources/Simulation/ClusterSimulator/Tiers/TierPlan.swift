@@ -133,8 +133,14 @@ struct TierPlan: Sendable {
 extension SimulationOptions {
     /// Reduces the load to two tiered topics, and concentrates the faults.
     mutating func addTierWorkloads(_ plan: TierPlan) {
-        (seconds, isPaced, churns, groupMembers, offsetGroups) = (12, true, false, 0, 0)
-        (segmentBytes, maxSkewMs, compacts) = (plan.segmentBytes, TierPlan.maxSkewMs, false)
+        seconds = 12
+        isPaced = true
+        churns = false
+        groupMembers = 0
+        offsetGroups = 0
+        segmentBytes = plan.segmentBytes
+        maxSkewMs = TierPlan.maxSkewMs
+        compacts = false
         // Two unclean elections in a row take about this long.
         if plan.has(.unclean), topology.nodes.count > 1 { seconds = 18 }
         groupSessionMs = 0
@@ -146,7 +152,8 @@ extension SimulationOptions {
         transactionalProducers = plan.has(.txn) ? max(1, min(transactionalProducers, 2)) : 0
         transactions = 8...16
         // The store's faults add to these, and a cluster that is always down uploads nothing.
-        (partitionMs, haltMs) = (partitionMs * 2, haltMs * 2)
+        partitionMs *= 2
+        haltMs *= 2
         if resetMs > 0 { resetMs = max(resetMs, 1500) }
         configs.merge(plan.nodeConfigs) { $1 }
         if plan.has(.keyed) {
@@ -165,7 +172,10 @@ extension ChangePlan {
         self.init()
         let draws = Draws(seed: seed ^ 0x71E2_C4A6)
         cutsWhileSyncing = draws.chance(50)
-        if draws.chance(20) { (directories, moveMs) = (2, 1500) }
+        if draws.chance(20) {
+            directories = 2
+            moveMs = 1500
+        }
         guard topology.nodes.count > 1 else { return }
         if draws.chance(60) { reassignMs = 1500 }
         if draws.chance(50), minInSync > 1 { wipeMs = 8000 }

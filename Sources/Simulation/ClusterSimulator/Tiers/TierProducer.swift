@@ -63,7 +63,8 @@ final class TierProducer {
 
     private func acknowledge(from first: UInt32, at base: Int64) {
         world.history.countOperation()
-        (acknowledgedEnd, failed) = (base + Self.recordsPerBatch, 0)
+        acknowledgedEnd = base + Self.recordsPerBatch
+        failed = 0
         guard topic.keepsAcknowledgedRecords else { return }
         for delta in 0..<Self.recordsPerBatch {
             let id = RecordID(producer: 0, number: first + UInt32(delta))

@@ -32,7 +32,10 @@ final class TierReader {
         done: @escaping (TierReader) -> Void
     ) {
         let world = client.world
-        (self.world, self.partition, self.client, self.done) = (world, partition, client, done)
+        self.world = world
+        self.partition = partition
+        self.client = client
+        self.done = done
         requestsLeft = isFinal ? .max : 12
         usesFollowers = !isFinal && world.chance(30)
         let end = world.history.end(of: partition.key)
@@ -138,7 +141,9 @@ final class TierReader {
             if !world.history.mayBeDeleted(before: offset, of: key) {
                 world.violation("\(key): the earliest offset is \(offset), which loses records")
             }
-            (start, position, found) = (offset, offset, [:])
+            start = offset
+            position = offset
+            found = [:]
             again()
         }
     }

@@ -37,7 +37,8 @@ final class TierRollback {
         guard world.options.hasDamage, world.violations.isEmpty, let store = world.store else {
             return nil
         }
-        (self.world, self.store) = (world, store)
+        self.world = world
+        self.store = store
         client = SimulatedClient(world, "rollback")
     }
 
@@ -60,16 +61,19 @@ final class TierRollback {
 
     /// Writes two histories from the same disks, and returns the records of the first.
     private func rollBack() throws(Violation) -> [RecordID] {
-        let (disks, shared) = (world.nodes.map { $0.disk.afterKill() }, acknowledged)
+        let disks = world.nodes.map { $0.disk.afterKill() }
+        let shared = acknowledged
         let restarts = draws.draw(0...2)
         if restarts == 0 || draws.chance(50) { try produce() }
         for _ in 0..<restarts { try restartAndProduce() }
         try awaitUpload()
         for node in world.nodes { node.kill() }
         try wait("a change of the store is in flight") { store.pendingChanges == 0 }
-        let (undone, before) = (Array(acknowledged.values), objects)
+        let undone = Array(acknowledged.values)
+        let before = objects
         world.fault("all disks return to an older image")
-        (world.ignoresViolations, acknowledged) = (true, shared)
+        world.ignoresViolations = true
+        acknowledged = shared
         for (node, disk) in zip(world.nodes, disks) { node.replaceDisk(with: disk) }
         for _ in 0...draws.draw(0...restarts + 1) { try restartAndProduce() }
         pause(ms: 2500)

@@ -19,7 +19,9 @@ final class TierScenario: Scenario {
     private static let settleCheckNs: Int64 = 250_000_000
 
     init(_ world: SimulatedWorld, _ plan: TierPlan, _ checker: TierChecker) {
-        (self.world, self.plan, self.checker) = (world, plan, checker)
+        self.world = world
+        self.plan = plan
+        self.checker = checker
         admin = AdminWorkload(world)
         client = SimulatedClient(world, "tier-admin")
     }
@@ -86,7 +88,8 @@ final class TierScenario: Scenario {
     /// Turns tiering off, stops only the uploads, or turns both on.
     private func switchTiering() {
         guard client.inFlight == 0 else { return }
-        let (isTiered, copies) = (world.operators.chance(65), world.operators.chance(70))
+        let isTiered = world.operators.chance(65)
+        let copies = world.operators.chance(70)
         let configs = [
             ("remote.storage.enable", "\(isTiered)"), ("remote.log.delete.on.disable", "true"),
             ("remote.log.copy.disable", "\(!copies)"),

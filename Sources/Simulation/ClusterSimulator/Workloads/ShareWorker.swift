@@ -15,7 +15,10 @@ final class ShareWorker {
         /// The deliveries that the next request acknowledges, by ascending offset.
         var held: [PartitionKey: [(offset: Int64, delivery: ShareDelivery)]] = [:]
 
-        init(node: Int32, member: String) { (self.node, self.member) = (node, member) }
+        init(node: Int32, member: String) {
+            self.node = node
+            self.member = member
+        }
     }
     private typealias Acknowledgements = [PartitionKey: [(offset: Int64, type: Int8)]]
 

@@ -117,8 +117,12 @@ final class SwiftCountWorkload {
 
     private func begin() {
         generation += 1
-        (calls, tasks, committed, target) = ([:], [:], [:], [])
-        (isBusy, isWaiting) = (true, false)
+        calls = [:]
+        tasks = [:]
+        committed = [:]
+        target = []
+        isBusy = true
+        isWaiting = false
         let generation = generation
         var network = settings.network
         network.clientID = "swift-counter-\(number)-\(generation)"
@@ -345,7 +349,8 @@ final class SwiftCountWorkload {
     private func takeBatches(_ shell: ClientShell<ConsumerCore>) -> [ConsumerBatch]? {
         shell.takeErrors("Swift counter \(number)")
         guard let chunk = shell.enter({ core, _ in core.takeChunk() }) else { return nil }
-        var (batches, reader): ([ConsumerBatch], _) = ([], ChunkReader(chunk, settings))
+        var batches: [ConsumerBatch] = []
+        var reader = ChunkReader(chunk, settings)
         do throws(ClientError) {
             while let batch = try reader.next() { batches.append(batch) }
         } catch {

@@ -103,7 +103,8 @@ final class SwiftProduceWorkload {
     }
 
     private func end(_ place: Place, _ result: Result<RecordMetadata, ClientError>) {
-        let (id, key) = (place.id, place.key)
+        let id = place.id
+        let key = place.key
         guard open.remove(place) != nil else {
             return world.violation("\(key): record \(id) of a Swift producer completed twice")
         }

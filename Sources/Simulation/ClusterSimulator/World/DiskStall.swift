@@ -8,16 +8,22 @@ final class DiskStall {
     private var waiting: [() -> Void] = []
 
     /// Blocks all syncs until `end`.
-    func hang(includesMetadata: Bool) { (isHung, self.includesMetadata) = (true, includesMetadata) }
+    func hang(includesMetadata: Bool) {
+        isHung = true
+        self.includesMetadata = includesMetadata
+    }
 
     /// Lengthens each sync by `ms` until `end`.
     func slow(byMs ms: Int64, includesMetadata: Bool) {
-        (extraUs, self.includesMetadata) = (ms * 1000, includesMetadata)
+        extraUs = ms * 1000
+        self.includesMetadata = includesMetadata
     }
 
     /// Completes the blocked syncs, and restores the disk's speed.
     func end() {
-        (extraUs, isHung, includesMetadata) = (0, false, false)
+        extraUs = 0
+        isHung = false
+        includesMetadata = false
         for action in exchange(&waiting, with: []) { action() }
     }
 

@@ -61,7 +61,8 @@ struct Faults {
     private func killWhileCleaning() {
         let maximum: [Int64] = [30, 200, 1000]
         let calls = Int(world.draw(0...maximum[Int(world.draw(0...2))]))
-        let (takesAll, hasPower) = (world.chance(30), world.chance(70))
+        let takesAll = world.chance(30)
+        let hasPower = world.chance(70)
         guard let victim = anyNode(\.isUp) else { return }
         victim.dieWhileCleaning(after: calls) { [self] in
             for node in takesAll ? world.nodes.filter(\.isUp) : [victim] {

@@ -29,7 +29,8 @@ final class LateProposals {
     private func begin() {
         guard !isBusy, !world.isDiskMissing, let attempt = attempt() else { return }
         isBusy = true
-        let (key, leader) = (attempt.key, attempt.leader)
+        let key = attempt.key
+        let leader = attempt.leader
         world.fault(
             "follower \(attempt.follower) falls behind on \(key), and the ISR change of leader "
                 + "\(leader) is delayed")

@@ -46,7 +46,10 @@ final class Scheduler {
     }
 
     /// Continues the clock and the count of another scheduler, without its events.
-    func resume(after other: Scheduler) { (now, count) = (other.now, other.count) }
+    func resume(after other: Scheduler) {
+        now = other.now
+        count = other.count
+    }
 
     /// Runs `action` after `delay` nanoseconds.
     func after(_ delay: Int64, _ action: @escaping () -> Void) { at(now + delay, action) }

@@ -115,10 +115,15 @@ extension SimulationOptions {
     mutating func addShareWorkload() {
         let plan = SharePlan(seed: seed)
         shares = plan
-        (seconds, producers, groupMembers, offsetGroups, compacts) = (7, 0, 0, 0, false)
+        seconds = 7
+        producers = 0
+        groupMembers = 0
+        offsetGroups = 0
+        compacts = false
         partitions = partitions == 4 ? 2 : 1
         transactionalProducers = transactionalProducers > 2 && partitions == 1 ? 1 : 0
-        (transactions, isPaced) = (3...6, true)
+        transactions = 3...6
+        isPaced = true
         crashMs = crashMs == 10_000 ? 1200 : 2200
         resetMs = resetMs == 400 ? 300 : 1500
         // Delays and transaction timeouts follow the wall clock.

@@ -171,7 +171,8 @@ final class SimulatedConnection {
     private func loseServer() {
         guard let server else { return }
         self.server = nil
-        let (process, connection) = (server.process, self)
+        let process = server.process
+        let connection = self
         world.node(route.to)?.run(server.generation) { process.disconnect(connection) }
     }
 

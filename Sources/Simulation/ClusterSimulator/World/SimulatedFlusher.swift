@@ -38,8 +38,12 @@ final class SimulatedFlusher {
         wake: @escaping ([WaitTicket]) -> Void,
         failed: @escaping (_ directory: String, FileError) -> Void
     ) {
-        (self.node, generation, self.durability) = (node, node.generation, durability)
-        (self.syncs, self.wake, self.failed) = (syncs, wake, failed)
+        self.node = node
+        generation = node.generation
+        self.durability = durability
+        self.syncs = syncs
+        self.wake = wake
+        self.failed = failed
         let world = node.world
         var pace = FlushPace()
         pace.journalBytes = [0, 1, 1, 4, 4, 16, 16, 16][Int(world.draw(0...7))] * Journal.minBytes
@@ -92,7 +96,8 @@ final class SimulatedFlusher {
         // A strong reference would keep the disk of an ended process for as long as the timer.
         node.after(due - now, generation) { [unowned self, unowned directory] in
             guard directory.wakesAt == due else { return }
-            (directory.wakesAt, directory.isCommitting) = (.max, true)
+            directory.wakesAt = .max
+            directory.isCommitting = true
             let delay = world.draw(1...world.options.syncUs) * 1000
             node.after(delay, generation) { [self] in run(directory) }
         }

@@ -56,7 +56,8 @@ final class SimulatedWorld {
     private var faultPeriod = 0
 
     init(_ options: SimulationOptions, scheduler: Scheduler = Scheduler()) {
-        (self.options, self.scheduler) = (options, scheduler)
+        self.options = options
+        self.scheduler = scheduler
         random = SplitMix64(seed: options.seed)
         operators = Draws(seed: options.seed ^ 0x0FE4_A704)
         checker = ClusterChecker()
@@ -82,15 +83,18 @@ final class SimulatedWorld {
         self.init(options)
         scheduler.resume(after: lost.scheduler)
         history.countOperation(times: lost.history.operations)
-        (trace, tierCounts) = (lost.trace, lost.tierCounts)
-        (faults, dueFaults) = (lost.faults, lost.dueFaults)
+        trace = lost.trace
+        tierCounts = lost.tierCounts
+        faults = lost.faults
+        dueFaults = lost.dueFaults
     }
 
     /// Adds the totals, the trace and the violations of another cluster of the same simulation.
     func add(_ other: SimulatedWorld, named name: String) {
         history.countOperation(times: other.history.operations)
         trace.mix(other.trace.hash)
-        (faults, dueFaults) = (faults + other.faults, max(dueFaults, other.dueFaults))
+        faults += other.faults
+        dueFaults = max(dueFaults, other.dueFaults)
         violations += other.violations.map { "\(name): \($0)" }
     }
 
@@ -292,13 +296,18 @@ final class SimulatedWorld {
         network.dropCallbacks()
         store?.onNextChange = nil
         onPeerRequest = nil
-        (onReport, onPublish, onCleaning, source, remoteNetworks) = (nil, nil, nil, nil, [])
+        onReport = nil
+        onPublish = nil
+        onCleaning = nil
+        source = nil
+        remoteNetworks = []
         scheduler.clear()
     }
 
     /// Allows faults again after `heal`. The repeating ones must be started again.
     func resumeFaults() {
-        (isHealed, faultPeriod) = (false, faultPeriod + 1)
+        isHealed = false
+        faultPeriod += 1
         store?.outages = [:]
     }
 

@@ -269,8 +269,10 @@ public struct SimulationOptions: Sendable {
     /// Reduces the load to a stream-processing application and the producers of its input.
     private mutating func addStreamsWorkload() {
         addSwiftClientWorkloads()
-        (seconds, producers) = (30, 0)
-        (clients.members, clients.copiers) = (0, 0)
+        seconds = 30
+        producers = 0
+        clients.members = 0
+        clients.copiers = 0
         clients.counters = max(1, clients.counters)
         if clients.counterMs == 0 { clients.counterMs = 8000 }
         configs["default.replication.factor"] = "\(topology.replicationFactor)"

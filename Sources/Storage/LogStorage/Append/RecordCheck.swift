@@ -68,7 +68,8 @@ package struct RecordCheck: Sendable {
         repeat {
             let size = try BatchCheck.header(batches, at: position).sizeInBytes
             let batch = batches.extracting(position..<position + size)
-            let (checked, start) = (try check(batch).batch, output.count)
+            let checked = try check(batch).batch
+            let start = output.count
             // The span is read within the call, and bytes have no padding.
             let original = unsafe batch.withUnsafeBytes { unsafe Array($0) }
             output += checked.rewritten ?? original

@@ -26,7 +26,8 @@ public struct CleanerInput: Sendable {
 
     /// Opens a segment. The indexes of `laterSegments` continue those of `segments`.
     func walk(ofSegment index: Int) throws(CleanerError) -> SegmentWalk {
-        let (segment, end) = (segment(at: index), end(ofSegment: index))
+        let segment = segment(at: index)
+        let end = end(ofSegment: index)
         // Records below the log start offset may be missing.
         let gaps = end > logStartOffset ? gaps : GapRules(denseFrom: end)
         return try SegmentWalk(

@@ -120,7 +120,8 @@ struct SegmentWalk {
                 isPaused = true
                 return batch.range.lowerBound
             }
-            let (start, next) = (position + batch.range.lowerBound, order.next)
+            let start = position + batch.range.lowerBound
+            let next = order.next
             guard order.accept(batch.header) else {
                 throw .corrupt(path: path, reason: order.invalidBatch(at: start))
             }

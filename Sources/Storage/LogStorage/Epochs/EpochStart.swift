@@ -6,6 +6,7 @@ package struct EpochStart: Hashable, Sendable {
     package var startOffset: Offset
 
     package init(epoch: LeaderEpoch, startOffset: Offset) {
-        (self.epoch, self.startOffset) = (epoch, startOffset)
+        self.epoch = epoch
+        self.startOffset = startOffset
     }
 }

@@ -47,7 +47,8 @@ extension PartitionLog {
     {
         guard segment.size > 0 else { return true }
         defer { segment.closeFiles() }
-        var (position, matches) = (0, true)
+        var position = 0
+        var matches = true
         if segment.baseOffset < offset {
             let index = try segment.loadedIndexes().offset
             let entry = try index.entry(atOrBelow: offset - 1)
@@ -74,7 +75,8 @@ extension PartitionLog {
     }
 
     private func correctEpochs() throws(FileError) {
-        var (check, history) = (EpochCheck(epochs.cache), RebuiltEpochs(epochHistory))
+        var check = EpochCheck(epochs.cache)
+        var history = RebuiltEpochs(epochHistory)
         var misplaced: Offset?
         for index in segments.indices where segments[index].size > 0 {
             var order = order(ofSegment: index)

@@ -7,7 +7,8 @@ struct LogEpochs {
     private(set) var isUnsynced: Bool
 
     init(_ cache: LeaderEpochCache, isUnsynced: Bool) {
-        (self.cache, self.isUnsynced) = (cache, isUnsynced)
+        self.cache = cache
+        self.isUnsynced = isUnsynced
     }
 
     /// Records that `epoch` starts at `offset`, unless it started earlier.
@@ -30,7 +31,10 @@ struct LogEpochs {
     }
 
     /// Replaces the whole history, for a log that restarts or is a copy.
-    mutating func replace(with history: LeaderEpochCache) { (cache, isUnsynced) = (history, true) }
+    mutating func replace(with history: LeaderEpochCache) {
+        cache = history
+        isUnsynced = true
+    }
 
     /// Replaces the history within `range` with the epochs of the batches there.
     mutating func correct(_ range: Range<Offset>, to found: [EpochStart]) {

@@ -14,7 +14,8 @@ extension StorageFile {
     package func readUpToBadBlock(
         at position: Int, count: Int
     ) throws(FileError) -> (bytes: [UInt8], error: FileError?) {
-        var (bytes, wanted) = ([UInt8](), count)
+        var bytes = [UInt8]()
+        var wanted = count
         var isByBlock = false
         while bytes.count < count {
             let start = position + bytes.count

@@ -13,7 +13,9 @@ struct ManifestState {
     private var announcedSwap: LogManifest.Segment?
 
     init(stored: LogManifest?, gaps: GapRules, isKept: Bool) {
-        (self.stored, self.gaps, self.isKept) = (stored, gaps, isKept)
+        self.stored = stored
+        self.gaps = gaps
+        self.isKept = isKept
     }
 
     /// Returns the manifest that describes a log once its closed segments are durable.

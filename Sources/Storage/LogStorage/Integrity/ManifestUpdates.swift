@@ -13,7 +13,8 @@ extension PartitionLog {
     /// Returns a function that reports whether the disk may lack the space for the files of a
     /// flush. It blocks, and needs no lock.
     package var spaceCheck: @Sendable () -> Bool {
-        let (fileSystem, path) = (fileSystem, SmallFile.parent(of: directory))
+        let fileSystem = fileSystem
+        let path = SmallFile.parent(of: directory)
         return { fileSystem.space(of: path)?.usable ?? .max < Self.minFlushBytes }
     }
     private static let minFlushBytes: Int64 = 1 << 20

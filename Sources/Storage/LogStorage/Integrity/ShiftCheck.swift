@@ -34,7 +34,10 @@ struct ShiftCheck {
     {
         // The legacy formats do not reveal their gaps.
         let batch = header.magic >= 2 ? BatchExtent(header, at: position) : nil
-        defer { (previous, previousStart) = (batch, next) }
+        defer {
+            previous = batch
+            previousStart = next
+        }
         guard let batch, batch.baseOffset > next else { return nil }
         if let shift = try finish(at: batch.baseOffset) { return shift }
         return try shift(of: batch, from: next, upTo: batch.nextOffset)
@@ -157,7 +160,8 @@ extension LogSegment {
         -> ShiftCheck.Shift?
     {
         guard baseOffset < limit else { return nil }
-        var (check, next) = (ShiftCheck(index), baseOffset)
+        var check = ShiftCheck(index)
+        var next = baseOffset
         var shift: ShiftCheck.Shift?
         let stop = try walk(from: 0, to: size) { header, position throws(FileError) in
             if header.baseOffset < next {

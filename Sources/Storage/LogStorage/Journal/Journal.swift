@@ -52,7 +52,9 @@ package final class Journal {
     /// - Parameter maxBytes: the largest size of the file, at least `minBytes`.
     package init(in directory: String, maxBytes: Int, fileSystem: any FileSystem, seed: UInt64) {
         precondition(maxBytes >= Self.minBytes, "the journal is too small")
-        (self.directory, self.maxBytes, self.fileSystem) = (directory, maxBytes, fileSystem)
+        self.directory = directory
+        self.maxBytes = maxBytes
+        self.fileSystem = fileSystem
         chunkBytes = min(maxBytes / Self.minBytes * 2 * JournalFrame.blockBytes, Self.maxChunkBytes)
         frameBytes = min(chunkBytes / 2, JournalFrame.maxBytes)
         random = SplitMix64(seed: seed)
@@ -164,7 +166,8 @@ package final class Journal {
     package func close() throws(FileError) {
         precondition(liveBytes == 0, "the journal has records that are not synced elsewhere")
         try Self.checkOwner(self, in: directory, fileSystem)
-        (file, frame) = (nil, nil)
+        file = nil
+        frame = nil
         try Self.remove(in: directory, fileSystem)
     }
 

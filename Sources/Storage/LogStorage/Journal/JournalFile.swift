@@ -23,7 +23,9 @@ struct JournalFile {
 
     /// - Parameter file: must be empty.
     init(_ file: any StorageFile, id: Int64, chunkBytes: Int) throws(FileError) {
-        (self.file, self.id, self.chunkBytes) = (file, id, chunkBytes)
+        self.file = file
+        self.id = id
+        self.chunkBytes = chunkBytes
         try storeFirstLive()
     }
 

@@ -157,7 +157,8 @@ struct JournalFrame {
         put(Int64(entry.position))
         put(UInt32(entry.count))
         let deferred = segment.unwritten.suffix(entry.count)
-        let (file, stored) = (try segment.file(), entry.count - deferred.count)
+        let file = try segment.file()
+        let stored = entry.count - deferred.count
         let read = try unsafe file.read(at: entry.position, into: reserve(stored))
         unsafe reserve(deferred.count).copyBytes(from: deferred)
         return read == stored

@@ -70,7 +70,8 @@ package struct JournalReplay {
         in file: any StorageFile, size: Int, path: String
     ) throws(LogDirectoryError) -> (positions: [Int], missing: Int) {
         var frames: [(sequence: Int64, position: Int)] = []
-        var (position, firstLive) = (0, Int64(1))
+        var position = 0
+        var firstLive = Int64(1)
         var fileID: Int64?
         while position < size {
             let frame = try JournalFrame.read(at: position, of: file, fileID: fileID, path: path)
@@ -175,7 +176,8 @@ package struct JournalReplay {
         // Logs recur in a cycle, in which the newest file is needed last.
         if open.count >= fileSystem.maxOpenFilesPerOperation { open[lastOpened] = nil }
         let file = try fileSystem.open(path, .create)
-        (open[path], lastOpened) = (file, path)
+        open[path] = file
+        lastOpened = path
         return file
     }
 

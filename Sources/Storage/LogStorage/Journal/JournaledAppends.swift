@@ -47,7 +47,8 @@ struct JournaledAppends {
 
     /// Records that the frame of a current ticket is durable.
     mutating func committed(upTo end: Offset, bytes: Int) {
-        (endOffset, durableBytes) = (end, max(bytes, durableBytes ?? 0))
+        endOffset = end
+        durableBytes = max(bytes, durableBytes ?? 0)
     }
 
     /// Returns whether a ticket may request a flush, which only one may until `flushEnded`.
@@ -61,11 +62,13 @@ struct JournaledAppends {
     mutating func flushEnded() { hasRequestedFlush = false }
 
     mutating func flushed(bytes: Int) {
-        (flushedBytes, durableBytes) = (bytes, max(bytes, durableBytes ?? 0))
+        flushedBytes = bytes
+        durableBytes = max(bytes, durableBytes ?? 0)
     }
 
     mutating func truncated(to end: Offset) {
-        (endOffset, durableBytes) = (min(endOffset, end), nil)
+        endOffset = min(endOffset, end)
+        durableBytes = nil
     }
 }
 
@@ -119,7 +122,8 @@ extension PartitionLog {
         guard let incarnation = journaled.incarnation else { return nil }
         var position = range.position
         for index in segments.count - range.segments..<segments.count {
-            let (segment, isActive) = (segments[index], index == segments.count - 1)
+            let segment = segments[index]
+            let isActive = index == segments.count - 1
             let entry = JournalEntry(
                 partition: topicPartition, topicID: topicID ?? .zero, incarnation: incarnation,
                 segment: segment.baseOffset,

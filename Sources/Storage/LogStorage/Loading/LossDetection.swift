@@ -83,7 +83,8 @@ extension SegmentLoader {
         updated.denseFrom = max(updated.denseFrom, high)
         try updated.write(in: directory, fileSystem)
         try fileSystem.syncDirectory(directory)
-        (manifest, gaps.denseFrom) = (updated, updated.denseFrom)
+        manifest = updated
+        gaps.denseFrom = updated.denseFrom
     }
 }
 

@@ -122,8 +122,12 @@ struct SegmentLoader {
             var recovery = SegmentRecovery(loader: self, segments: segments, snapshots: snapshots)
             recovery.epochs = epochs
             try recovery.run(from: first)
-            (segments, snapshots, epochs) = (recovery.segments, recovery.snapshots, recovery.epochs)
-            (producers, aside, unreadable) = (recovery.producers, recovery.aside, recovery.skipped)
+            segments = recovery.segments
+            snapshots = recovery.snapshots
+            epochs = recovery.epochs
+            producers = recovery.producers
+            aside = recovery.aside
+            unreadable = recovery.skipped
             for segment in segments.dropFirst(first).dropLast() where !recovery.isSkipped(segment) {
                 unsynced.add(segment)
             }
@@ -133,7 +137,10 @@ struct SegmentLoader {
         if let found = end, found < logStartOffset {
             try discard(segments, &aside)
             for snapshot in snapshots { try remove(snapshot) }
-            (segments, snapshots, producers, end) = ([], [], nil, nil)
+            segments = []
+            snapshots = []
+            producers = nil
+            end = nil
             epochs.removeAll()
         }
         let logEnd = end ?? logStartOffset

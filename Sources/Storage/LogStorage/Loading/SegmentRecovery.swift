@@ -104,7 +104,8 @@ struct SegmentRecovery {
                 found.epochs.assign(entry.epoch, at: entry.startOffset)
             }
         }
-        (found.next, found.hasGaps) = (end, false)
+        found.next = end
+        found.hasGaps = false
         skipped.append(error)
     }
 
@@ -112,7 +113,8 @@ struct SegmentRecovery {
     private func shift(in segment: LogSegment, _ end: Offset?) throws(FileError)
         -> ShiftCheck.Shift?
     {
-        let (base, limit) = (segment.baseOffset, loader.gaps.denseFrom)
+        let base = segment.baseOffset
+        let limit = loader.gaps.denseFrom
         guard loader.manifest != nil, base < limit else { return nil }
         let index = try OffsetIndex(ofSegment: base, in: loader.directory, loader.fileSystem)
         return try segment.firstShift(in: index, below: limit, end: end)

@@ -11,15 +11,19 @@ extension PartitionLog {
         // A read in a gap returns the batches of a later segment.
         let first = segmentIndex(of: offset)
         let segment = segments[first...].first { $0.log === slice.file } ?? segments[first]
-        let (base, path, epochs) = (segment.baseOffset, segment.path(.log), epochs.cache)
+        let base = segment.baseOffset
+        let path = segment.path(.log)
+        let epochs = epochs.cache
         return {
             let bytes: [UInt8]
             do throws(FileError) { bytes = try slice.bytes() } catch { return (base, "\(error)") }
-            var (used, next) = (0, offset)
+            var used = 0
+            var next = offset
             while let header = VerifiedBatch(bytes, at: used)?.header, epochs.matches(header),
                 (used == 0 ? header.lastOffset : header.baseOffset) >= next
             {
-                (used, next) = (used + header.sizeInBytes, header.nextOffset)
+                used += header.sizeInBytes
+                next = header.nextOffset
             }
             if used == slice.count { return nil }
             return (base, "\(path): the batch at position \(slice.position + used) is invalid")
@@ -117,7 +121,8 @@ extension PartitionLog {
     }
 
     private func adopt(_ repair: SegmentRepair) throws(FileError) {
-        let (output, base) = (repair.output, repair.replaced[0].baseOffset)
+        let output = repair.output
+        let base = repair.replaced[0].baseOffset
         for segment in output.segments {
             segment.moved(to: directory)
             segment.revision = tier.nextRevision()

@@ -37,7 +37,8 @@ struct RepairCommit {
         for name in names {
             try fileSystem.rename(SmallFile.path(staging, name), to: path(name + Self.newSuffix))
         }
-        let (new, existing) = (Set(names), Set(try fileSystem.list(directory)))
+        let new = Set(names)
+        let existing = Set(try fileSystem.list(directory))
         for segment in replaced {
             for kind in SegmentFileKind.allCases where kind != .producerSnapshot {
                 let name = SegmentFileName(baseOffset: segment.baseOffset, kind: kind).text

@@ -30,7 +30,9 @@ final class RepairedSegments {
     /// Prepares to write the records from `start` in place of `original`. Creates no file.
     init(replacing original: LogSegment, of log: PartitionLog, from start: Offset) {
         directory = RepairCommit.stagingDirectory(original.baseOffset, in: log.directory)
-        (fileSystem, now, next) = (log.fileSystem, log.now, start)
+        fileSystem = log.fileSystem
+        now = log.now
+        next = start
         indexIntervalBytes = log.config.indexIntervalBytes
         maxSegmentBytes = max(log.config.segmentBytes, original.size)
     }
@@ -59,7 +61,8 @@ final class RepairedSegments {
 
     /// Adds the next batch. One below the log start offset only updates the producers.
     func append(_ batch: VerifiedBatch) throws(FileError) {
-        let (header, bytes) = (batch.header, batch.bytes)
+        let header = batch.header
+        let bytes = batch.bytes
         byteCount += bytes.count
         if header.nextOffset > next {
             next = min(next, header.baseOffset)

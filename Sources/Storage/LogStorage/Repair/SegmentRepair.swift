@@ -61,9 +61,12 @@ package final class SegmentRepair {
 
     /// The caller holds the log's lock.
     init(segment index: Int, of log: PartitionLog, isWide: Bool) throws(FileError) {
-        (original, self.isWide) = (log.segments[index], isWide)
-        (epochs, denseFrom) = (log.epochs.cache, log.manifest.gaps.denseFrom)
-        (isCompacted, truncationCount) = (log.config.compact, log.truncationCount)
+        original = log.segments[index]
+        self.isWide = isWide
+        epochs = log.epochs.cache
+        denseFrom = log.manifest.gaps.denseFrom
+        isCompacted = log.config.compact
+        truncationCount = log.truncationCount
         let base = log.segments[isWide ? 0 : index].baseOffset
         let last = isWide ? max(index, log.segmentIndex(of: denseFrom - 1)) : index
         let end = log.order(ofSegment: last).end
@@ -159,7 +162,8 @@ package final class SegmentRepair {
 
     /// Advances in the first hole. Returns `false` if that needs more batches.
     private func fill(_ hole: SegmentSurvey.Hole) throws(FileError) -> Bool {
-        var (next, end) = (hole.offsets.lowerBound, hole.offsets.upperBound)
+        var next = hole.offsets.lowerBound
+        var end = hole.offsets.upperBound
         if next == end {
             position = holes.removeFirst().positions.upperBound
             return true
@@ -226,7 +230,9 @@ package final class SegmentRepair {
     ///   is a gap in its batches attributed to compaction.
     package func offer(_ bytes: [UInt8], isInSync: Bool) -> String? {
         guard let range = wanted?.offsets else { return "no records are needed" }
-        var (batches, next, used) = ([VerifiedBatch](), range.lowerBound, 0)
+        var batches = [VerifiedBatch]()
+        var next = range.lowerBound
+        var used = 0
         var reason = "its copy is damaged too"
         while next < range.upperBound, let batch = VerifiedBatch(bytes, at: used) {
             if let fault = check(batch.header, for: next..<range.upperBound, isInSync) {
@@ -247,7 +253,8 @@ package final class SegmentRepair {
     private func check(_ header: RecordBatchHeader, for range: Range<Offset>, _ isInSync: Bool)
         -> String?
     {
-        var (next, end) = (range.lowerBound, range.upperBound)
+        var next = range.lowerBound
+        var end = range.upperBound
         // The log may start inside a batch.
         if next == offsets.lowerBound, header.nextOffset > next {
             next = max(min(next, header.baseOffset), replaced[0].baseOffset)
@@ -257,7 +264,8 @@ package final class SegmentRepair {
                 return "its batch at offset \(header.baseOffset) overlaps this replica's"
             }
             // An epoch starts too late in a log that has never read its first batches.
-            let (epoch, own) = (header.partitionLeaderEpoch, epochs.epoch(of: header.lastOffset))
+            let epoch = header.partitionLeaderEpoch
+            let own = epochs.epoch(of: header.lastOffset)
             let isUnseen = isInSync && own < epoch && epoch <= epochs.epoch(of: end)
             guard epochs.matches(header) || isUnseen || header == wanted?.header else {
                 return "it has leader epoch \(epoch) at offset \(next), but this replica has \(own)"

@@ -34,7 +34,9 @@ struct DamagedFile {
     private let maxBatchBytes: Int
 
     init(_ segment: LogSegment, _ config: LogConfig) {
-        (path, size, fileSystem) = (segment.path(.log), segment.size, segment.fileSystem)
+        path = segment.path(.log)
+        size = segment.size
+        fileSystem = segment.fileSystem
         maxBatchBytes = max(config.maxMessageBytes, LogConfig().maxDecompressedBatchBytes)
     }
 
@@ -61,7 +63,8 @@ struct DamagedFile {
 
     private mutating func load(_ position: Int, count: Int) throws(FileError) {
         if position >= windowStart, position + count <= windowStart + window.count { return }
-        (window, windowStart) = ([], position)
+        window = []
+        windowStart = position
         // A bad sector fails every read that includes it.
         let ahead = unreadable.contains(position) ? 0 : min(Self.windowBytes, size - position)
         for wanted in ahead > count ? [ahead, count] : [count] {
@@ -112,7 +115,8 @@ struct SegmentSurvey {
         let segment = log.segments[number]
         try segment.writeDeferred()
         file = DamagedFile(segment, log.config)
-        (order, epochs) = (log.order(ofSegment: number), log.epochs.cache)
+        order = log.order(ofSegment: number)
+        epochs = log.epochs.cache
         shifts = ShiftCheck(
             try OffsetIndex(ofSegment: segment.baseOffset, in: log.directory, log.fileSystem))
     }
@@ -182,7 +186,8 @@ struct SegmentSurvey {
     }
 
     private mutating func nextByLength() throws(FileError) -> (Int, Offset)? {
-        var (position, expected) = (position, order.next)
+        var position = position
+        var expected = order.next
         while let damaged = try file.header(at: position), damaged.lastOffsetDelta >= 0 {
             position += damaged.sizeInBytes
             expected = expected + Int64(damaged.lastOffsetDelta) + 1

@@ -26,7 +26,8 @@ struct TransactionOutcomes {
             guard case .io(let cause) = error else { return nil }
             throw cause
         }
-        (self.lost, latest) = (lost, log.producers)
+        self.lost = lost
+        latest = log.producers
     }
 
     /// Returns those of `producers` whose open transactions were committed, within the lost offsets

@@ -115,7 +115,8 @@ struct TransactionIndexCheck {
         entries = IndexCursor(
             .transactionIndex, of: segment, segment.aborted?.file,
             entrySize: TransactionIndex.entrySize)
-        (self.history, self.logStart) = (history, logStart)
+        self.history = history
+        self.logStart = logStart
     }
 
     /// Passes offsets from which compaction or an accepted loss may have removed markers.
@@ -129,7 +130,8 @@ struct TransactionIndexCheck {
     /// Checks the entry for the next batch, which contains `marker`.
     mutating func accept(_ header: RecordBatchHeader, _ marker: TransactionEnd?) throws(FileError) {
         guard header.hasProducerID, header.isTransactional || header.isControl else { return }
-        let (producer, offset) = (header.producerID, header.lastOffset)
+        let producer = header.producerID
+        let offset = header.lastOffset
         if history.open.count + history.lastMarkers.count > Self.maxProducers { history = .init() }
         guard header.isControl else {
             if header.recordCount > 0, offset >= logStart, history.open[producer] == nil {
@@ -143,7 +145,8 @@ struct TransactionIndexCheck {
             // A transaction without data, as after compaction, needs no entry.
             return try entries.require(first == nil || marker?.isAbort != true, at: offset)
         }
-        let (version, owner) = try (entries.field(Int16.self, 0), entries.field(Int64.self, 2))
+        let version = try entries.field(Int16.self, 0)
+        let owner = try entries.field(Int64.self, 2)
         let start = Offset(try entries.field(Int64.self, 10))
         let stable = Offset(try entries.field(Int64.self, 26))
         let previous = history.lastMarkers[producer] ?? Offset(-1)

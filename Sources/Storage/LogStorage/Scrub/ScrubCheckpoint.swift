@@ -38,7 +38,9 @@ package struct ScrubCheckpoint: Equatable, Sendable {
             let verified = Int64(fields[1]), let request = UInt32(fields[2]),
             min(started, verified) >= 0
         else { return nil }
-        (startedMs, verifiedMs, self.request) = (started, verified, request)
+        startedMs = started
+        verifiedMs = verified
+        self.request = request
         guard fields.count == 6 else { return }
         guard let index = Int32(fields[4]), let next = Int64(fields[5]), index >= 0, next >= 0
         else { return nil }

@@ -58,9 +58,12 @@ package final class SegmentScrub {
             order = BatchOrder(gaps: GapRules(denseFrom: .zero), next: order.next, end: order.end)
         }
         offsets = segment.baseOffset..<max(order.end, segment.baseOffset)
-        (size, checksIndexes) = (segment.size, segment.size > 0)
-        (generation, cleaningCount) = (log.unsynced.generation, log.tier.cleaningCount)
-        (directory, logStart) = (log.directory, log.logStartOffset)
+        size = segment.size
+        checksIndexes = segment.size > 0
+        generation = log.unsynced.generation
+        cleaningCount = log.tier.cleaningCount
+        directory = log.directory
+        logStart = log.logStartOffset
         isClosed = segment !== log.active
         reader = UncachedReader(
             segment.path(.log), written: segment.size - segment.unwritten.count,
@@ -68,7 +71,9 @@ package final class SegmentScrub {
         lookups = LookupIndexCheck(segment)
         transactions = TransactionIndexCheck(segment, after: history, logStart: logStart)
         epochs = EpochCheck(log.epochs.cache)
-        (self.segment, indexes, aborted) = (segment, segment.indexes, segment.aborted?.file)
+        self.segment = segment
+        indexes = segment.indexes
+        aborted = segment.aborted?.file
     }
 
     /// The number of bytes requested from the disk so far.
@@ -169,7 +174,8 @@ package final class SegmentScrub {
                 position < next, next < size, let header = try reader.header(at: next),
                 header.baseOffset < logStart
             else { return false }
-            (position, order.next) = (next, header.baseOffset)
+            position = next
+            order.next = header.baseOffset
             return true
         } catch {
             guard reader.isDamage(error) else { throw error }

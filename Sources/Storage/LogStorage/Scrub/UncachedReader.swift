@@ -26,7 +26,10 @@ final class UncachedReader {
 
     /// Performs no I/O.
     init(_ path: String, written: Int? = nil, tail: [UInt8] = [], in fileSystem: any FileSystem) {
-        (self.path, self.written, self.tail, self.fileSystem) = (path, written, tail, fileSystem)
+        self.path = path
+        self.written = written
+        self.tail = tail
+        self.fileSystem = fileSystem
     }
 
     /// Returns the size of the contents, in bytes.
@@ -64,7 +67,8 @@ final class UncachedReader {
             }
         }
         // The checksum starts at the attributes.
-        var (next, checksum) = (position + 21, UInt32(0))
+        var next = position + 21
+        var checksum = UInt32(0)
         let end = position + header.sizeInBytes
         while next < end {
             _ = try load(1, at: next)
@@ -92,7 +96,9 @@ final class UncachedReader {
         if position < loaded.lowerBound || position + count > loaded.upperBound {
             let written = try size() - tail.count
             if position >= written {
-                (buffer, loaded, firstIndex) = (tail, written..<written + tail.count, 0)
+                buffer = tail
+                loaded = written..<written + tail.count
+                firstIndex = 0
             } else {
                 let start = position - position % Self.alignment
                 try read(start..<min(written, max(start + Self.chunkBytes, position + count)))
@@ -106,7 +112,8 @@ final class UncachedReader {
     }
 
     private func read(_ range: Range<Int>) throws(FileError) {
-        let (file, alignment) = (try opened(), Self.alignment)
+        let file = try opened()
+        let alignment = Self.alignment
         let count = (range.count + alignment - 1) / alignment * alignment
         var bytes = exchange(&buffer, with: [])
         if bytes.count < count + alignment { bytes = .init(repeating: 0, count: count + alignment) }
@@ -119,7 +126,8 @@ final class UncachedReader {
             return unsafe try file.read(
                 at: range.lowerBound, into: .init(rebasing: all[firstIndex..<firstIndex + count]))
         }
-        (buffer, loaded) = (bytes, range.prefix(found))
+        buffer = bytes
+        loaded = range.prefix(found)
     }
 
     private func opened() throws(FileError) -> any StorageFile {

@@ -59,7 +59,8 @@ extension LogSegment {
     private func search(for offset: Offset, _ order: BatchOrder) throws(FileError) -> Found? {
         let index = try loadedIndexes().offset
         let entry = try index.entry(atOrBelow: offset - 1)
-        var (order, start) = (order, 0)
+        var order = order
+        var start = 0
         if entry >= 0 {
             start = try index.position(entry)
             guard let first = try header(at: start), first.baseOffset >= baseOffset,
@@ -133,15 +134,16 @@ extension LogSegment {
         }
         var order = order
         order.next = first.baseOffset
-        var (previous, last, following): (BatchExtent?, BatchExtent?, BatchExtent?) = (
-            nil, nil, nil
-        )
+        var previous: BatchExtent?
+        var last: BatchExtent?
+        var following: BatchExtent?
         var shifted: Int?
         do throws(FileError) {
             try walk(from: first.position, checking: &order, shifted: { shifted = $0 }) { found in
                 let batch = BatchExtent(found.header, at: found.position)
                 if batch.lastOffset < end, batch.end <= limit {
-                    (previous, last) = (last, batch)
+                    previous = last
+                    last = batch
                 } else {
                     following = batch
                 }

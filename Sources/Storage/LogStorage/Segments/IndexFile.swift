@@ -96,14 +96,16 @@ final class IndexFile {
         }
         tail.removeAll()
         written = count
-        (page, paged) = ([], 0..<0)
+        page = []
+        paged = 0..<0
         try file().truncate(to: count * entrySize)
     }
 
     /// Releases the descriptor and the cached page. Buffered entries stay in memory.
     func closeFile() {
         opened = nil
-        (page, paged) = ([], 0..<0)
+        page = []
+        paged = 0..<0
     }
 
     func moved(to path: String) {
@@ -131,7 +133,8 @@ final class IndexFile {
     func keepInMemory(_ entries: ClosedRange<Int>) throws(FileError) {
         guard entries.upperBound < written, !paged.contains(entries.upperBound) else { return }
         let wanted = entries.lowerBound..<min(entries.lowerBound + pageEntries, written)
-        (page, paged) = (try read(wanted), wanted)
+        page = try read(wanted)
+        paged = wanted
     }
 
     private func read(_ entries: Range<Int>) throws(FileError) -> [UInt8] {

@@ -73,7 +73,8 @@ final class LogSegment {
         self.directory = directory
         self.baseOffset = baseOffset
         self.state = state
-        (self.size, storedBytes) = (size, size)
+        self.size = size
+        storedBytes = size
         timestampEvidence = TimestampEvidence(storedBytes: size)
         self.modified = modified
         self.indexIntervalBytes = indexIntervalBytes
@@ -126,7 +127,9 @@ final class LogSegment {
     /// same position.
     func writeDeferred() throws(FileError) {
         guard hasUnwritten else { return }
-        let (file, position, bytes) = (try openFile(), size - unwritten.count, unwritten)
+        let file = try openFile()
+        let position = size - unwritten.count
+        let bytes = unwritten
         // Bytes have no padding.
         try unsafe file.write(bytes.span.bytes, at: position)
         unwritten = []
@@ -148,7 +151,10 @@ final class LogSegment {
     }
 
     /// Drops the cached batch positions, so that the next read checks the headers in the file.
-    func forgetBatches() { (recent, upcoming) = (RecentBatches(), UpcomingBatches()) }
+    func forgetBatches() {
+        recent = RecentBatches()
+        upcoming = UpcomingBatches()
+    }
 
     /// Records that the page cache has lost data. The disk may return other bytes than those that
     /// were appended or checked.
@@ -356,7 +362,8 @@ final class LogSegment {
 
     /// Replaces the largest timestamp in memory.
     func adopt(_ largest: TimestampEntry, _ evidence: TimestampEvidence) {
-        (maxTimestampSoFar, timestampEvidence) = (largest, evidence)
+        maxTimestampSoFar = largest
+        timestampEvidence = evidence
     }
 
     private func findMaxTimestamp() throws(FileError) -> TimestampEntry {
@@ -465,7 +472,9 @@ final class LogSegment {
             try file.sync()
             size = found.position
         }
-        (bytesSinceIndexEntry, indexer, isChanged) = (0, OffsetIndexer(), true)
+        bytesSinceIndexEntry = 0
+        indexer = OffsetIndexer()
+        isChanged = true
         if size == 0 {
             created = now
             rollingTimestamp = nil

@@ -20,7 +20,11 @@ final class ReadAccess {
         readAhead: Int, _ lookUp: () throws(LogError) -> T
     ) throws(LogError) -> Result<T, ColdRead> {
         self.readAhead = readAhead
-        defer { (self.readAhead, hasSurveyed, missed) = (nil, false, nil) }
+        defer {
+            self.readAhead = nil
+            hasSurveyed = false
+            missed = nil
+        }
         do throws(LogError) {
             return .success(try lookUp())
         } catch {

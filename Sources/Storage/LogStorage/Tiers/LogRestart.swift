@@ -14,8 +14,10 @@ package struct LogRestart: Sendable {
     package init(
         offset: Offset, logStartOffset: Offset, epochs: [EpochStart], producerSnapshot: [UInt8]?
     ) {
-        (self.offset, self.logStartOffset) = (offset, logStartOffset)
-        (self.epochs, self.producerSnapshot) = (epochs, producerSnapshot)
+        self.offset = offset
+        self.logStartOffset = logStartOffset
+        self.epochs = epochs
+        self.producerSnapshot = producerSnapshot
     }
 }
 
@@ -80,7 +82,10 @@ struct RestartCommit {
 
     private var name: String { "\(Self.prefix)\(offset)-\(start)" }
 
-    init(offset: Offset, start: Offset) { (self.offset, self.start) = (offset, start) }
+    init(offset: Offset, start: Offset) {
+        self.offset = offset
+        self.start = start
+    }
 
     /// Parses a file name. Returns `nil` for any other file.
     init?(_ name: String) {

@@ -18,7 +18,8 @@ package enum RemoteHeadMarker {
     static func create(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
         let path = SmallFile.path(directory, name)
         guard try fileSystem.status(path) == nil else { return }
-        let (file, bytes) = (try fileSystem.open(path, .create), Array(text.utf8))
+        let file = try fileSystem.open(path, .create)
+        let bytes = Array(text.utf8)
         // Bytes have no padding.
         try unsafe file.write(bytes.span.bytes, at: 0)
     }

@@ -41,7 +41,8 @@ extension PartitionLog {
     }
 
     private func closedSegment(at index: Int) -> ClosedSegment {
-        let (segment, end) = (segments[index], segments[index + 1].baseOffset)
+        let segment = segments[index]
+        let end = segments[index + 1].baseOffset
         return ClosedSegment(
             offsets: segment.baseOffset..<end, size: segment.size,
             isDurable: end <= syncedClosedEnd)

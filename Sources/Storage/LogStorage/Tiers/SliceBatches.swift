@@ -10,7 +10,8 @@ extension FileSlice {
         _ visit: (RecordBatchHeader, Int) throws(FileError) -> Bool
     ) throws(FileError) -> Int {
         let end = position + count
-        var (next, bufferStart) = (position, position)
+        var next = position
+        var bufferStart = position
         var buffer: [UInt8] = []
         while end - next >= RecordBatchHeader.logOverhead {
             if next + RecordBatchHeader.byteCount > bufferStart + buffer.count {

@@ -16,7 +16,8 @@ struct TierState {
 
     /// Starts with the contents of `RemoteStartFile`; `nil` if there is none.
     init(start: Offset?, isDurable: Bool) {
-        (storedStart, mayHaveStartFile) = (isDurable ? start : nil, start != nil)
+        storedStart = isDurable ? start : nil
+        mayHaveStartFile = start != nil
     }
 
     // MARK: Uploads
@@ -38,7 +39,8 @@ struct TierState {
 
     fileprivate mutating func inheritUploads(from source: TierState) {
         uploadedEnd = source.uploadedEnd
-        (truncationCount, cleaningCount) = (source.truncationCount, source.cleaningCount)
+        truncationCount = source.truncationCount
+        cleaningCount = source.cleaningCount
     }
 
     // MARK: The start file
@@ -60,12 +62,14 @@ struct TierState {
     /// are treated as unknown.
     mutating func completeStartChange(_ change: RemoteStartFile.Change, isCurrent: Bool) {
         if isCurrent { return startStored(change.start) }
-        (storedStart, mayHaveStartFile) = (nil, true)
+        storedStart = nil
+        mayHaveStartFile = true
     }
 
     /// Records that the file durably holds `start` or, for `nil`, is removed.
     mutating func startStored(_ start: Offset?) {
-        (storedStart, mayHaveStartFile) = (start, start != nil)
+        storedStart = start
+        mayHaveStartFile = start != nil
     }
 }
 

@@ -17,8 +17,11 @@ package struct UnadoptedReplica: Sendable {
         partition: TopicPartition, topicID: KafkaUUID, path: String, remoteOffsets: Range<Offset>,
         epochs: [EpochStart], mayHaveStaleStart: Bool
     ) {
-        (self.partition, self.topicID, self.path) = (partition, topicID, path)
-        (self.remoteOffsets, self.epochs) = (remoteOffsets, epochs)
+        self.partition = partition
+        self.topicID = topicID
+        self.path = path
+        self.remoteOffsets = remoteOffsets
+        self.epochs = epochs
         self.mayHaveStaleStart = mayHaveStaleStart
     }
 

@@ -40,7 +40,8 @@ package struct AdoptionCheck: Sendable {
         of replica: UnadoptedReplica, _ client: StoreClient,
         then: @escaping StoreClient.Then<Offset>
     ) {
-        let (name, remote) = (replica.partition, replica.remoteOffsets)
+        let name = replica.partition
+        let remote = replica.remoteOffsets
         CatalogLoader(client, topicID: replica.topicID, partition: name.partition).list { result in
             result.continuing(then) { listing in
                 // A Martlet leader has adopted the partition, and its catalog is authoritative.
@@ -63,7 +64,8 @@ package struct AdoptionCheck: Sendable {
     ) -> Result<[String], StoreError> {
         // A partition without any object suggests the wrong store, unless others are there.
         let isRightStore = isInUse || starts.contains { (try? $0.get()) != nil }
-        var (warnings, failures): ([String], [String]) = ([], [])
+        var warnings: [String] = []
+        var failures: [String] = []
         for (replica, start) in zip(replicas, starts) {
             let remote = replica.remoteOffsets
             func missing(before end: Offset) -> String {

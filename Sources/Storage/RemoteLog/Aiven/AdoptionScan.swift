@@ -17,7 +17,9 @@ package final class AdoptionScan {
     private var previous = KafkaSegments()
 
     package init(_ client: StoreClient, topic: String, topicID: KafkaUUID, partition: Int32) {
-        (self.client, self.topic, self.topicID) = (client, topic, topicID)
+        self.client = client
+        self.topic = topic
+        self.topicID = topicID
         self.partition = partition
     }
 
@@ -138,7 +140,9 @@ package final class AdoptionScan {
         _ found: KafkaSegments, _ lineage: Lineage, after base: Catalog?,
         then: @escaping StoreClient.Then<Catalog>
     ) {
-        let (topic, topicID, partition) = (topic, topicID, partition)
+        let topic = topic
+        let topicID = topicID
+        let partition = partition
         let nowMs = client.scheduler.wallMs
         let work: @Sendable () -> Result<Catalog, StoreError> = {
             do throws(StoreError) {

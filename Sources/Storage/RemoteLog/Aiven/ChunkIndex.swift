@@ -35,7 +35,8 @@ package struct ChunkIndex: Equatable, Sendable {
     /// Returns the first chunks that hold `range` of the segment: at least one, and at most `limit`
     /// bytes of them before and after compression. The range must not be empty.
     func chunks(from range: Range<Int>, limit: Int) -> Range<Int> {
-        let (first, last) = (range.lowerBound / chunkBytes, (range.upperBound - 1) / chunkBytes)
+        let first = range.lowerBound / chunkBytes
+        let last = (range.upperBound - 1) / chunkBytes
         var end = first + 1
         while end <= last, stored(first..<end + 1).count <= limit,
             original(first..<end + 1).count <= limit
@@ -65,7 +66,8 @@ package struct ChunkIndex: Equatable, Sendable {
         }
         var positions = [0]
         for size in sizes { positions.append(positions[positions.count - 1] + size) }
-        (self.chunkBytes, self.originalBytes) = (chunkBytes, originalBytes)
+        self.chunkBytes = chunkBytes
+        self.originalBytes = originalBytes
         self.positions = positions
     }
 

@@ -16,8 +16,10 @@ package struct Lineage: Equatable, Sendable {
     package init(
         logStartOffset: Offset, localStartOffset: Offset, endOffset: Offset, epochs: [EpochStart]
     ) {
-        (self.logStartOffset, self.localStartOffset) = (logStartOffset, localStartOffset)
-        (self.endOffset, self.epochs) = (endOffset, epochs)
+        self.logStartOffset = logStartOffset
+        self.localStartOffset = localStartOffset
+        self.endOffset = endOffset
+        self.epochs = epochs
     }
 
     /// Returns the epochs of `history` that have offsets in `range`, with the first one starting no

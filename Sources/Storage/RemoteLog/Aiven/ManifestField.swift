@@ -6,7 +6,10 @@ struct ManifestField {
     private let value: JSONValue?
     private let path: String
 
-    init(_ value: JSONValue?, path: String = "") { (self.value, self.path) = (value, path) }
+    init(_ value: JSONValue?, path: String = "") {
+        self.value = value
+        self.path = path
+    }
 
     /// The member with this name.
     subscript(_ name: String) -> ManifestField {

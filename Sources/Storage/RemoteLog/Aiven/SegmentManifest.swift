@@ -32,8 +32,12 @@ package struct SegmentManifest: Equatable, Sendable {
         _ segment: RemoteSegment, id: KafkaUUID, topic: String, topicID: KafkaUUID,
         partition: Int32, broker: BrokerID, writtenMs: Int64, epochs: [EpochStart]
     ) {
-        (self.topic, self.topicID, self.partition) = (topic, topicID, partition)
-        (self.id, self.broker, self.writtenMs) = (id, broker, writtenMs)
+        self.topic = topic
+        self.topicID = topicID
+        self.partition = partition
+        self.id = id
+        self.broker = broker
+        self.writtenMs = writtenMs
         self.epochs = Lineage.epochs(epochs, within: segment.offsets)
         self.segment = segment
         self.segment.used = segment.offsets
@@ -69,7 +73,8 @@ extension SegmentManifest {
     /// The content of the object for an uncompressed segment.
     package var bytes: [UInt8] {
         precondition(!segment.isCompressed, "Martlet does not upload compressed segments")
-        let (size, chunk) = (segment.size, plainChunkBytes)
+        let size = segment.size
+        let chunk = plainChunkBytes
         let chunkIndex: JSONValue = [
             "type": "fixed", "originalChunkSize": .integer(chunk),
             "originalFileSize": .integer(size), "transformedChunkSize": .integer(chunk),

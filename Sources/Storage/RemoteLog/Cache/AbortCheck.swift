@@ -28,7 +28,8 @@ struct AbortCheck {
     ///
     /// - Parameter control: the bytes of the batch, if it is a control batch.
     mutating func accepts(_ header: RecordBatchHeader, control: [UInt8]?) -> Bool {
-        let (producer, offset) = (header.producerID, header.baseOffset)
+        let producer = header.producerID
+        let offset = header.baseOffset
         guard offset >= start else { return true }
         while let entry = starting.first, entry.firstOffset <= header.lastOffset {
             starting.removeFirst()

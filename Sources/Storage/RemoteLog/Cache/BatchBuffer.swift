@@ -15,7 +15,10 @@ struct BatchBuffer {
     private var hasChanges = false
 
     /// - Parameter size: the number of bytes at the start of the file that hold batches.
-    init(_ file: any StorageFile, size: Int) { (self.file, self.size) = (file, size) }
+    init(_ file: any StorageFile, size: Int) {
+        self.file = file
+        self.size = size
+    }
 
     /// Returns the header of the batch at `position`.
     mutating func header(at position: Int) throws(StoreError) -> RecordBatchHeader {
@@ -60,7 +63,8 @@ struct BatchBuffer {
         of header: RecordBatchHeader, at position: Int, limit: Int
     ) throws(StoreError) -> [TimestampedOffset] {
         let index = try load(position, count: header.sizeInBytes)
-        let (buffer, epoch) = (bytes, header.partitionLeaderEpoch)
+        let buffer = bytes
+        let epoch = header.partitionLeaderEpoch
         // Bytes have no padding.
         guard
             let records = try? BatchReader.records(

@@ -31,7 +31,9 @@ final class BlockCache {
         fileprivate var abortCheck: Result<Void, ReadStall>?
 
         fileprivate init(_ source: StoredSegment, _ range: Range<Int>, charge: Int) {
-            (self.source, self.range, self.charge) = (source, range, charge)
+            self.source = source
+            self.range = range
+            self.charge = charge
         }
 
         /// The verified batches; `nil` unless the entry is ready.
@@ -61,7 +63,8 @@ final class BlockCache {
     private var retryDelay = Backoff.download
 
     init(_ settings: CacheSettings, _ scheduler: StoreScheduler, host: any CacheHost) {
-        (self.settings, self.scheduler) = (settings, scheduler)
+        self.settings = settings
+        self.scheduler = scheduler
         self.host = host
         downloaders = (
             SegmentDownloader(scheduler.client(.own)), SegmentDownloader(scheduler.client(.source))
@@ -112,7 +115,8 @@ final class BlockCache {
         if entry.abortCheck == nil, let block = entry.block {
             entry.abortCheck = .failure(.pending)
             let start = max(search.offsets.lowerBound, search.catalog.logStartOffset)
-            let (aborted, segment) = (search.found, entry.source.segment)
+            let aborted = search.found
+            let segment = entry.source.segment
             scheduler.inBackground {
                 block.conflict(with: aborted, from: start, in: segment)
             } then: { [self] (error: StoreError?) in
@@ -286,7 +290,8 @@ final class BlockCache {
 
     private func downloaded(_ entry: Entry, _ result: Result<any StorageFile, StoreError>) {
         activeCount -= 1
-        let (source, range) = (entry.source, entry.range)
+        let source = entry.source
+        let range = entry.range
         let verify: @Sendable () -> Result<CachedBlock, StoreError> = {
             result.tryMap { file throws(StoreError) in
                 try CachedBlock.verified(
@@ -298,7 +303,8 @@ final class BlockCache {
     }
 
     private func finish(_ entry: Entry, _ result: Result<CachedBlock, StoreError>) {
-        let (now, start) = (scheduler.monotonicMs, entry.range.lowerBound)
+        let now = scheduler.monotonicMs
+        let start = entry.range.lowerBound
         host.downloadEnded(
             of: entry.source.partition, result.map { _ in entry.range.count },
             elapsedMs: now - entry.loadedMs)
@@ -307,7 +313,9 @@ final class BlockCache {
         case .success(let block):
             retryDelay.reset()
             if !block.isLast { entry.range = start..<start + block.size }
-            (entry.state, entry.loadedMs, entry.usedMs) = (.ready(block), now, now)
+            entry.state = .ready(block)
+            entry.loadedMs = now
+            entry.usedMs = now
             ready.append(entry)
         case .failure(let error):
             usedBytes -= entry.charge

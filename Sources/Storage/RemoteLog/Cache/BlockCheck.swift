@@ -26,7 +26,9 @@ extension CachedBlock {
         var marks: [Boundary] = []
         var end = Boundary(position: 0, offset: Offset(-1))
         var previous = end
-        var (firstOffset, isLast, hasTransactions) = (segment.used.upperBound, false, false)
+        var firstOffset = segment.used.upperBound
+        var isLast = false
+        var hasTransactions = false
         var confirmedOffset = firstOffset
         while end.position < range.count {
             let header: RecordBatchHeader
@@ -98,7 +100,9 @@ extension CachedBlock {
     private static func checkOffsets(
         of header: RecordBatchHeader, in segment: RemoteSegment
     ) throws(StoreError) {
-        let (first, last, cut) = (header.baseOffset, header.lastOffset, segment.used.upperBound)
+        let first = header.baseOffset
+        let last = header.lastOffset
+        let cut = segment.used.upperBound
         guard first >= segment.offsets.lowerBound, first <= last, segment.offsets.contains(last),
             last < cut || first >= cut
         else {

@@ -67,7 +67,9 @@ package struct ReaderID: Hashable, Sendable {
 
     /// - Parameter name: distinguishes the readers of a partition.
     package init(topicID: KafkaUUID, partition: Int32, name: String) {
-        (self.topicID, self.partition, self.name) = (topicID, partition, name)
+        self.topicID = topicID
+        self.partition = partition
+        self.name = name
     }
 }
 

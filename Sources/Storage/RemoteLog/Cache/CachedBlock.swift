@@ -35,8 +35,11 @@ package final class CachedBlock: Sendable {
         isLast: Bool, hasTransactions: Bool
     ) {
         self.confirmedOffset = confirmedOffset
-        (self.file, self.marks, self.firstOffset) = (file, marks, firstOffset)
-        (self.isLast, self.hasTransactions) = (isLast, hasTransactions)
+        self.file = file
+        self.marks = marks
+        self.firstOffset = firstOffset
+        self.isLast = isLast
+        self.hasTransactions = hasTransactions
         nextOffset = marks.last?.offset ?? Offset(-1)
     }
 
@@ -87,7 +90,8 @@ package final class CachedBlock: Sendable {
     private func boundaries(from mark: Int) throws(FileError) -> [Boundary] {
         var found = [marks[mark]]
         guard mark + 1 < marks.count else { return found }
-        let (start, end) = (marks[mark].position, marks[mark + 1].position)
+        let start = marks[mark].position
+        let end = marks[mark + 1].position
         let bytes = try file.readBytes(
             at: start, count: min(end - start, Self.markBytes + RecordBatchHeader.byteCount))
         var position = start

@@ -68,7 +68,8 @@ final class IndexCache {
     /// Evicts all indexes.
     func removeAll() {
         for (key, _) in ready { states[key] = nil }
-        (ready, memoryBytes) = ([], 0)
+        ready = []
+        memoryBytes = 0
     }
 
     /// Evicts all indexes after a delay, because one of them has proved to be wrong.
@@ -105,7 +106,8 @@ final class IndexCache {
     private func load(
         _ rest: Range<Int>, of download: Download, after content: RemoteIndex, _ startMs: Int64
     ) {
-        let (segment, kind) = (download.source.segment, download.kind)
+        let segment = download.source.segment
+        let kind = download.kind
         let part: Range<Int> = rest.prefix(kind.partBytes)
         scheduler.client(download.source.store).get(segment.indexesKey, range: part) {
             [self] result in

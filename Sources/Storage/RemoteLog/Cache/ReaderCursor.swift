@@ -44,14 +44,18 @@ final class ReaderCursor {
         _ id: ReaderID, _ request: RemoteRequest, _ settings: CacheSettings, _ blocks: BlockCache,
         _ indexes: IndexCache
     ) {
-        (self.id, self.request, self.settings) = (id, request, settings)
-        (self.blocks, self.indexes) = (blocks, indexes)
+        self.id = id
+        self.request = request
+        self.settings = settings
+        self.blocks = blocks
+        self.indexes = indexes
         offset = request.offsets.lowerBound
     }
 
     /// Replaces the request. The reader keeps its blocks if it repeats or continues the last one.
     func seek(_ next: RemoteRequest) {
-        let (previous, wanted) = (request, next.offsets.lowerBound)
+        let previous = request
+        let wanted = next.offsets.lowerBound
         request = next
         if wanted == previous.offsets.lowerBound, next.notBefore == previous.notBefore {
             guard next.catalog !== previous.catalog, offset != wanted else { return }
@@ -68,18 +72,23 @@ final class ReaderCursor {
     func close() {
         setCurrent(nil)
         setAhead([])
-        (place, servedEnd, run, aborts) = (nil, Offset(-1), (0, false), nil)
+        place = nil
+        servedEnd = Offset(-1)
+        run = (0, false)
+        aborts = nil
     }
 
     // MARK: Reading
 
     /// Returns the requested records, or starts the next download that they need.
     func records(_ share: Share) throws(ReadStall) -> RemoteRecords {
-        let (catalog, wanted) = (request.catalog, request.offsets.lowerBound)
+        let catalog = request.catalog
+        let wanted = request.offsets.lowerBound
         while offset < request.offsets.upperBound, let index = catalog.segmentIndex(of: offset) {
             let source = request[index]
             guard let block = try block(in: source, share) else {
-                (offset, place) = (source.segment.used.upperBound, nil)
+                offset = source.segment.used.upperBound
+                place = nil
                 continue
             }
             let start = min(wanted, max(block.confirmedOffset, source.segment.used.lowerBound))
@@ -208,7 +217,8 @@ final class ReaderCursor {
         case .failed, .removed: return setAhead([])
         case .queued, .loading, .delayed, .ready: break
         }
-        let (segments, size) = (request.catalog.segments, blockBytes(share))
+        let segments = request.catalog.segments
+        let size = blockBytes(share)
         var position: Int? = end(of: current)
         var rest = window(share)
         var room = blocks.capacity / 2 - blocks.pinnedBytes + ahead.reduce(0) { $0 + $1.charge }
@@ -224,17 +234,21 @@ final class ReaderCursor {
                     let entry = try entry(at: start, of: source, size: size)
                     if case .failed = entry.state { break }
                     planned.append(entry)
-                    (position, charge) = (end(of: entry), entry.charge)
+                    position = end(of: entry)
+                    charge = entry.charge
                 } else {
-                    (index, position) = (index + 1, nil)
+                    index += 1
+                    position = nil
                 }
             } catch {
                 guard case .pending = error else { break }
                 // Plan the next segments meanwhile, so that their indexes arrive in parallel.
                 charge = max(size, source.segment.size - (position ?? 0))
-                (index, position) = (index + 1, nil)
+                index += 1
+                position = nil
             }
-            (rest, room) = (rest - charge, room - charge)
+            rest -= charge
+            room -= charge
         }
         setAhead(planned)
         prefetchIndexes(from: index, share)
@@ -242,7 +256,8 @@ final class ReaderCursor {
 
     /// Downloads the offset indexes for one more window, so that no block waits for its index.
     private func prefetchIndexes(from first: Int, _ share: Share) {
-        let (segments, size) = (request.catalog.segments, blockBytes(share))
+        let segments = request.catalog.segments
+        let size = blockBytes(share)
         var rest = window(share)
         guard rest == share.window, rest >= size else { return }
         for index in segments.indices.dropFirst(first + 1).prefix(Self.growth) {
@@ -273,7 +288,8 @@ final class ReaderCursor {
         guard entry !== current else { return }
         if let entry { blocks.pin(entry) }
         if let current { blocks.unpin(current) }
-        (current, run.includesCurrent) = (entry, false)
+        current = entry
+        run.includesCurrent = false
     }
 
     private func setAhead(_ entries: [BlockCache.Entry]) {

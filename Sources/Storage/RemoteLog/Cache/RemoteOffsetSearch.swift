@@ -25,8 +25,10 @@ package final class RemoteOffsetSearch {
         decompressionLimit: Int, then: @escaping Then
     ) {
         self.reader = reader
-        (self.id, self.request) = (id, request)
-        (self.decompressionLimit, self.then) = (decompressionLimit, then)
+        self.id = id
+        self.request = request
+        self.decompressionLimit = decompressionLimit
+        self.then = then
     }
 
     /// Finds the first record whose timestamp is at least `timestamp` or, with `largest`, the first
@@ -82,7 +84,8 @@ package final class RemoteOffsetSearch {
     ) {
         let offsets = offsets.clamped(to: request.offsets)
         var step = request
-        (step.offsets, step.notBefore) = (offsets, timestamp)
+        step.offsets = offsets
+        step.notBefore = timestamp
         reader.read(step, as: id) { [self] result in
             let search: @Sendable () -> Result<(TimestampedOffset?, end: Offset), StoreError> = {
                 [decompressionLimit] in

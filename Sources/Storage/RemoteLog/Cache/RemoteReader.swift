@@ -18,7 +18,8 @@ package final class RemoteReader {
 
     /// - Parameter host: must outlive the reader.
     package init(_ settings: CacheSettings, _ scheduler: StoreScheduler, host: any CacheHost) {
-        (self.settings, self.scheduler) = (settings, scheduler)
+        self.settings = settings
+        self.scheduler = scheduler
         self.host = host
         blocks = BlockCache(settings, scheduler, host: host)
         indexes = IndexCache(scheduler, host: host)

@@ -15,8 +15,10 @@ package struct RemoteRequest {
     var notBefore: Int64?
 
     package init(catalog: Catalog, store: StoreRole, offsets: Range<Offset>, deadlineMs: Int64) {
-        (self.catalog, self.store) = (catalog, store)
-        (self.offsets, self.deadlineMs) = (offsets, deadlineMs)
+        self.catalog = catalog
+        self.store = store
+        self.offsets = offsets
+        self.deadlineMs = deadlineMs
     }
 
     /// Returns a segment of the catalog.
@@ -61,7 +63,8 @@ struct AbortSearch {
     private var part = 0
 
     init(_ offsets: Range<Offset>, in catalog: Catalog) {
-        (self.catalog, self.offsets) = (catalog, offsets)
+        self.catalog = catalog
+        self.offsets = offsets
         index = catalog.segments.partitionPoint { $0.used.upperBound <= offsets.lowerBound }
     }
 

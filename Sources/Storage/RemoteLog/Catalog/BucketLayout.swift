@@ -32,7 +32,8 @@ package struct BucketLayout: Hashable, Sendable {
     package let partition: Int32
 
     package init(topicID: KafkaUUID, partition: Int32) {
-        (self.topicID, self.partition) = (topicID, partition)
+        self.topicID = topicID
+        self.partition = partition
     }
 
     // MARK: Segments

@@ -31,10 +31,17 @@ package final class Catalog: Sendable {
         abandoned: [CatalogBranch] = [], discardedEnd: Offset = .zero, isBackup: Bool = false,
         pages: [CatalogPage] = []
     ) {
-        (self.topic, self.topicID, self.partition) = (topic, topicID, partition)
-        (self.version, self.writtenMs) = (version, writtenMs)
-        (self.logStartOffset, self.epochs, self.segments) = (logStartOffset, epochs, segments)
-        (self.abandoned, self.isBackup, self.pages) = (abandoned, isBackup, pages)
+        self.topic = topic
+        self.topicID = topicID
+        self.partition = partition
+        self.version = version
+        self.writtenMs = writtenMs
+        self.logStartOffset = logStartOffset
+        self.epochs = epochs
+        self.segments = segments
+        self.abandoned = abandoned
+        self.isBackup = isBackup
+        self.pages = pages
         self.discardedEnd = discardedEnd
     }
 
@@ -94,7 +101,9 @@ package struct CatalogBranch: Equatable, Sendable {
     package var segments: [RemoteSegment]
 
     package init(sinceMs: Int64, epochs: [EpochStart], segments: [RemoteSegment]) {
-        (self.sinceMs, self.epochs, self.segments) = (sinceMs, epochs, segments)
+        self.sinceMs = sinceMs
+        self.epochs = epochs
+        self.segments = segments
     }
 }
 

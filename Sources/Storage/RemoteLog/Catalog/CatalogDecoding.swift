@@ -22,7 +22,9 @@ package struct CatalogDecoding {
             try root.uuid("topicId") == layout.topicID,
             try root.integer("partition") as Int32 == layout.partition
         else { throw root.corrupt("it is not a catalog of the partition in its key") }
-        (self.root, self.layout, self.version) = (root, layout, version)
+        self.root = root
+        self.layout = layout
+        self.version = version
         for list in try [root] + root.objects("abandoned") {
             for entry in try list.objects("segments") {
                 if let key = try pageKey(entry) { pageKeys.append(key) }
@@ -121,7 +123,8 @@ package struct CatalogDecoding {
             let numbers = try range(name)
             return Offset(Int64(numbers.lowerBound))..<Offset(Int64(numbers.upperBound))
         }
-        let (all, used) = (try offsets("offsets"), try offsets("used"))
+        let all = try offsets("offsets")
+        let used = try offsets("used")
         guard !used.isEmpty, used.clamped(to: all) == used else { throw entry.invalid("used") }
         let size: UInt32 = try entry.integer("size")
         var segment = RemoteSegment(

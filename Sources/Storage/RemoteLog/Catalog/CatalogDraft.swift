@@ -41,7 +41,8 @@ package struct CatalogDraft {
     ///
     /// - Parameter nowMs: milliseconds since 1970.
     package init(_ base: Catalog, for lineage: Lineage, nowMs: Int64) {
-        (self.base, self.lineage) = (base, lineage)
+        self.base = base
+        self.lineage = lineage
         logStartOffset = lineage.logStartOffset
         let isLost =
             base.acceptsLoss || PlantedBug.tierTrustedAbsence.isPlanted && base.segments.isEmpty
@@ -52,7 +53,8 @@ package struct CatalogDraft {
         if !shared.isEmpty { logStartOffset = max(logStartOffset, base.logStartOffset) }
         var runs = [CatalogBranch(sinceMs: nowMs, epochs: base.epochs, segments: shared)]
         for branch in base.abandoned {
-            var (revived, other) = (branch, branch)
+            var revived = branch
+            var other = branch
             (revived.segments, other.segments) = branch.split(by: lineage, from: .zero)
             runs.append(revived)
             abandoned.append(other)
@@ -121,7 +123,10 @@ package struct CatalogDraft {
         dropAbandoned { _, _ in true }
         discardedEnd = max(discardedEnd, base.endOffset, lineage.endOffset)
         logStartOffset = lineage.logStartOffset
-        (segments, cut, discarded, gap) = ([], nil, nil, nil)
+        segments = []
+        cut = nil
+        discarded = nil
+        gap = nil
     }
 
     /// Drops the first segments of each abandoned branch while `isExpired` returns true for them.
@@ -232,7 +237,8 @@ extension Lineage {
     ) -> Offset? {
         let low = max(start, logStartOffset)
         var end = min(limit, endOffset)
-        var (ours, theirs) = (epochs[...], other[...])
+        var ours = epochs[...]
+        var theirs = other[...]
         while end > low {
             while let last = ours.last, last.startOffset >= end { ours.removeLast() }
             while let last = theirs.last, last.startOffset >= end { theirs.removeLast() }

@@ -14,8 +14,10 @@ package struct WriterID: Hashable, Comparable, Sendable {
 
     package init(generation: Int32, epoch: LeaderEpoch, brokerEpoch: Int64 = 0, session: Int64 = 0)
     {
-        (self.generation, self.epoch) = (generation, epoch)
-        (self.brokerEpoch, self.session) = (brokerEpoch, session)
+        self.generation = generation
+        self.epoch = epoch
+        self.brokerEpoch = brokerEpoch
+        self.session = session
     }
 
     package static func < (a: Self, b: Self) -> Bool {
@@ -31,7 +33,8 @@ package struct CatalogVersion: Hashable, Comparable, Sendable {
     package var sequence: Int64
 
     package init(writer: WriterID, sequence: Int64) {
-        (self.writer, self.sequence) = (writer, sequence)
+        self.writer = writer
+        self.sequence = sequence
     }
 
     /// Creates a version of the lowest writer in a leader epoch.

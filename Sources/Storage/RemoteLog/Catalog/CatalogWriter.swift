@@ -37,7 +37,10 @@ package final class CatalogWriter {
         _ loader: CatalogLoader, id: WriterID, claim: Claim,
         pageSize: Int = CatalogEncoding.pageSize
     ) {
-        (self.loader, self.id, self.claim, self.pageSize) = (loader, id, claim, pageSize)
+        self.loader = loader
+        self.id = id
+        self.claim = claim
+        self.pageSize = pageSize
     }
 
     /// Writes the claim, and then loads the newest catalog, or `nil` if there is none.
@@ -73,7 +76,8 @@ package final class CatalogWriter {
         let encoding = CatalogEncoding(next, reusing: storedPages, pageSize: pageSize)
         do throws(StoreError) { try checkReadable(encoding) } catch { return then(.failure(error)) }
         dropped += latest?.segments(missingFrom: next) ?? []
-        (latest, isConfirmed) = (encoding.catalog, false)
+        latest = encoding.catalog
+        isConfirmed = false
         inParallel(encoding.newPages, limit: Self.parallelPages) { page, done in
             store.put(page.key, [.bytes(page.bytes)], then: done)
         } then: { [self] result in
@@ -148,7 +152,8 @@ package final class CatalogWriter {
                     for case let version? in [anchor, catalog.version] {
                         try require(version, isListed: listing.contains(.catalog(version)))
                     }
-                    (isConfirmed, anchor) = (true, catalog.version)
+                    isConfirmed = true
+                    anchor = catalog.version
                     defer { dropped = [] }
                     return Commit(
                         found: .init(catalog: catalog, isConfirmed: true, listing: listing),

@@ -11,7 +11,9 @@ package struct Claim: Equatable, Sendable {
     package var metadataOffset: Offset
 
     package init(topic: String, topicID: KafkaUUID, metadataOffset: Offset) {
-        (self.topic, self.topicID, self.metadataOffset) = (topic, topicID, metadataOffset)
+        self.topic = topic
+        self.topicID = topicID
+        self.metadataOffset = metadataOffset
     }
 
     /// Parses the object with this key.

@@ -42,7 +42,10 @@ private final class ParallelWork<Item> {
         _ work: @escaping (Item, @escaping StoreClient.Then<Void>) -> Void,
         _ then: @escaping StoreClient.Then<Void>
     ) {
-        (pending, self.limit, self.work, self.then) = (items, max(1, limit), work, then)
+        pending = items
+        self.limit = max(1, limit)
+        self.work = work
+        self.then = then
     }
 
     func advance() {
@@ -53,7 +56,8 @@ private final class ParallelWork<Item> {
             work(item) { [self] result in
                 inFlight -= 1
                 if case .failure = result, case .success = outcome {
-                    (outcome, pending) = (result, [])
+                    outcome = result
+                    pending = []
                 }
                 advance()
             }

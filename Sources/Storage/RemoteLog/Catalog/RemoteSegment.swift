@@ -16,8 +16,11 @@ package struct RemoteSegment: Hashable, Sendable {
             offset: Range<Int>, timestamp: Range<Int>, producerSnapshot: Range<Int>,
             leaderEpoch: Range<Int>, transaction: Range<Int>
         ) {
-            (self.offset, self.timestamp, self.transaction) = (offset, timestamp, transaction)
-            (self.producerSnapshot, self.leaderEpoch) = (producerSnapshot, leaderEpoch)
+            self.offset = offset
+            self.timestamp = timestamp
+            self.transaction = transaction
+            self.producerSnapshot = producerSnapshot
+            self.leaderEpoch = leaderEpoch
         }
     }
 
@@ -47,8 +50,13 @@ package struct RemoteSegment: Hashable, Sendable {
         key: String, offsets: Range<Offset>, used: Range<Offset>, size: Int, maxTimestamp: Int64,
         indexes: Indexes, isCompressed: Bool = false
     ) {
-        (self.key, self.offsets, self.used, self.size) = (key, offsets, used, size)
-        (self.maxTimestamp, self.indexes, self.isCompressed) = (maxTimestamp, indexes, isCompressed)
+        self.key = key
+        self.offsets = offsets
+        self.used = used
+        self.size = size
+        self.maxTimestamp = maxTimestamp
+        self.indexes = indexes
+        self.isCompressed = isCompressed
     }
 
     /// The key of the object with the batches.

@@ -27,7 +27,9 @@ package final class SegmentBatches {
     private var nextOffset: Offset
 
     package init(_ segment: RemoteSegment, from client: StoreClient, chunkBytes: Int = chunkBytes) {
-        (self.client, self.segment, self.chunkBytes) = (client, segment, chunkBytes)
+        self.client = client
+        self.segment = segment
+        self.chunkBytes = chunkBytes
         downloader = SegmentDownloader(client)
         nextOffset = segment.offsets.lowerBound
     }
@@ -87,7 +89,9 @@ package final class SegmentBatches {
     }
 
     private func verify(then: @escaping StoreClient.Then<Chunk?>) {
-        let (bytes, start, offset) = (pending, position - pending.count, nextOffset)
+        let bytes = pending
+        let start = position - pending.count
+        let offset = nextOffset
         let work: @Sendable () -> Result<Chunk, StoreError> = { [segment] in
             Self.verified(bytes, at: start, from: offset, of: segment)
         }

@@ -11,7 +11,9 @@ package struct SegmentCheck: Sendable {
     private var order: BatchOrder
 
     package init(_ export: SegmentExport) {
-        (log, offsets, order) = (export.log, export.segment.offsets, export.order)
+        log = export.log
+        offsets = export.segment.offsets
+        order = export.order
         position = log.position
     }
 

@@ -26,7 +26,10 @@ package struct StoredJSON {
     package static func number(_ value: Int64) -> JSONValue { .number(String(value)) }
 
     /// Wraps a value that is nested in the object with this key.
-    package init(key: String, value: JSONValue) { (self.key, self.value) = (key, value) }
+    package init(key: String, value: JSONValue) {
+        self.key = key
+        self.value = value
+    }
 
     /// Parses an object.
     ///

@@ -17,7 +17,9 @@ package struct UncatalogedSegments {
         _ lineage: Lineage, isBackup: Bool,
         isExpired: @escaping (RemoteSegment, _ sinceMs: Int64) -> Bool
     ) {
-        (self.lineage, self.isBackup, self.isExpired) = (lineage, isBackup, isExpired)
+        self.lineage = lineage
+        self.isBackup = isBackup
+        self.isExpired = isExpired
     }
 
     /// Returns the sorted keys, without suffixes, of the segments to keep among `orphans`.

@@ -27,7 +27,8 @@ package final class BackupWriter {
     private var stored: (entry: ClusterObjects.Backup, backup: ClusterBackup)?
 
     package init(_ client: StoreClient, owner: OwnerToken) {
-        (self.client, self.owner) = (client, owner)
+        self.client = client
+        self.owner = owner
         retention = TopicRetention(client, generation: owner.generation)
     }
 

@@ -15,7 +15,10 @@ package struct ClusterBackup: Equatable, Sendable {
         package init(
             name: String, id: KafkaUUID, configs: [String: String], partitions: [Partition]
         ) {
-            (self.name, self.id, self.configs, self.partitions) = (name, id, configs, partitions)
+            self.name = name
+            self.id = id
+            self.configs = configs
+            self.partitions = partitions
         }
     }
 
@@ -27,7 +30,9 @@ package struct ClusterBackup: Equatable, Sendable {
         package var source: Source?
 
         package init(replicas: [Int32], leaderEpoch: Int32, source: Source? = nil) {
-            (self.replicas, self.leaderEpoch, self.source) = (replicas, leaderEpoch, source)
+            self.replicas = replicas
+            self.leaderEpoch = leaderEpoch
+            self.source = source
         }
     }
 
@@ -44,7 +49,9 @@ package struct ClusterBackup: Equatable, Sendable {
         package var appended: [AppendedRecord] = []
 
         package init(version: CatalogVersion, offsets: Range<Offset>, maxTimestamp: Int64) {
-            (self.version, self.offsets, self.maxTimestamp) = (version, offsets, maxTimestamp)
+            self.version = version
+            self.offsets = offsets
+            self.maxTimestamp = maxTimestamp
         }
     }
 
@@ -53,7 +60,10 @@ package struct ClusterBackup: Equatable, Sendable {
         package let key: [UInt8]
         package let value: [UInt8]
 
-        package init(key: [UInt8], value: [UInt8]) { (self.key, self.value) = (key, value) }
+        package init(key: [UInt8], value: [UInt8]) {
+            self.key = key
+            self.value = value
+        }
     }
 
     package var clusterID: String
@@ -79,7 +89,8 @@ package struct ClusterBackup: Equatable, Sendable {
     package var recoveryPointMs: Int64?
 
     package init(clusterID: String, metadataOffset: Int64) {
-        (self.clusterID, self.metadataOffset) = (clusterID, metadataOffset)
+        self.clusterID = clusterID
+        self.metadataOffset = metadataOffset
     }
 
     /// Returns whether both backups restore the same cluster, whatever their offsets.

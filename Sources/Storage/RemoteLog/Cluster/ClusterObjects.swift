@@ -13,7 +13,9 @@ package struct ClusterObjects: Sendable {
         package let writtenMs: Int64
 
         package init(owner: OwnerToken, offset: Int64, writtenMs: Int64) {
-            (self.owner, self.offset, self.writtenMs) = (owner, offset, writtenMs)
+            self.owner = owner
+            self.offset = offset
+            self.writtenMs = writtenMs
         }
 
         /// Whether it is the metadata with which a restored cluster starts.
@@ -33,7 +35,9 @@ package struct ClusterObjects: Sendable {
         package let writtenMs: Int64
 
         package init(topicID: KafkaUUID, generation: Int32, writtenMs: Int64) {
-            (self.topicID, self.generation, self.writtenMs) = (topicID, generation, writtenMs)
+            self.topicID = topicID
+            self.generation = generation
+            self.writtenMs = writtenMs
         }
 
         package var key: String { prefix + "deleted/\(topicID).\(generation).\(writtenMs)" }

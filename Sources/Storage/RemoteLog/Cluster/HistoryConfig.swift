@@ -31,7 +31,8 @@ package struct HistoryConfig: Equatable, Sendable, CustomStringConvertible {
             let generation = Int32(exactly: numbers[1])
         else { return nil }
         self.id = id
-        (term, firstGeneration) = (numbers[0], generation)
+        term = numbers[0]
+        firstGeneration = generation
         if numbers.count == 4, numbers[2] <= numbers[3] { closed = numbers[2]..<numbers[3] }
         guard description == text else { return nil }
     }
@@ -57,7 +58,9 @@ package struct HistoryConfig: Equatable, Sendable, CustomStringConvertible {
     /// Returns the open term that follows this one.
     package func next(id: KafkaUUID) -> Self {
         var next = self
-        (next.term, next.id, next.closed) = (term + 1, id, nil)
+        next.term = term + 1
+        next.id = id
+        next.closed = nil
         return next
     }
 

@@ -11,7 +11,10 @@ package struct OwnerToken: Hashable, Comparable, Sendable, CustomStringConvertib
     /// A random id.
     package let id: KafkaUUID
 
-    package init(generation: Int32, id: KafkaUUID) { (self.generation, self.id) = (generation, id) }
+    package init(generation: Int32, id: KafkaUUID) {
+        self.generation = generation
+        self.id = id
+    }
 
     /// Parses `description`.
     package init?(_ text: some StringProtocol) {
@@ -44,7 +47,8 @@ package struct OwnerConfig: Equatable, Sendable, CustomStringConvertible {
     package let isPending: Bool
 
     package init(_ token: OwnerToken, isPending: Bool = false) {
-        (self.token, self.isPending) = (token, isPending)
+        self.token = token
+        self.isPending = isPending
     }
 
     /// Parses `description`.

@@ -20,7 +20,9 @@ package struct RecoveryPoint: Equatable, Sendable {
 
         package init(offsets: Range<Offset>, lastEpoch: LeaderEpoch, pinned: CatalogVersion? = nil)
         {
-            (self.offsets, self.lastEpoch, self.pinned) = (offsets, lastEpoch, pinned)
+            self.offsets = offsets
+            self.lastEpoch = lastEpoch
+            self.pinned = pinned
         }
 
         /// Returns whether a catalog has the records up to the end, except those that have expired.
@@ -42,7 +44,8 @@ package struct RecoveryPoint: Equatable, Sendable {
     package var topics: [KafkaUUID: [Partition]]
 
     package init(metadata: ClusterBackup, topics: [KafkaUUID: [Partition]]) {
-        (self.metadata, self.topics) = (metadata, topics)
+        self.metadata = metadata
+        self.topics = topics
     }
 
     /// Returns a partition's part, or `nil` if the point does not cover it.
@@ -165,8 +168,10 @@ extension ClusterObjects {
         package var isPins = false
 
         package init(owner: OwnerToken, offset: Int64, sequence: Int64, takenMs: Int64) {
-            (self.owner, self.offset) = (owner, offset)
-            (self.sequence, self.takenMs) = (sequence, takenMs)
+            self.owner = owner
+            self.offset = offset
+            self.sequence = sequence
+            self.takenMs = takenMs
         }
 
         package var key: String {

@@ -10,7 +10,9 @@ package struct StoreOwner: Equatable, Sendable {
     package let brokers: [Int32]
 
     package init(token: OwnerToken, clusterID: String, brokers: [Int32] = []) {
-        (self.token, self.clusterID, self.brokers) = (token, clusterID, brokers)
+        self.token = token
+        self.clusterID = clusterID
+        self.brokers = brokers
     }
 
     /// Parses the owner object of `token`.

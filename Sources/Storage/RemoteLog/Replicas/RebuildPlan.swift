@@ -13,8 +13,10 @@ package struct LeaderTiers: Equatable, Sendable {
     package init(
         logStartOffset: Offset, localStartOffset: Offset, uploadedEnd: Offset, epoch: LeaderEpoch
     ) {
-        (self.logStartOffset, self.localStartOffset) = (logStartOffset, localStartOffset)
-        (self.uploadedEnd, self.epoch) = (uploadedEnd, epoch)
+        self.logStartOffset = logStartOffset
+        self.localStartOffset = localStartOffset
+        self.uploadedEnd = uploadedEnd
+        self.epoch = epoch
     }
 
     /// Whether the leader has all of its records on local disk.

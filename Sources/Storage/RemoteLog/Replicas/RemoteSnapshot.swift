@@ -32,7 +32,8 @@ extension StoreClient {
     /// Downloads and validates a segment's producer snapshot; `nil` if the segment has none.
     package func producerSnapshot(of segment: RemoteSegment, then: @escaping Then<RemoteSnapshot?>)
     {
-        let (key, range) = (segment.indexesKey, segment.indexes.producerSnapshot)
+        let key = segment.indexesKey
+        let range = segment.indexes.producerSnapshot
         guard !range.isEmpty else { return then(.success(nil)) }
         get(key, range: range) { result in
             let decode: @Sendable () -> Result<RemoteSnapshot?, StoreError> = {

@@ -11,7 +11,10 @@ package struct SourceTopic: Equatable, Sendable, CustomStringConvertible {
     package let name: String
     package let id: KafkaUUID?
 
-    package init(name: String, id: KafkaUUID?) { (self.name, self.id) = (name, id) }
+    package init(name: String, id: KafkaUUID?) {
+        self.name = name
+        self.id = id
+    }
 
     /// Parses `description`. A string without a valid id is a name.
     package init(_ text: String) {

@@ -20,7 +20,8 @@ struct IndexVerification {
         func content(_ range: Range<Int>) -> ArraySlice<UInt8> {
             bytes[range.clamped(to: bytes.indices)]
         }
-        let (all, base) = (segment.indexes, segment.offsets.lowerBound)
+        let all = segment.indexes
+        let base = segment.offsets.lowerBound
         for part in all.parts { try segment.verifyIndexPart(Array(content(part)), at: part) }
         var transactions = RemoteIndex()
         try transactions.append(Array(content(all.transaction)), .transaction, of: segment)

@@ -137,7 +137,9 @@ private final class SurveyLoad {
         _ client: StoreClient, _ survey: StoreSurvey, ignoresPlans: Bool,
         _ then: @escaping StoreClient.Then<StoreSurvey>
     ) {
-        (self.client, self.survey, self.then) = (client, survey, then)
+        self.client = client
+        self.survey = survey
+        self.then = then
         self.ignoresPlans = ignoresPlans
     }
 
@@ -182,7 +184,8 @@ private final class SurveyLoad {
     private func add(_ key: String) {
         guard let (layout, entry) = BucketLayout.parse(key), survey.topics[layout.topicID] != nil
         else { return }
-        let (id, writer) = (layout.topicID, entry.writer)
+        let id = layout.topicID
+        let writer = entry.writer
         let known = survey.topics[id]?.partitions[layout.partition]
         survey.topics[id]?.partitions[layout.partition] = .init(
             writer: max(known?.writer ?? writer, writer), newestVersion: known?.newestVersion)

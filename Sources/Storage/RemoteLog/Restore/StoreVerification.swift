@@ -50,7 +50,9 @@ package final class StoreVerification {
     ///   - topics: The only topics to check; `nil` for all.
     ///   - isDeep: Whether to download and check every segment.
     package init(_ client: StoreClient, topics: Set<KafkaUUID>? = nil, isDeep: Bool = false) {
-        (self.client, self.topics, self.isDeep) = (client, topics, isDeep)
+        self.client = client
+        self.topics = topics
+        self.isDeep = isDeep
     }
 
     /// Checks the objects that describe the cluster, and those of the topics in `survey`.

@@ -138,7 +138,8 @@ extension StoreSurvey {
     package func shortfall(
         of part: RecoveryPoint.Partition, _ layout: BucketLayout, topic: String
     ) -> StoreVerification.Finding? {
-        let (catalog, end) = (catalog(for: part, layout), part.offsets.upperBound)
+        let catalog = catalog(for: part, layout)
+        let end = part.offsets.upperBound
         guard !part.offsets.isEmpty, catalog.map(part.isCovered) != true else { return nil }
         let reached = catalog?.endOffset ?? part.offsets.lowerBound
         let detail =

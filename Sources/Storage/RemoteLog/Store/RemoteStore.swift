@@ -57,7 +57,9 @@ package struct ListedObject: Sendable, Equatable {
     package let isArchived: Bool
 
     package init(key: String, size: Int, isArchived: Bool = false) {
-        (self.key, self.size, self.isArchived) = (key, size, isArchived)
+        self.key = key
+        self.size = size
+        self.isArchived = isArchived
     }
 }
 
@@ -94,7 +96,8 @@ package struct StoreError: Error, Equatable, CustomStringConvertible {
     package let description: String
 
     package init(_ kind: Kind, _ description: String) {
-        (self.kind, self.description) = (kind, description)
+        self.kind = kind
+        self.description = description
     }
 }
 

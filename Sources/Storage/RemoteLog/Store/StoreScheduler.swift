@@ -40,7 +40,8 @@ package final class StoreScheduler {
     private var actions: [Ticket: () -> Void] = [:]
 
     package init(monotonicMs: Int64, wallMs: Int64) {
-        (self.monotonicMs, self.wallMs) = (monotonicMs, wallMs)
+        self.monotonicMs = monotonicMs
+        self.wallMs = wallMs
     }
 
     // MARK: Starting work
@@ -94,7 +95,8 @@ package final class StoreScheduler {
 
     /// Sets the time of the next event without running timers.
     package func setTime(monotonicMs: Int64, wallMs: Int64) {
-        (self.monotonicMs, self.wallMs) = (monotonicMs, wallMs)
+        self.monotonicMs = monotonicMs
+        self.wallMs = wallMs
     }
 
     /// Runs the timers that are due, except those that they start.
@@ -130,7 +132,10 @@ package final class StoreScheduler {
 
     /// Drops all continuations, which usually retain the scheduler's owner.
     package func stop() {
-        (effects, requests, jobs, actions) = ([], [:], [:], [:])
+        effects = []
+        requests = [:]
+        jobs = [:]
+        actions = [:]
         timers = Heap()
     }
 }

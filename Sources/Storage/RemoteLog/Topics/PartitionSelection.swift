@@ -15,7 +15,8 @@ package struct PartitionSelection {
 
     /// Selects a catalog's records or, if `isAbandoned`, the branch that it abandoned last.
     init(partition: Int32, of catalog: Catalog?, isAbandoned: Bool) {
-        (self.partition, source) = (partition, catalog)
+        self.partition = partition
+        source = catalog
         let branch = catalog?.abandoned.last
         segments = (isAbandoned ? branch?.segments : catalog?.segments) ?? []
         epochs = (isAbandoned ? branch?.epochs : catalog?.epochs) ?? []

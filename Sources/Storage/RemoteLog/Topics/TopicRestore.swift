@@ -33,8 +33,12 @@ package final class TopicRestore {
         _ source: StoreSurvey.Topic, in survey: StoreSurvey, as name: String, id: KafkaUUID,
         _ client: StoreClient
     ) {
-        (self.source, self.name, self.id, self.client) = (source, name, id, client)
-        (objects, generation) = (survey.objects, survey.objects.owners.last?.generation ?? 0)
+        self.source = source
+        self.name = name
+        self.id = id
+        self.client = client
+        objects = survey.objects
+        generation = survey.objects.owners.last?.generation ?? 0
     }
 
     /// Whether the new topic uses the source's segments instead of copies.

@@ -21,7 +21,8 @@ package final class TopicRetention {
     private var nextSweepMs: [KafkaUUID: Int64] = [:]
 
     init(_ client: StoreClient, generation: Int32) {
-        (self.client, self.generation) = (client, generation)
+        self.client = client
+        self.generation = generation
     }
 
     /// Records a topic's deletion, and starts its grace period if one is configured.
@@ -162,7 +163,8 @@ package final class TopicRetention {
     private static func obsoleteKeys(
         _ objects: ClusterObjects, _ ended: Set<KafkaUUID>, _ topics: StoredTopics
     ) -> [String] {
-        var (references, records) = ([String](), [String]())
+        var references = [String]()
+        var records = [String]()
         for (id, record) in objects.retained.sorted(by: { $0.key < $1.key }) {
             let released = record.dependents.filter(ended.contains)
             references += released.map { RetainedTopic.Entry.sharedWith($0).key(of: id) }

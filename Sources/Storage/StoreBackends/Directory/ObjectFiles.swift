@@ -36,7 +36,9 @@ final class ObjectFiles: Sendable {
         now: @escaping @Sendable () -> Int64 = { Int64(Date().timeIntervalSince1970 * 1000) }
     ) {
         paths = ObjectPaths(root: root, fileSystem: fileSystem)
-        (self.prefix, self.writer, self.now) = (prefix, writer, now)
+        self.prefix = prefix
+        self.writer = writer
+        self.now = now
     }
 
     /// Performs a request.

@@ -19,7 +19,9 @@ final class S3Download: ResponseSink {
     ///   - target: `nil` to read into memory.
     init(object: String, range: Range<Int>?, target: (file: any StorageFile, position: Int)? = nil)
     {
-        (self.object, self.range, self.target) = (object, range, target)
+        self.object = object
+        self.range = range
+        self.target = target
     }
 
     func accepts(_ head: HTTPReply) throws -> Bool {

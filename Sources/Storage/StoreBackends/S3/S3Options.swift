@@ -31,7 +31,8 @@ struct S3Options: Sendable {
             if config.setting(endpoint) != nil { keys.endpoint = endpoint }
             if config.setting(region) != nil { keys.region = region }
             if config.setting(accessKey) != nil || config.setting(secretKey) != nil {
-                (keys.accessKey, keys.secretKey) = (accessKey, secretKey)
+                keys.accessKey = accessKey
+                keys.secretKey = secretKey
             }
             return keys
         }

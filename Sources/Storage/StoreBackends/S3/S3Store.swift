@@ -26,7 +26,9 @@ final class S3Store: RemoteStore {
         _ options: S3Options, prefix: String, location: String,
         warn: @escaping @Sendable (String) -> Void
     ) throws(StoreError) {
-        (self.options, self.prefix, self.location) = (options, prefix, location)
+        self.options = options
+        self.prefix = prefix
+        self.location = location
         do throws(ObjectStoreError) {
             client = try StreamingClient(
                 options.bucket, options.connections, environment: options.environment, warn: warn)

@@ -65,9 +65,11 @@ struct S3Upload: RequestBody {
     func chunk(
         at position: Int, allowsFile: Bool, on loop: any EventLoop
     ) -> EventLoopFuture<BodyChunk> {
-        var (index, offset) = (0, position)
+        var index = 0
+        var offset = position
         while offset >= parts[index].count {
-            (index, offset) = (index + 1, offset - parts[index].count)
+            offset -= parts[index].count
+            index += 1
         }
         switch parts[index] {
         case .bytes(let bytes):

@@ -24,7 +24,8 @@ package struct StoreOptions: Sendable {
     package var isReadOnly = false
 
     init(_ backend: Backend, prefix: String = "") {
-        (self.backend, self.prefix) = (backend, prefix)
+        self.backend = backend
+        self.prefix = prefix
     }
 
     /// Parses `s3://bucket/prefix`, a directory's path or a `file:` URL.

@@ -179,7 +179,8 @@ extension Stream {
         argument: @escaping @Sendable (TaskContext, Message<Key, Value>) -> Input?
     ) -> Stream<Key, NewValue> {
         if let problem = calls.problem { flow.report("\(calls.what): \(problem)") }
-        let (input, orderingKey) = (step, calls.ordersCalls ? key : nil)
+        let input = step
+        let orderingKey = calls.ordersCalls ? key : nil
         let number = flow.add(.step(calls.what, name: nil), inputs: [input]) { context, number in
             let step = OrderedCalls<Key, Value, Input, NewValue>(
                 calls.makeRunner(), orderingKey: orderingKey, keepsTombstones: keepsTombstones,

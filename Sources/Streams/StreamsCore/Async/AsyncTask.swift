@@ -63,8 +63,12 @@ extension TaskContext {
         _ record: ConsumerRecord?, _ origin: RecordOrigin, at time: Int64, _ body: () throws -> Void
     ) throws {
         let latest = streamTime
-        (resumedRecord, streamTime) = (record, time)
-        defer { (resumedRecord, streamTime) = (nil, latest) }
+        resumedRecord = record
+        streamTime = time
+        defer {
+            resumedRecord = nil
+            streamTime = latest
+        }
         try with(origin, body)
     }
 }

@@ -108,7 +108,8 @@ extension Stream where Key: Hashable {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
             return .missing(stream.flow, step: stream.step, key: stream.key)
         }
-        let (input, keys) = (stream.step, stream.key)
+        let input = stream.step
+        let keys = stream.key
         flow.declare(name, StateTopic.tableConfigs)
         let step = flow.add(.step("aggregate", name: name), inputs: [input], states: [name]) {
             context, number in

@@ -57,7 +57,8 @@ extension Table {
         let input = step
         let number = flow.add(.step("subscribe", name: name), inputs: [input]) { context, number in
             let next: Outlet<ForeignKey, Subscription<Key>> = context.makeOutlet(of: number)
-            let (partition, isSame) = (context.partition, hashes.foreignKeys.keyEquality)
+            let partition = context.partition
+            let isSame = hashes.foreignKeys.keyEquality
             context.outlet(of: input, Key.self, Change<Value>.self).add { message in
                 guard let key = message.key, let change = message.value, change.isLatest else {
                     return
@@ -99,9 +100,10 @@ extension Table {
         _ name: String, _ subscriptions: Stream<Key, Subscription<Primary>>,
         _ primary: Format<Primary>, _ value: Format<Value>
     ) -> Stream<Primary, SubscriptionResponse<Value>> {
-        let (inputs, keys, rows, state) = (
-            (subscriptions.step, step), key, lookup, "\(name)-subscription-store"
-        )
+        let inputs = (subscriptions.step, step)
+        let keys = key
+        let rows = lookup
+        let state = "\(name)-subscription-store"
         flow.declare(state, StateTopic.tableConfigs)
         let number = flow.add(
             .step("answer", name: name), inputs: [inputs.0, inputs.1], states: [state] + states
@@ -159,13 +161,16 @@ extension Table {
         _ hashes: SubscriptionHash<ForeignKey, Value>, _ format: Format<Joined>,
         _ combine: @escaping @Sendable (Value, Other?) throws -> Joined?
     ) -> Stream<Key, Joined> {
-        let (input, subscriber, rows) = (answers.step, requests.step, lookup)
+        let input = answers.step
+        let subscriber = requests.step
+        let rows = lookup
         let number = flow.add(
             .step("resolve", name: nil), inputs: [input], states: states,
             copartitioned: [input, step]
         ) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
-            let (row, partition) = (rows(context), context.partition)
+            let row = rows(context)
+            let partition = context.partition
             let requests = context.outlet(of: subscriber, ForeignKey.self, Subscription<Key>.self)
             context.outlet(of: input, Key.self, SubscriptionResponse<Other>.self).add { message in
                 guard let key = message.key, let answer = message.value else { return }

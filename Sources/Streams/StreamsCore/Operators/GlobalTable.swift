@@ -53,7 +53,8 @@ extension Stream {
         _ row: @escaping @Sendable (Record<Key, Value>) throws -> OtherKey?,
         _ combine: @escaping @Sendable (Key?, Value, Other?) throws -> Joined?
     ) -> Stream<Key, Joined> {
-        let (input, name) = (step, table.name)
+        let input = step
+        let name = table.name
         let number = flow.add(.step(what, name: name), inputs: [input]) { context, number in
             let next: Outlet<Key, Joined> = context.makeOutlet(of: number)
             let rows: KeyValueStore<OtherKey, Other> = context.globals.table(name)

@@ -28,7 +28,9 @@ extension Stream where Key: Hashable {
 
     /// Adds the step that buffers records for a join with a table that retains `history` ms.
     @inlinable func delayed(_ name: String, by grace: Duration, history: Int64?) -> Stream {
-        let (stream, grace, store) = (together, grace.milliseconds, "\(name)-Buffer")
+        let stream = together
+        let grace = grace.milliseconds
+        let store = "\(name)-Buffer"
         let subject = "the join \(name) has a grace period of \(grace) ms"
         if grace < 0 {
             flow.report("\(subject), but it must not be negative")
@@ -46,7 +48,8 @@ extension Stream where Key: Hashable {
             return stream
         }
         flow.declare(store, StateTopic.tableConfigs)
-        let (input, keys) = (stream.step, stream.key)
+        let input = stream.step
+        let keys = stream.key
         let number = flow.add(.step("buffer", name: name), inputs: [input], states: [store]) {
             context, number in
             let state = context.state(store) {

@@ -80,7 +80,9 @@ public struct RegroupedTable<Key: Hashable & Sendable, Value: Sendable> {
         subtract: @escaping @Sendable (Key, inout Result, Value) throws -> Void
     ) -> Table<Key, Result> {
         let stream = changes.together
-        let (flow, input, keys) = (stream.flow, stream.step, stream.key)
+        let flow = stream.flow
+        let input = stream.step
+        let keys = stream.key
         flow.declare(name, StateTopic.tableConfigs)
         let step = flow.add(.step("aggregate", name: name), inputs: [input], states: [name]) {
             context, number in

@@ -67,7 +67,8 @@ extension Flow {
             }
         }
         let base = "\(String(decoding: legal, as: UTF8.self))-output"
-        var (name, number) = (base, 1)
+        var name = base
+        var number = 1
         while let known = repartitions[name], known.step != step {
             number += 1
             name = "\(base)-\(number)"

@@ -18,7 +18,10 @@ extension Table {
                 "\(name) cannot suppress updates of a versioned table: remove the table's "
                     + "history, or call settled on an unversioned table")
         }
-        let (input, keys, delay, parent) = (step, key, delay.milliseconds, lookup)
+        let input = step
+        let keys = key
+        let delay = delay.milliseconds
+        let parent = lookup
         let state: @Sendable (TaskContext) -> KeyValueStore<Key, HeldChange<Value>> = { context in
             context.state(name) { KeyValueStore(keys, Format.held(value)) }
         }
@@ -38,7 +41,8 @@ extension Table {
         }
         return Table(flow: flow, step: number, key: key, value: value, states: states + [name]) {
             context in
-            let (buffer, parent) = (state(context), parent(context))
+            let buffer = state(context)
+            let parent = parent(context)
             return { key, _ in
                 guard let held = buffer.row(key)?.value else { return try parent(key, nil) }
                 // As in Kafka Streams, the timestamp of the last emitted value is not kept.
@@ -79,9 +83,9 @@ extension Format {
                 guard bytes.count >= 8 else {
                     throw FormatError("a suppressed update is too short to contain its timestamp")
                 }
-                var (origin, since, start): (RecordOrigin, Int64, Int) = (
-                    RecordOrigin(), bytes.integer(at: 0), 8
-                )
+                var origin: RecordOrigin = RecordOrigin()
+                var since: Int64 = bytes.integer(at: 0)
+                var start = 8
                 if bytes[0] == 0x80 {
                     var rest = bytes.copy(from: 1)[...]
                     (origin, since) = try RecordOrigin.read(&rest)
@@ -114,9 +118,11 @@ extension Format {
 
     @inlinable func receive(_ message: Message<Key, Change<Value>>) throws {
         guard let key = message.key, let change = message.value else { return }
-        let (row, origin) = (state.place(key), next.context.origin)
+        let row = state.place(key)
+        let origin = next.context.origin
         if var held = row.value {
-            (held.change.new, held.origin) = (change.new, origin)
+            held.change.new = change.new
+            held.origin = origin
             state.set(row, held, message.timestamp)
         } else {
             try wait(key, since: message.timestamp)

@@ -86,7 +86,8 @@ extension Stream where Key: Hashable {
         _ format: Format<Joined>?, left: Bool, right: Bool,
         _ combine: @escaping @Sendable (Key?, Value?, Other?) throws -> Joined
     ) -> Stream<Key, Joined> {
-        let (one, two) = (together, other.together)
+        let one = together
+        let two = other.together
         let names = ["\(name)-this-join-store", "\(name)-other-join-store"]
         guard let oneFormat = one.value, let twoFormat = two.value else {
             flow.report("\(name) stores values that have no format: call values(as:) before it")
@@ -101,7 +102,8 @@ extension Stream where Key: Hashable {
         for state in names {
             flow.declare(state, StateTopic.windowConfigs(retention: window.retention))
         }
-        let (inputs, keys) = ((one.step, two.step), one.key)
+        let inputs = (one.step, two.step)
+        let keys = one.key
         let number = flow.add(
             .step("join", name: name), inputs: [inputs.0, inputs.1], states: names,
             copartitioned: [inputs.0, inputs.1]
@@ -113,7 +115,8 @@ extension Stream where Key: Hashable {
                     TimeOrderedStore(keys, format, .window, retention: window.retention)
                 }
             }
-            let (ones, twos) = (state(names[0], oneFormat), state(names[1], twoFormat))
+            let ones = state(names[0], oneFormat)
+            let twos = state(names[1], twoFormat)
             let time = JoinTime(name, context)
             let here = JoinSide(window, ones, twos, time, next, side: 1, sendsAlone: left) {
                 try combine($0, $1, $2)

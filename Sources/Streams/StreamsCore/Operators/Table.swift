@@ -64,7 +64,8 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
         _ what: String, _ format: Format<NewValue>?, dropsEmptyChanges: Bool = false,
         _ transform: @escaping @Sendable (Key, Value) throws -> NewValue?
     ) -> Table<Key, NewValue> {
-        let (input, parent) = (step, lookup)
+        let input = step
+        let parent = lookup
         let number = flow.add(.step(what, name: nil), inputs: [input], states: states) {
             context, number in
             let next: Outlet<Key, Change<NewValue>> = context.makeOutlet(of: number)
@@ -132,7 +133,8 @@ public struct Table<Key: Hashable & Sendable, Value: Sendable> {
 
     /// Emits the latest value of each changed key at every commit.
     @inlinable func latestOnCommit() -> Table {
-        let (input, keys) = (step, key)
+        let input = step
+        let keys = key
         let number = flow.add(.step("latest", name: nil), inputs: [input]) { context, number in
             let latest = LatestChanges<Key, Value>(keys.keyEquality, context.makeOutlet(of: number))
             context.outlet(of: input, Key.self, Change<Value>.self).add { try latest.receive($0) }
@@ -197,7 +199,8 @@ extension Stream where Key: Hashable {
         if let history {
             return stream.versionedTable(name, format, history: history.milliseconds)
         }
-        let (input, keys) = (stream.step, stream.key)
+        let input = stream.step
+        let keys = stream.key
         flow.declare(name, StateTopic.tableConfigs)
         let step = flow.add(.step("table", name: name), inputs: [input], states: [name]) {
             context, number in
@@ -219,7 +222,8 @@ extension Stream where Key: Hashable {
     @inlinable func versionedTable(
         _ name: String, _ format: Format<Value>, history: Int64
     ) -> Table<Key, Value> {
-        let (input, keys) = (step, key)
+        let input = step
+        let keys = key
         if history < 0 {
             flow.report("the history of \(name) is \(history) ms, but must not be negative")
         }

@@ -23,7 +23,8 @@ extension Stream where Key: Hashable {
         _ combine: @escaping @Sendable (Key?, Value, Other?) throws -> Joined?
     ) -> Stream<Key, Joined> {
         let stream = together
-        let (input, lookup) = (stream.step, table.lookup)
+        let input = stream.step
+        let lookup = table.lookup
         let isLeft = what == "leftJoin"
         let number = flow.add(
             .step(what, name: nil), inputs: [input], states: table.states,
@@ -80,15 +81,18 @@ extension Table {
         _ what: String, _ other: Table<Key, Other>, _ format: Format<Joined>?,
         _ combine: @escaping @Sendable (Key, Value?, Other?) throws -> Joined?
     ) -> Table<Key, Joined> {
-        let (left, right) = (step, other.step)
-        let (leftRows, rightRows) = (lookup, other.lookup)
+        let left = step
+        let right = other.step
+        let leftRows = lookup
+        let rightRows = other.lookup
         let states = states + other.states.filter { !self.states.contains($0) }
         let number = flow.add(
             .step(what, name: nil), inputs: [left, right], states: states,
             copartitioned: [left, right]
         ) { context, number in
             let next: Outlet<Key, Change<Joined>> = context.makeOutlet(of: number)
-            let (leftRow, rightRow) = (leftRows(context), rightRows(context))
+            let leftRow = leftRows(context)
+            let rightRow = rightRows(context)
             context.outlet(of: left, Key.self, Change<Value>.self).add { message in
                 guard let key = message.key, let change = message.value, change.isLatest else {
                     return
@@ -113,10 +117,12 @@ extension Table {
         return Table<Key, Joined>(
             flow: flow, step: number, key: key, value: format, states: states
         ) { context in
-            let (leftRow, rightRow) = (leftRows(context), rightRows(context))
+            let leftRow = leftRows(context)
+            let rightRow = rightRows(context)
             // The result is not versioned, even if both tables are (KIP-914).
             return { key, _ in
-                let (left, right) = (try leftRow(key, nil), try rightRow(key, nil))
+                let left = try leftRow(key, nil)
+                let right = try rightRow(key, nil)
                 guard let value = try combine(key, left?.value, right?.value) else { return nil }
                 return TableRow(
                     value: value,

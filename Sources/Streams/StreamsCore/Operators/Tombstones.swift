@@ -132,7 +132,8 @@ public struct StreamWithTombstones<Key: Sendable, Value: Sendable> {
             Void
     ) -> Stream<NewKey, NewValue> {
         stream.customStep(name, stores, key, value) { step in
-            let (body, context) = (begin(step), step.context)
+            let body = begin(step)
+            let context = step.context
             return { try body(context.nullableRecord($0)) }
         }
     }

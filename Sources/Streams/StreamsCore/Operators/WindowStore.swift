@@ -72,7 +72,8 @@ public final class LiveWindowStore<Key: Hashable & Sendable, Value: Sendable> {
             guard start >= firstStart else { return context.skip(.late) }
             let now = max(0, context.streamTime)
             state.expire(now)
-            let (series, moment) = (state.place(key), TimeAndRank(time: start))
+            let series = state.place(key)
+            let moment = TimeAndRank(time: start)
             if let newValue {
                 state.set(series, moment, newValue, now)
             } else if let index = series.index(of: moment) {

@@ -91,7 +91,9 @@ public struct WindowedStream<Key: Hashable & Sendable, Value: Sendable> {
         if case .sessions = windows.kind, aggregation.merge == nil {
             flow.report("\(name) uses session windows, which can merge: pass a merge: function")
         }
-        let (input, key, windows) = (stream.step, stream.key, windows)
+        let input = stream.step
+        let key = stream.key
+        let windows = windows
         let suffix: WindowKeySuffix =
             if case .sessions = windows.kind { .session } else { .window }
         let lateRecords = late.map { _ in stream.sideBranch("late records") }

@@ -26,7 +26,8 @@ package final class CheckpointCopy {
     ///
     /// - Throws: `FormatError` for a malformed page; `StateStorageError`.
     package func take(_ page: ArraySlice<UInt8>) throws {
-        var (rest, entries) = (page, StateChanges())
+        var rest = page
+        var entries = StateChanges()
         var last: [UInt8]?
         while !rest.isEmpty {
             let key = try rest.removeLengthPrefixedField()

@@ -77,11 +77,14 @@
             if room == 0 {
                 guard size + 8 * words <= memory else { return self = KeyFilter(isEmpty: false) }
                 layers.append([UInt64](repeating: 0, count: words))
-                (room, size, words) = (words * Self.keysOfWord, size + 8 * words, 4 * words)
+                room = words * Self.keysOfWord
+                size = size + 8 * words
+                words = 4 * words
             }
             let last = layers.count - 1
             layers[last][mark.word & (layers[last].count - 1)] |= mark.bits
-            (room, count) = (room - 1, count + 1)
+            room -= 1
+            count += 1
         }
     }
 }

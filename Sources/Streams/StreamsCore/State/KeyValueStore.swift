@@ -16,7 +16,10 @@
         }
 
         @inlinable func renew(as key: Key) {
-            (self.key, value, timestamp, isChanged) = (key, nil, 0, false)
+            self.key = key
+            value = nil
+            timestamp = 0
+            isChanged = false
         }
 
         @inlinable func prefetchValues() { prefetch(objectsOf: &value) }
@@ -111,7 +114,8 @@
         for (place, row) in changed.enumerated() {
             changed.prefetch(after: place) { $0 }
             row.isChanged = false
-            let (key, value) = (try keys.bytes(row.key), try values.bytes(of: row.value))
+            let key = try keys.bytes(row.key)
+            let value = try values.bytes(of: row.value)
             try log(key, value, row.timestamp)
             if keyspace != nil { rows.track(key.count, value?.count ?? 0) }
             if row.value == nil { deletions += 1 }

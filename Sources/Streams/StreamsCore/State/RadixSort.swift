@@ -6,7 +6,8 @@ extension Array {
         let first = number(self[range.lowerBound])
         let differing = self[range].reduce(0) { $0 | (number($1) ^ first) }
         guard differing != 0 else { return }
-        var (from, to) = (Array(self[range]), Array(self[range]))
+        var from = Array(self[range])
+        var to = Array(self[range])
         for shift in stride(from: 0 as UInt64, to: 64, by: 8) where differing &>> shift & 0xFF != 0
         {
             var starts = [Int](repeating: 0, count: 257)

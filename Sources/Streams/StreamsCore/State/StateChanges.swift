@@ -104,7 +104,8 @@ public struct StateChanges: Sendable {
     /// Overwrites a change in place with one from `others` if the key and value size match. Returns
     /// whether they did.
     mutating func overwrite(_ own: Int, with index: Int, of others: StateChanges) -> Bool {
-        let (old, new) = (places[own], others.places[index])
+        let old = places[own]
+        let new = others.places[index]
         guard old.valueCount == new.valueCount,
             bytes.span.extracting(old.key).equals(others.bytes.span.extracting(new.key))
         else { return false }

@@ -90,7 +90,8 @@
             members.append(Member(Object(key), hash: hash))
         } else if isKnownUniquelyReferenced(&members[count].object) {
             members[count].object.renew(as: key)
-            (members[count].hash, members[count].isUsed) = (hash, false)
+            members[count].hash = hash
+            members[count].isUsed = false
         } else {
             // Allocate a new object: the evicted one is still referenced, so it cannot be reused.
             members[count] = Member(Object(key), hash: hash)

@@ -24,7 +24,10 @@ import KafkaWire
         @usableFromInline var key: Key
         @usableFromInline var entries = ShortArray<Entry>()
         @inlinable init(_ key: Key) { self.key = key }
-        @inlinable func renew(as key: Key) { (self.key, entries) = (key, ShortArray()) }
+        @inlinable func renew(as key: Key) {
+            self.key = key
+            entries = ShortArray()
+        }
         @inlinable func prefetchValues() { prefetch(objectsOf: &entries) }
 
         /// Returns an entry's time and rank without copying its value, which would stall on the
@@ -156,7 +159,8 @@ import KafkaWire
                 max(added, series.count - survivors) >= survivors
             else { return }
         }
-        (lastSweep, added) = (streamTime, 0)
+        lastSweep = streamTime
+        added = 0
         let first = firstKept(streamTime)
         // Keep the keys with unflushed removals cached, or the removed entries would be reloaded
         // from disk.
@@ -221,7 +225,8 @@ import KafkaWire
             }
             series.entries[index].isChanged = false
             let entry = series.entries[index]
-            let (key, value) = (try bytes(series.key, moment), try values.bytes(entry.value))
+            let key = try bytes(series.key, moment)
+            let value = try values.bytes(entry.value)
             try log(key, value, entry.timestamp)
             guard keyspace != nil else { continue }
             track(series, key.count, value.count)

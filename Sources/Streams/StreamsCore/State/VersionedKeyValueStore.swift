@@ -24,7 +24,10 @@ import KafkaWire
         @usableFromInline var all: [Version] = []
 
         @inlinable init(_ key: Key) { self.key = key }
-        @inlinable func renew(as key: Key) { (self.key, all) = (key, []) }
+        @inlinable func renew(as key: Key) {
+            self.key = key
+            all = []
+        }
         @inlinable func prefetchValues() { prefetch(objectsOf: &all) }
 
         /// Returns the number of versions that start at or before `time`.

@@ -17,7 +17,8 @@
         func word(_ start: Int, _ count: Int) -> UInt64 {
             bytes.littleEndianWord(at: start, count: count)
         }
-        var (one, two): (UInt64, UInt64) = (104_729, 104_729)
+        var one: UInt64 = 104_729
+        var two: UInt64 = 104_729
         let whole = bytes.count / 16 * 16
         for start in stride(from: 0, to: whole, by: 16) {
             one ^= Self.mix(word(start, 8), Self.first, 31, Self.second)
@@ -42,7 +43,8 @@
         two = Self.finish(two)
         one &+= two
         two &+= one
-        (high, low) = (one, two)
+        high = one
+        low = two
     }
 
     private static func mix(

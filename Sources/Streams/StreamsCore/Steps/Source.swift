@@ -20,7 +20,9 @@ import KafkaWire
     ) -> SourceInput {
         var message = Message<Key, Value>(key: nil, value: nil, timestamp: 0)
         var origin = RecordOrigin()
-        let (readKey, readValue, time) = (topic.key.read, topic.value.read, topic.time)
+        let readKey = topic.key.read
+        let readValue = topic.value.read
+        let time = topic.time
         let context = next.context
         let source = RecordOrigin.Source(topic: topic.name, partition: context.partition)
         origin.source = source

@@ -155,19 +155,22 @@ import KafkaWire
 
     /// Updates and creates the windows of a record, in the same order as Kafka Streams.
     @inlinable func add(_ value: Value, at timestamp: Int64, to series: Series) throws {
-        let (leftStart, rightStart) = (max(0, timestamp - difference), timestamp.saturatingSum(1))
+        let leftStart = max(0, timestamp - difference)
+        let rightStart = timestamp.saturatingSum(1)
         /// The timestamp of the previous record.
         var previous: Int64?
         /// The aggregates of the other records in the windows that end at and start after this
         /// record.
-        var (left, right): (Entry?, Entry?)
+        var left: Entry?
+        var right: Entry?
         let first = series.index(from: .init(time: max(0, leftStart - difference)))
         let end = series.index(from: .init(time: rightStart, rank: .max))
         let entries = Array(series.entries[first..<end])
         var containing: [Entry] = []
         for entry in entries where entry.at.time <= timestamp {
             guard entry.at.time >= leftStart else {
-                (left, previous) = (entry, entry.timestamp)
+                left = entry
+                previous = entry.timestamp
                 continue
             }
             if entry.at.time > leftStart || entry.timestamp > timestamp { right = entry }

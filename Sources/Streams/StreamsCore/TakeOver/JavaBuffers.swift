@@ -47,7 +47,8 @@ enum JavaUnmatched {
     /// Returns the record values in an entry. Java's `ListSerializer` writes a strategy byte, the
     /// count, and each element with its length; an element starts with its side.
     static func values(in list: [UInt8]) throws(FormatError) -> [[UInt8]] {
-        var (rest, values) = (list.dropFirst(), [[UInt8]]())
+        var rest = list.dropFirst()
+        var values = [[UInt8]]()
         let count: Int32 = try rest.removeInteger()
         while values.count < count {
             values.append(Array(try rest.removeLengthPrefixedField().dropFirst()))

@@ -11,7 +11,8 @@ extension Topology {
         from topics: [String], stores: [String: String] = [:]
     ) throws(TopologyError) -> Topology {
         let existing = Set(topics)
-        var (states, problems) = (states, [String]())
+        var states = states
+        var problems = [String]()
         for (store, state) in self.states where !existing.contains(state.topic) {
             guard let topic = javaName(of: store).map(changelog), existing.contains(topic),
                 !self.states.values.contains(where: { $0.topic == topic })

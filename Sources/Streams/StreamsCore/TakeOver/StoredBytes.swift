@@ -7,7 +7,8 @@ import KafkaWire
 package enum StoredBytes {
     /// A record context, as in the buffers of Kafka Streams.
     package static func recordContext(_ bytes: [UInt8]) throws -> [UInt8] {
-        var (rest, written) = (bytes[...], [UInt8]())
+        var rest = bytes[...]
+        var written = [UInt8]()
         let (origin, timestamp) = try RecordOrigin.read(&rest)
         origin.write(timestamp: timestamp, &written)
         return written

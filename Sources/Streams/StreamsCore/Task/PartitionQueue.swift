@@ -69,7 +69,8 @@ final class PartitionQueue {
     func resume(at committed: CommittedOffset, time: Int64) {
         self.time = time
         if nextOffset == nil {
-            (nextOffset, leaderEpoch) = (committed.offset, committed.leaderEpoch)
+            nextOffset = committed.offset
+            leaderEpoch = committed.leaderEpoch
         }
     }
 

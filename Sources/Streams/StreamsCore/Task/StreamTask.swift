@@ -255,7 +255,10 @@ public final class StreamTask {
                 queue.isKnownComplete = true
                 continue
             }
-            if first == nil || time < firstTime { (first, firstTime) = (queue, time) }
+            if first == nil || time < firstTime {
+                first = queue
+                firstTime = time
+            }
         }
         return first
     }

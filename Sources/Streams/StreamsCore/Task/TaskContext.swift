@@ -80,10 +80,17 @@ public enum SkipCause: String, Sendable, CaseIterable {
 
     /// Breaks the reference cycles between the steps and the context.
     func breakCycles() {
-        (outlets, sources, states) = ([:], [:], [:])
-        (beforeCommit, whenRestored, timers, clocks) = ([], [], [], [])
+        outlets = [:]
+        sources = [:]
+        states = [:]
+        beforeCommit = []
+        whenRestored = []
+        timers = []
+        clocks = []
         currentQueue = nil
-        (asyncSteps, queues, pendingSetups) = ([], [], [])
+        asyncSteps = []
+        queues = []
+        pendingSetups = []
     }
 
     // MARK: Output routing

@@ -72,7 +72,8 @@ extension Topology {
     public func subscribed(to topics: [String]) throws(TopologyError) -> Topology {
         let candidates = subscribable(topics)
         var read = Set(parts.flatMap(\.inputs))
-        var (steps, problems) = (steps, [String]())
+        var steps = steps
+        var problems = [String]()
         for source in patterns {
             let matches = candidates.filter(source.pattern.matches)
             if matches.isEmpty { problems.append("no topic matches the pattern \(source.text)") }

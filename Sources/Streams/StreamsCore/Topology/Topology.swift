@@ -47,7 +47,8 @@ public struct Topology: Sendable {
     /// Returns the input topics of all subtopologies whose records reach `part` through repartition
     /// topics.
     func topics(upstreamOf part: TopologyPart) -> [String] {
-        var (found, pending) = (Set(part.inputs), part.inputs)
+        var found = Set(part.inputs)
+        var pending = part.inputs
         while let topic = pending.popLast() {
             for writer in parts where writer.repartitionSinks.contains(topic) {
                 pending += writer.inputs.filter { found.insert($0).inserted }

@@ -54,7 +54,8 @@ public struct TopologyPart: Sendable, Equatable {
         self.number = number
         self.steps = members
         var names: [String] = []
-        var (read, written): ([String], [String]) = ([], [])
+        var read: [String] = []
+        var written: [String] = []
         for member in members {
             names += steps[member].states.filter { !names.contains($0) }
             switch steps[member].kind {
@@ -105,7 +106,8 @@ public struct TopologyPart: Sendable, Equatable {
     }
 
     @usableFromInline mutating func join(_ a: Int, _ b: Int) {
-        let (a, b) = (root(a), root(b))
+        let a = root(a)
+        let b = root(b)
         parents[max(a, b)] = min(a, b)
     }
 }

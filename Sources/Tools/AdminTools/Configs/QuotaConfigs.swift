@@ -227,7 +227,8 @@ struct QuotaConfigs {
                 deleted.append(mechanism)
             }
         }
-        let (added, removed) = ([user: set], [user: deleted])
+        let added = [user: set]
+        let removed = [user: deleted]
         let results = try cluster.call {
             try await $0.alterScramCredentials(set: added, delete: removed)
         }
@@ -239,7 +240,8 @@ struct QuotaConfigs {
     static func credential(
         _ mechanism: ScramMechanism, _ name: String, _ text: String
     ) throws(Failure) -> ScramCredential {
-        let (minimum, maximum) = (ScramHash.iterations.lowerBound, ScramHash.iterations.upperBound)
+        let minimum = ScramHash.iterations.lowerBound
+        let maximum = ScramHash.iterations.upperBound
         let invalid = Failure(
             "Invalid credential property \(name)=\(text.isEmpty ? "" : "...").",
             remedy: "Use the format \(name)=[iterations=\(minimum),password=secret].")

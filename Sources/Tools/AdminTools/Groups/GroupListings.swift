@@ -8,7 +8,8 @@ enum GroupListings {
         _ options: ParsedOptions, _ states: [GroupState], _ types: [GroupType],
         _ cluster: AdminSession, _ console: Console
     ) throws {
-        let (stateNames, typeNames) = (states.map(\.rawValue), types.map(\.rawValue))
+        let stateNames = states.map(\.rawValue)
+        let typeNames = types.map(\.rawValue)
         let groups = try cluster.call {
             try await $0.listGroups(states: stateNames, types: typeNames)
         }.filter { group in

@@ -26,7 +26,10 @@ struct ShareGroupReports {
         var isVerbose = false
 
         init(_ title: String, _ width: Int, _ cells: [String], isVerbose: Bool = false) {
-            (self.title, self.width, self.cells, self.isVerbose) = (title, width, cells, isVerbose)
+            self.title = title
+            self.width = width
+            self.cells = cells
+            self.isVerbose = isVerbose
         }
 
         /// Creates a column that is as wide as its widest cell.

@@ -67,7 +67,8 @@ struct StreamsGroupReports {
         let address = try cluster.call { try await $0.describeCluster().nodes }
             .first { $0.id == group.coordinator }?.address
         let host = address.map { "\($0.host):\($0.port)" } ?? GroupReports.missing
-        let (coordinator, assignor) = ("\(host) (\(group.coordinator))", group.assignor ?? "")
+        let coordinator = "\(host) (\(group.coordinator))"
+        let assignor = group.assignor ?? ""
         var header = ["GROUP", "COORDINATOR (ID)", "ASSIGNOR", "STATE"]
         var row = [group.id, coordinator, assignor, group.state]
         var widths = [width, max(25, coordinator.count), max(15, assignor.count), 25]

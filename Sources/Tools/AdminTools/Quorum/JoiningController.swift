@@ -112,7 +112,8 @@ struct JoiningController {
 
     /// Adds the controller as a voter. Returns once the change is committed.
     func join(_ cluster: AdminSession) throws {
-        let (id, directory) = (BrokerID(nodeID), directoryID)
+        let id = BrokerID(nodeID)
+        let directory = directoryID
         let listeners = Dictionary(
             endpoints.map { ($0.listener, $0.address) }, uniquingKeysWith: { $1 })
         try cluster.call {

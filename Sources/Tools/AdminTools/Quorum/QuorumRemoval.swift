@@ -11,7 +11,8 @@ struct QuorumRemoval {
     /// Removes the voter and, if requested, unregisters the controller; returns once that is
     /// committed. If unregistering was requested, a failure includes the command that completes it.
     func run(_ cluster: AdminSession) throws {
-        let (id, directory) = (nodeID, directoryID)
+        let id = nodeID
+        let directory = directoryID
         do { try cluster.call { try await $0.removeRaftVoter(id, directory: directory) } } catch {
             guard unregisters else { throw error }
             throw Failure("Failed to remove KRaft voter \(id): \(error.cause).", remedy: remedy)

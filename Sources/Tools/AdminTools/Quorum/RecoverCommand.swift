@@ -174,7 +174,8 @@ struct RecoverCommand {
 
     private func recover(_ target: SurvivingLog, from source: SurvivingLog, isDryRun: Bool) throws {
         let recovery = try QuorumRecovery(from: source, among: logs.map(\.log))
-        let (id, voter) = (recovery.id, try voter(after: source))
+        let id = recovery.id
+        let voter = try voter(after: source)
         var image = MetadataImage.empty
         try image.replay(source.contents.records)
         try image.replay(closingTerm(of: image, at: source.end.offset))

@@ -62,7 +62,8 @@ struct RebalanceExecution {
             done.formUnion(inProgress.keys)
             done.formUnion(waiting.prefix(started))
             waiting = waiting.dropFirst(started)
-            (inProgress, diverted) = ([:], [])
+            inProgress = [:]
+            diverted = []
             var hasOthers = false
             for (partition, one) in ongoing.sorted(by: { $0.key < $1.key }) {
                 guard let target = targets[partition] else { continue }

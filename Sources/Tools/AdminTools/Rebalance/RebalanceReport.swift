@@ -58,7 +58,8 @@ struct RebalanceReport {
         let brokers = Dictionary(layout.brokers.map { ($0.id, $0) }) { first, _ in first }
         let rows = ids.map { id in
             let broker = brokers[id]
-            let (old, new) = (before[id] ?? Holding(), after[id] ?? Holding())
+            let old = before[id] ?? Holding()
+            let new = after[id] ?? Holding()
             return [
                 "\(id)", broker?.rack ?? "-", broker?.takesReplicas == true ? "yes" : "no",
                 "\(old.replicas) -> \(new.replicas)", "\(old.leaders) -> \(new.leaders)",

@@ -27,7 +27,8 @@ struct ScrubReport {
                     "No broker of this cluster supports scrubbing.",
                     remedy: "Compare its replicas with martlet replica-verification.")
         }
-        (statuses, brokers) = (found.statuses, nodes.map(\.id).sorted())
+        statuses = found.statuses
+        brokers = nodes.map(\.id).sorted()
         errors = found.errors.mapValues(\.cause)
         for node in nodes where node.isFenced { errors[node.id] = "It is offline." }
         let responding = online.filter { found.errors[$0] == nil }

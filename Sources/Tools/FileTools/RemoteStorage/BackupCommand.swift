@@ -46,7 +46,8 @@ enum BackupCommand {
         defer { cluster.close() }
         let id = "\(UInt64.random(in: 0 ... .max))"
         var deadline = Deadline(milliseconds: timeoutMs)
-        var (printed, pending) = ("", PendingBytes())
+        var printed = ""
+        var pending = PendingBytes()
         // It outlasts an attempt, because the next one names no partition at first.
         var slowest: String?
         var brokers = try Self.brokers(of: cluster)

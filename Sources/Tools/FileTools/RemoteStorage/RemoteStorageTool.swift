@@ -89,7 +89,8 @@ enum RemoteStorageTool: Tool {
     ]
 
     static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
-        let (verb, options) = (invocation.verb, invocation.options)
+        let verb = invocation.verb
+        let options = invocation.options
         if verb == BackupCommand.verb.name {
             try BackupCommand.run(options, console)
             return 0

@@ -16,7 +16,8 @@ enum StoreClaim {
     /// Makes the node's cluster the owner of a store that has none, or undoes the restores that
     /// have taken the store away from it.
     static func run(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
-        let (directory, fileSystem) = (store.node.metadataDirectory, PosixFileSystem())
+        let directory = store.node.metadataDirectory
+        let fileSystem = PosixFileSystem()
         var records: [MetadataRecord] = []
         try StoredRecords.forEach(in: directory, fileSystem, isAlone: true) { records.append($0) }
         var image = MetadataImage.empty

@@ -81,7 +81,8 @@ enum StoreReports {
 
     /// Throws if a plan's topics have missing or damaged objects.
     static func checkObjects(of plan: ClusterBackup, _ store: NodeStore) throws {
-        let (survey, ids) = (try store.survey(), Set(plan.topics.map(\.id)))
+        let survey = try store.survey()
+        let ids = Set(plan.topics.map(\.id))
         let report = try store.run { StoreVerification($0, topics: ids).run(survey, then: $1) }
         // The plan reports a missing metadata backup itself.
         try RestoreDraft.check(

@@ -66,7 +66,8 @@ struct TopicRestoreCommand {
         let survey = try currentSurvey()
         let source = try source(in: survey)
         var random = SystemRandomNumberGenerator()
-        let (name, id) = (options.value("--as") ?? sourceName, KafkaUUID.random(using: &random))
+        let name = options.value("--as") ?? sourceName
+        let id = KafkaUUID.random(using: &random)
         let restore: TopicRestore = try store.run { client, done in
             let restore = TopicRestore(source, in: survey, as: name, id: id, client)
             restore.plan(untilMs: untilMs, isAbandoned: options.has("--abandoned")) {

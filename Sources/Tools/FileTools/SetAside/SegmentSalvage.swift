@@ -52,11 +52,14 @@ struct SegmentSalvage {
     private mutating func endOfDamage(from start: Int) throws -> Int {
         // A record's value may itself be a batch. Within a damaged batch that ends at a boundary,
         // accept only offsets that lie between it and its successor.
-        var (end, lowest, highest) = (start, Int64.min, Int64.max)
+        var end = start
+        var lowest = Int64.min
+        var highest = Int64.max
         if let damaged = try header(at: start) {
             let successor = try intactHeader(at: start + damaged.sizeInBytes)
             if successor != nil || start + damaged.sizeInBytes == size {
-                (end, lowest) = (start + damaged.sizeInBytes, damaged.nextOffset.rawValue)
+                end = start + damaged.sizeInBytes
+                lowest = damaged.nextOffset.rawValue
                 highest = successor?.baseOffset.rawValue ?? .max
             }
         }
@@ -67,7 +70,8 @@ struct SegmentSalvage {
                 guard let found = try? RecordBatchHeader(bytes.span.bytes, at: index),
                     isPlausible(found)
                 else { continue }
-                let (candidate, offset) = (chunk + index, found.baseOffset.rawValue)
+                let candidate = chunk + index
+                let offset = found.baseOffset.rawValue
                 if candidate < end, offset < lowest || offset >= highest { continue }
                 if try intactHeader(at: candidate) != nil { return candidate }
             }

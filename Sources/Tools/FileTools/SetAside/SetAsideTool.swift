@@ -84,8 +84,11 @@ enum SetAsideTool: Tool {
     }
 
     private static func row(_ directory: SetAsideDirectory) throws -> [String] {
-        var (count, bytes, damaged) = (0, 0, 0)
-        var (first, last) = (Int64.max, Int64.min)
+        var count = 0
+        var bytes = 0
+        var damaged = 0
+        var first = Int64.max
+        var last = Int64.min
         for segment in try directory.segments() {
             var scan = try SegmentSalvage(segment)
             bytes += scan.size

@@ -24,7 +24,9 @@ struct TransactionOutcomes {
             startFile()
             while let part = scan.next() { _ = advance(over: part) }
         }
-        (started, open, nextOffset) = (0, [:], nil)
+        started = 0
+        open = [:]
+        nextOffset = nil
     }
 
     /// Must be called before the parts of each file.
@@ -38,7 +40,8 @@ struct TransactionOutcomes {
             return nil
         }
         if startsFile, header.baseOffset != nextOffset { open = [:] }
-        (startsFile, nextOffset) = (false, header.nextOffset)
+        startsFile = false
+        nextOffset = header.nextOffset
         guard header.isTransactional else { return nil }
         if header.isControl {
             if let index = open.removeValue(forKey: header.producerID), let record = records.first,

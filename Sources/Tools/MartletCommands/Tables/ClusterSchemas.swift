@@ -31,7 +31,8 @@ final class ClusterSchemas: SchemaSource {
     private let copy = Mutex(Copy())
 
     init(_ network: NetworkSettings, log: Logger) throws(ClientError) {
-        (queries, self.log) = (try TopicQueries(network, log: log), log)
+        queries = try TopicQueries(network, log: log)
+        self.log = log
     }
 
     func schema(id: Int32, topic: String, sinceMs: Int64) throws -> SchemaLookupResult {
@@ -54,7 +55,8 @@ final class ClusterSchemas: SchemaSource {
     }
 
     private func catchUp(_ copy: inout Copy) throws {
-        let (startMs, deadline) = (Clocks.monotonic, Deadline(milliseconds: Self.timeoutMs))
+        let startMs = Clocks.monotonic
+        let deadline = Deadline(milliseconds: Self.timeoutMs)
         let view: TopicView
         do { view = try queries.view(of: Self.topic) } catch let error as ClientError {
             guard error.kafkaError == .unknownTopicOrPartition, try queries.isMissing(Self.topic)
@@ -62,7 +64,10 @@ final class ClusterSchemas: SchemaSource {
             return copy = Copy(completeMs: startMs)
         }
         var cursor = try copy.cursor ?? start(view)
-        if !cursor.isWithin(view) { (copy, cursor) = (Copy(), try start(view)) }
+        if !cursor.isWithin(view) {
+            cursor = try start(view)
+            copy = Copy()
+        }
         while true {
             defer { copy.cursor = cursor }
             let outcome = try cursor.fetch(view, with: queries) { record, _, _ in
@@ -74,7 +79,10 @@ final class ClusterSchemas: SchemaSource {
                 return true
             }
             if outcome == .atEnd { return copy.completeMs = startMs }
-            if outcome == .diverged { (copy, cursor) = (Copy(), try start(view)) }
+            if outcome == .diverged {
+                cursor = try start(view)
+                copy = Copy()
+            }
             if deadline.hasPassed { throw ClientError.timedOut("loading the topic") }
         }
     }

@@ -36,7 +36,8 @@ extension TableAddOn: RunnableAddOn {
     }
 
     package func start() throws -> @Sendable () async -> Void {
-        let (log, network) = (Logger(label: Self.label), try Self.network(clientProperties))
+        let log = Logger(label: Self.label)
+        let network = try Self.network(clientProperties)
         let context = TableContext(
             nodeID: nodeID, clusterID: clusterID, version: Version.martlet, memoryMax: memoryMax,
             network: network,

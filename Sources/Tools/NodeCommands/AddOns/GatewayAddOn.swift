@@ -56,7 +56,9 @@ package struct GatewayAddOn: AddOn {
         } else if !isDefault {
             return nil
         }
-        (host, port, isEncrypted) = (address.host, address.port, address.isEncrypted)
+        host = address.host
+        port = address.port
+        isEncrypted = address.isEncrypted
         acceptsAnyPort = text == nil
         allowedOrigins = config.listIfSet(.martletGatewayAllowedOrigins) ?? []
         isReadOnly = config.flag(.martletGatewayReadOnly)

@@ -34,7 +34,8 @@ final class NodeTables: TableObserver, ChildDialogue {
     private let supervision: Mutex<(launch: Launch?, supervisor: Supervisor?)>
 
     init(_ server: Server, nodeID: Int32, launch: @escaping Launch) {
-        (self.server, self.nodeID) = (server, nodeID)
+        self.server = server
+        self.nodeID = nodeID
         supervision = Mutex((launch, nil))
     }
 
@@ -60,7 +61,8 @@ final class NodeTables: TableObserver, ChildDialogue {
             state.withLock { state in
                 guard configs != state.configs else { return }
                 if state.configs.isEmpty { state.heardMs = Clocks.monotonic }
-                (state.configs, state.orders) = (configs, nil)
+                state.configs = configs
+                state.orders = nil
                 state.statuses = state.statuses.filter { configs[$0.key] != nil }
             }
         }
@@ -98,7 +100,8 @@ final class NodeTables: TableObserver, ChildDialogue {
             if let crash, let orders = state.orders?.value {
                 state.suspects.crashed(crash, orders, now: Clocks.monotonic)
             }
-            (state.suspects.active, state.orders) = ([], nil)
+            state.suspects.active = []
+            state.orders = nil
         }
     }
 
@@ -108,8 +111,11 @@ final class NodeTables: TableObserver, ChildDialogue {
         let (configs, reported, heardMs) = state.withLock { ($0.configs, $0.statuses, $0.heardMs) }
         guard !configs.isEmpty else { return [] }
         let isSilent = Clocks.monotonic - heardMs > TableStatus.silenceMs
-        var (tables, states) = (LabelTable(), LabelTable())
-        var (statuses, intervals, flags): ([TableStatus], [Int64], [Int]) = ([], [], [])
+        var tables = LabelTable()
+        var states = LabelTable()
+        var statuses: [TableStatus] = []
+        var intervals: [Int64] = []
+        var flags: [Int] = []
         for (topic, configs) in configs.sorted(by: { $0.key < $1.key }) {
             // The writer reports an invalid config.
             let settings = try? TableSettings(topic: topic, configs: configs)

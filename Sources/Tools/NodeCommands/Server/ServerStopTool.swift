@@ -31,7 +31,8 @@ enum ServerStopTool: Tool {
                 "When both node-id and process-role are provided, the value for node-id will "
                     + "take precedence")
         }
-        var (stopped, failed) = (0, 0)
+        var stopped = 0
+        var failed = 0
         for node in try NodeProcess.all() {
             do {
                 if let id {

@@ -53,7 +53,8 @@ enum EndToEndLatencyTool: Tool {
         var consuming = ConsumerSettings(network: .init(bootstrap: []))
         properties["group.id"] = nil
         try consuming.apply(properties)
-        let (producer, consumer) = (try Producer(producing), try Consumer(consuming))
+        let producer = try Producer(producing)
+        let consumer = try Consumer(consuming)
         defer {
             blocking {
                 await consumer.close()

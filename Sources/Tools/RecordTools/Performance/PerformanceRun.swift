@@ -29,7 +29,8 @@ struct PerformanceRun: Sendable {
         if transactionDuration != nil { try await producer.initTransactions() }
         let report = LatencyReport(count: load.count, interval: interval)
         var steady: LatencyReport?
-        var (payloads, keys) = (load.payloads, load.keys)
+        var payloads = load.payloads
+        var keys = load.keys
         var began: Int64?
         let begin = Clocks.wall
         for index in 0..<load.count {

@@ -125,7 +125,8 @@ private final class VerifiableShareMember: Sendable {
             try? blocking { try await self.consumer.close() }
             _ = printResults()
         }
-        var (sent, succeeded) = (0, 0)
+        var sent = 0
+        var succeeded = 0
         var renewed: [Step] = []
         while succeeded < count, !Interruption.isRequested {
             // Java's consumer returns renewed records from its next poll.

@@ -185,9 +185,12 @@ struct TraceReport {
     }
 
     private func json(_ group: RecordTrace.Group) -> JSONValue {
-        var (time, isExact) = (Int64?.none, false)
+        var time = Int64?.none
+        var isExact = false
         switch group.commit {
-        case .at(let at)?: (time, isExact) = (at, true)
+        case .at(let at)?:
+            time = at
+            isExact = true
         case .by(let by)?: time = by
         case nil: break
         }

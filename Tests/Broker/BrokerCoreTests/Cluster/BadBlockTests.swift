@@ -73,7 +73,8 @@ extension ReplicatedTopic {
     func lookupStartsARepair(kind: SegmentFileKind) throws {
         let topic = try ReplicatedTopic(
             withTenRecordsOn: [2], configs: ["index.interval.bytes": "1"])
-        let (node, expected) = (topic.cluster[2], topic.segmentBytes(2))
+        let node = topic.cluster[2]
+        let expected = topic.segmentBytes(2)
         try topic.log(2).closeIdleFiles()
         node.fileSystem.setBadBlock(0..<8, of: ReplicatedTopic.path(0, kind))
         #expect(try topic.offset(1) == .failure(.corruptMessage))
@@ -104,7 +105,8 @@ extension ReplicatedTopic {
         let topic = try ReplicatedTopic(replicas: [3, 2], configs: configs) {
             TestStores(own: MemoryStore())
         }
-        let (node, now) = (topic.cluster[2], topic.cluster.clock.now.wallMs)
+        let node = topic.cluster[2]
+        let now = topic.cluster.clock.now.wallMs
         for key in "abcdefghij" {
             let batch = try TestRecords.batch([(key: "\(key)", value: "vv")], timestamp: now)
             _ = try topic.cluster.ask(3, TestClient.produceRequest(batch, to: "t"), version: 12)
@@ -181,7 +183,8 @@ extension ReplicatedTopic {
 
     @Test func widespreadErrorsFailTheDirectory() throws {
         let node = try TestNode(directories: ["/b"]) { $0.metadataDirectory = "/meta" }
-        let (client, count) = (node.connect(), Int32(BadBlockRate.maxSegments))
+        let client = node.connect()
+        let count = Int32(BadBlockRate.maxSegments)
         try client.createTopic("words", partitions: count)
         for number in 0..<count {
             #expect(node.failure == nil)

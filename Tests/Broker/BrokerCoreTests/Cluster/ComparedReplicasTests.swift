@@ -118,7 +118,8 @@ private final class ComparedTopic {
 
     /// Returns the bytes of the `.log` files of a replica, or of one of its subdirectories.
     func contents(_ node: Int32, in subdirectory: String = "") throws -> [UInt8] {
-        let (files, directory) = (cluster[node].fileSystem, "/data/t-0" + subdirectory)
+        let files = cluster[node].fileSystem
+        let directory = "/data/t-0" + subdirectory
         return try files.list(directory).filter { $0.hasSuffix(".log") }
             .flatMap { try files.readFile("\(directory)/\($0)", limit: 1 << 20) ?? [] }
     }
@@ -130,8 +131,10 @@ private func data(_ offset: Int64, _ key: String, _ value: String?, transaction:
     var options = RecordBatchBuilder.Options(
         baseOffset: Offset(offset), partitionLeaderEpoch: LeaderEpoch(0))
     if let transaction {
-        (options.producerID, options.isTransactional) = (ProducerID(transaction), true)
-        (options.producerEpoch, options.baseSequence) = (0, Int32(offset))
+        options.producerID = ProducerID(transaction)
+        options.isTransactional = true
+        options.producerEpoch = 0
+        options.baseSequence = Int32(offset)
     }
     return try TestRecords.batch([(key, value)], options)
 }
@@ -173,7 +176,8 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         var logs = try [1: denseLog(), 2: denseLog(), 3: denseLog()] as [Int32: [[UInt8]]]
         logs[wrong] = try denseLog(changing: 200)
         try test.plant(logs)
-        let (right, before) = (try test.contents(1), try test.contents(wrong))
+        let right = try test.contents(1)
+        let before = try test.contents(wrong)
         try test.scrub()
         #expect(test.logged("offsets 200-200 differ between brokers 1, \(5 - wrong) and broker"))
         #expect(test.isClean && test.logged("no longer differ") && test.topic.inSync == [1, 2, 3])
@@ -208,7 +212,8 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
     /// Brokers 1 and 2 have missed the tombstone at offset 1.
     @Test func aMajorityThatHasADeletedKeyDoesNotWin() throws {
         let test = try ComparedTopic(configs: ComparedTopic.compacted)
-        let (first, rest) = (try data(0, "k", "old"), try data(2, "next", "x"))
+        let first = try data(0, "k", "old")
+        let rest = try data(2, "next", "x")
         try test.plant([1: [first, rest], 2: [first, rest], 3: [rest]])
         let right = try test.contents(3)
         try test.scrub()
@@ -261,7 +266,8 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         try test.topic.awaitSync(of: [1, 2, 3])
         let end = try test.topic.log(3).logEndOffset.rawValue
         try test.run { try test.topic.log(1).logEndOffset.rawValue == end }
-        let (right, wrong) = (try data(end, "k", "right"), try data(end, "k", "wrong"))
+        let right = try data(end, "k", "right")
+        let wrong = try data(end, "k", "wrong")
         try test.plant([1: [right], 2: [wrong], 3: [right]])
         try test.scrub()
         #expect(test.verdict(2)?.firstDifference == Offset(100) && test.verdict(2)?.outvoted == [])

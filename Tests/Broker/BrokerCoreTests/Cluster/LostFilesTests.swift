@@ -69,7 +69,8 @@ import Testing
         let cluster = try coldStart(hasDirectory: false)
         if isRequested {
             var request = ElectLeadersRequest()
-            (request.electionType, request.topicPartitions) = (1, nil)
+            request.electionType = 1
+            request.topicPartitions = nil
             _ = try cluster.ask(1, request)
         } else {
             // Both replicas have lost the record, so neither is proven complete.

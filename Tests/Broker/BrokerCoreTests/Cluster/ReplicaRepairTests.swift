@@ -96,7 +96,8 @@ extension TestNode {
         let topic = try ReplicatedTopic(replicas: [3, 1, 2], configs: configs) {
             TestStores(own: MemoryStore())
         }
-        let (cluster, now) = (topic.cluster, topic.cluster[3].clock.now.wallMs)
+        let cluster = topic.cluster
+        let now = topic.cluster[3].clock.now.wallMs
         for key in "kakbkckdke" {
             let batch = try TestRecords.batch([(key: "\(key)", value: "vv")], timestamp: now)
             _ = try cluster.ask(3, TestClient.produceRequest(batch, to: "t"), version: 12)
@@ -241,7 +242,8 @@ extension TestNode {
     @Test(arguments: [[2], [3, 2]] as [[Int32]])
     func logThatCannotBeOpenedIsReplacedUnlessItIsTheLast(replicas: [Int32]) throws {
         let topic = try ReplicatedTopic(filledOn: replicas)
-        let (cluster, expected) = (topic.cluster, try topic.contents(2))
+        let cluster = topic.cluster
+        let expected = try topic.contents(2)
         cluster.kill(2)
         try cluster.disks[2]?.replaceFile("/data/t-0/partition.metadata", with: [1, 2])
         try cluster.start(2)

@@ -7,7 +7,8 @@ import Testing
 @Suite struct DeadlineTests {
     @Test func prunesOnlyDeadlinesOfCompletedRequests() throws {
         let node = try TestNode()
-        let (writer, reader) = (node.connect(), node.connect())
+        let writer = node.connect()
+        let reader = node.connect()
         try writer.createTopic("words", partitions: 2)
         try reader.send(TestClient.fetchRequest("words", partition: 1, maxWaitMs: 500), version: 12)
         for _ in 0..<500 {

@@ -130,7 +130,8 @@ import Testing
 
     @Test func listsThrottlesOnlyWhileTheyAreSet() throws {
         let node = try TestNode()
-        let (client, key) = (node.connect(), "leader.replication.throttled.rate")
+        let client = node.connect()
+        let key = "leader.replication.throttled.rate"
         for value in ["5", nil] {
             #expect(try set(client, Kind.broker, "1", key, value) == KafkaError.none)
             #expect(try describe(client, Kind.broker, "1", [key]).configs.first?.value == value)

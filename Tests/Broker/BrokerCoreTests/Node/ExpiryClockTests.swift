@@ -29,7 +29,8 @@ import Testing
 
     @Test func jumpCountsOnceItHasLasted() {
         #expect(lead(clock(), at: 0, ahead: ExpiryClock.toleranceMs) == ExpiryClock.toleranceMs)
-        let (clock, jump) = (clock(), ExpiryClock.toleranceMs + 1)
+        let clock = clock()
+        let jump = ExpiryClock.toleranceMs + 1
         #expect(lead(clock, at: 10, ahead: jump) == 0)
         #expect(lead(clock, at: 9 + ExpiryClock.trustMs, ahead: jump) == 0)
         #expect(lead(clock, at: 10 + ExpiryClock.trustMs, ahead: jump) == jump)

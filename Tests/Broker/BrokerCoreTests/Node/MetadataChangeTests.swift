@@ -17,7 +17,9 @@ import Testing
 
     private func registration(_ id: Int32, rack: String? = nil) -> MetadataRecord {
         var record = RegisterBrokerRecord()
-        (record.brokerID, record.brokerEpoch, record.rack) = (id, 100, rack)
+        record.brokerID = id
+        record.brokerEpoch = 100
+        record.rack = rack
         record.fenced = false
         return .registerBrokerRecord(record)
     }
@@ -27,8 +29,11 @@ import Testing
         let own = try node.connect().createTopic("own")
         let other = KafkaUUID(high: 5, low: 5)
         var partition = PartitionRecord()
-        (partition.topicID, partition.partitionID, partition.leader) = (other, 0, 2)
-        (partition.replicas, partition.isr) = ([2, 3], [2, 3])
+        partition.topicID = other
+        partition.partitionID = 0
+        partition.leader = 2
+        partition.replicas = [2, 3]
+        partition.isr = [2, 3]
         var view = try commit(
             [.topicRecord(.init(name: "other", topicID: other)), .partitionRecord(partition)],
             on: node)

@@ -73,7 +73,8 @@ import Testing
         let cell = try #require(node.view.topic(named: "words")?[0])
         let file = OffsetCheckpoint(.cleaner, in: cell.logDirectory, fileSystem: node.fileSystem)
         #expect(try file.read()[cell.topicPartition] == Offset(3))
-        let (leader, epoch) = (BrokerID(2), LeaderEpoch(1))
+        let leader = BrokerID(2)
+        let epoch = LeaderEpoch(1)
         cell.locked { _ = $0.becomeFollower(of: leader, epoch: epoch) }
         let result = FollowerTruncation(
             cell: cell, leader: leader, epoch: epoch, target: .init(kind: .end, offset: Offset(2)),

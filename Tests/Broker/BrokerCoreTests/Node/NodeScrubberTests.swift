@@ -102,7 +102,8 @@ private final class ScrubbedNode {
     @Test(arguments: [("partition.metadata", 30), ("leader-epoch-checkpoint", 4)], [false, true])
     func rewritesAStateFile(file: (name: String, position: Int), isMissing: Bool) throws {
         let test = try ScrubbedNode()
-        let (files, path) = (test.node.fileSystem, "/data/b-0/\(file.name)")
+        let files = test.node.fileSystem
+        let path = "/data/b-0/\(file.name)"
         let original = try #require(try files.readFile(path, limit: 99))
         if isMissing { try files.remove(path) } else { try test.flip(path, at: file.position) }
         for request in ["1", "2"] { try test.scrub(request) }

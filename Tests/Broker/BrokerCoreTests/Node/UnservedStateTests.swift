@@ -118,7 +118,8 @@ import Testing
     @Test func bootstrapsFromTheSnapshotThatKafkaFormats() throws {
         let node = try TestNode()
         node.stop()
-        let (files, log) = (node.fileSystem, "/data/__cluster_metadata-0")
+        let files = node.fileSystem
+        let log = "/data/__cluster_metadata-0"
         try files.remove("/data/bootstrap.checkpoint")
         try files.removeTree(log)
         try files.createDirectory(log)

@@ -15,7 +15,8 @@ import Testing
             rest += header + body
         }
         var reader = PeerResponseReader(limit: 100)
-        var (bodies, inPlace) = ([[UInt8]](), 0)
+        var bodies = [[UInt8]]()
+        var inPlace = 0
         func add(_ bytes: [UInt8]) throws {
             try reader.add(
                 bytes.span.bytes, header: { Int16($0) },

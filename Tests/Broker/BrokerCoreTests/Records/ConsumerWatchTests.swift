@@ -171,7 +171,8 @@ private final class SessionReader {
         try reader.settle()
         node.holdsFlushes = true
         try writer.produce(["new"], to: "words", partition: 5, acks: 1)
-        (reader.request.maxWaitMs, reader.request.minBytes) = (maxWaitMs, minBytes)
+        reader.request.maxWaitMs = maxWaitMs
+        reader.request.minBytes = minBytes
         #expect(try reader.fetch() == nil)
         node.advance(ms: PendingFetch.graceMs - 1)
         node.flush()

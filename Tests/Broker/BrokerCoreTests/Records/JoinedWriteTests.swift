@@ -98,7 +98,9 @@ import Testing
 
     @Test func duplicateFlushesDeferredOriginal() throws {
         var options = RecordBatchBuilder.Options()
-        (options.producerID, options.producerEpoch, options.baseSequence) = (ProducerID(7), 0, 0)
+        options.producerID = ProducerID(7)
+        options.producerEpoch = 0
+        options.baseSequence = 0
         node.connect().send(raw: try frame("a", acks: -1, options))
         client.send(raw: try frame("a", acks: 1, options))
         #expect(try returnedOffsets() == [1])

@@ -25,7 +25,8 @@ import Testing
     ) throws -> [UInt8] {
         var options = RecordBatchBuilder.Options(compression: codec)
         if let sequence {
-            (options.producerID, options.producerEpoch) = (ProducerID(1), 0)
+            options.producerID = ProducerID(1)
+            options.producerEpoch = 0
             options.baseSequence = sequence
         }
         return try TestRecords.batch([String(repeating: "v", count: size)], options)

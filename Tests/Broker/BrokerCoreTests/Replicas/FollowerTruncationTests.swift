@@ -20,7 +20,8 @@ import Testing
         #expect(
             try client.call(request, version: 12).responses[0].partitionResponses[0].errorCode == 0)
         let cell = try #require(node.view.topic(named: "words")?[0])
-        let (leader, epoch) = (BrokerID(2), LeaderEpoch(1))
+        let leader = BrokerID(2)
+        let epoch = LeaderEpoch(1)
         do {
             let replica = cell.enter()
             defer { cell.leave() }

@@ -35,7 +35,8 @@ import Testing
     }
 
     private func replicate(to partition: Int) throws {
-        let (history, start) = (histories[partition], cluster.nowMs)
+        let history = histories[partition]
+        let start = cluster.nowMs
         let before = history.acknowledged.count
         try history.produce()
         try cluster.run(until: { history.acknowledged.count > before })

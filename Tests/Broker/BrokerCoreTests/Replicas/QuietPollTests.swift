@@ -41,7 +41,8 @@ private final class QuietTopic {
     /// Returns the time until the write was acknowledged.
     @discardableResult
     func write(to other: ReplicationHistory? = nil) throws -> Int64 {
-        let (history, start) = (other ?? self.history, cluster.nowMs)
+        let history = other ?? self.history
+        let start = cluster.nowMs
         let before = history.acknowledged.count
         try history.produce()
         try cluster.run(until: { history.acknowledged.count > before })
@@ -81,7 +82,8 @@ private final class QuietTopic {
 
     @Test func idlePollsAreRareAndReadNoPartition() throws {
         let topic = try QuietTopic()
-        let (fetches, reads) = (topic.fetches.count, try topic.reads())
+        let fetches = topic.fetches.count
+        let reads = try topic.reads()
         let leader = try topic.leader()
         leader.published(leader.view)
         try topic.cluster.run(forMs: 60_000)
@@ -110,7 +112,8 @@ private final class QuietTopic {
         ] as [(Int64, Int64, Int64)])
     func waitFitsTheTimeouts(maxLagMs: Int64, socketTimeoutMs: Int64, expectedMs: Int64) throws {
         let topic = try QuietTopic {
-            ($0.maxLagMs, $0.socketTimeoutMs) = (maxLagMs, socketTimeoutMs)
+            $0.maxLagMs = maxLagMs
+            $0.socketTimeoutMs = socketTimeoutMs
         }
         for _ in 0..<2 { try topic.runIntoPoll(ms: 0) }
         #expect(topic.pollMs == expectedMs)
@@ -125,7 +128,10 @@ private final class QuietTopic {
 
     @Test(arguments: [500, 25_000] as [Int32])
     func explicitWaitIsHonored(waitMs: Int32) throws {
-        let topic = try QuietTopic { ($0.waitMaxMs, $0.isWaitExplicit) = (waitMs, true) }
+        let topic = try QuietTopic {
+            $0.waitMaxMs = waitMs
+            $0.isWaitExplicit = true
+        }
         #expect(topic.fetches.allSatisfy { $0.request.maxWaitMs == waitMs })
         #expect(topic.pollMs == Int64(waitMs))
     }

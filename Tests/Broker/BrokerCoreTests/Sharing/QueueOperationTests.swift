@@ -99,7 +99,8 @@ import Testing
 
     @Test func rejectsInvalidCommands() throws {
         let queue = try stuckQueue()
-        let (id, node) = (queue.topicID, queue.node)
+        let id = queue.topicID
+        let node = queue.node
         #expect(try send(request(1, 0...0, id), to: node) == .invalidRequest)
         #expect(try send(request(3, 0...1, id), to: node) == .invalidRequest)
         #expect(try send(request(3, 0...0, .zero), to: node) == .unknownTopicID)

@@ -22,7 +22,8 @@ import Testing
 
     @Test func expiredLockWakesAWaitingFetch() throws {
         let queue = try ShareFixture()
-        let (holder, other) = (queue.member(), queue.member())
+        let holder = queue.member()
+        let other = queue.member()
         try queue.produce(4)
         #expect(
             try holder.fetch() == "0-3 #1"
@@ -30,7 +31,9 @@ import Testing
         #expect(try other.fetch(waitMs: 60_000) == nil)
         queue.node.advance(ms: 29_999)
         let renewal = try holder.fetch(0, acknowledging: [(0...1, 4)]) {
-            ($0.isRenewAck, $0.minBytes, $0.maxBytes) = (true, 0, 0)
+            $0.isRenewAck = true
+            $0.minBytes = 0
+            $0.maxBytes = 0
         }
         #expect(try renewal == "" && other.result() == nil)
         queue.node.advance(ms: 1)
@@ -39,7 +42,9 @@ import Testing
 
     @Test func disconnectReleasesRecordsAndPassesOnTheTurn() throws {
         let queue = try ShareFixture()
-        let (holder, gone, other) = (queue.member(), queue.member(), queue.member())
+        let holder = queue.member()
+        let gone = queue.member()
+        let other = queue.member()
         try queue.produce(4)
         try holder.fetch()
         for member in [gone, other] { #expect(try member.fetch(waitMs: 60_000) == nil) }
@@ -65,7 +70,8 @@ import Testing
     /// KAFKA-19227, KAFKA-19389, KAFKA-20505
     @Test func acknowledgementsOpenTheWindowForTheirOwnFetch() throws {
         let queue = try ShareFixture(["share.partition.max.record.locks": "100"])
-        let (member, other) = (queue.member(), queue.member())
+        let member = queue.member()
+        let other = queue.member()
         for count in [100, 10, 10] { try queue.produce(count) }
         #expect(try member.fetch() == "0-99 #1" && other.fetch(10, waitMs: 1000) == nil)
         #expect(queue.retainedFetches == 1)
@@ -189,7 +195,8 @@ import Testing
         let queue = try ShareFixture(broker: [
             "group.share.max.share.sessions": "1", "group.share.max.size": "1",
         ])
-        let (first, second) = (queue.member(), queue.member())
+        let first = queue.member()
+        let second = queue.member()
         #expect(try first.fetch() == "" && second.fetch(waitMs: 500) == nil)
         queue.node.advance(ms: 500)
         #expect(try second.result() == "SHARE_SESSION_LIMIT_REACHED")

@@ -37,7 +37,8 @@ final class TestStores {
     private(set) var abandoned: [StoreRequest] = []
 
     init(own: MemoryStore? = MemoryStore(), source: MemoryStore? = nil) {
-        (self.own, self.source) = (own, source)
+        self.own = own
+        self.source = source
     }
 
     /// The objects of the node's own store.

@@ -92,9 +92,8 @@ import TierStatus
         let own = try #require(cluster[1].view.image.brokers[2]).features
         var request = BrokerRegistrationRequest(brokerID: 9, clusterID: cluster[1].clusterID)
         var random = SplitMix64(seed: 9)
-        (request.incarnationID, request.logDirs) = (
-            .random(using: &random), [.random(using: &random)]
-        )
+        request.incarnationID = .random(using: &random)
+        request.logDirs = [.random(using: &random)]
         request.listeners = [.init(name: "PLAINTEXT", host: "node-9", port: 9092)]
         request.features = own.filter { $0.key != SupportedFeatures.recoveryPoints }.map {
             .init(

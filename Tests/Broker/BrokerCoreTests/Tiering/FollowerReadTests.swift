@@ -20,7 +20,8 @@ import Testing
             TestStores(own: store)
         }
         self.topic = topic
-        let (cluster, logs) = (topic.cluster, try [topic.log(2), topic.log(3)])
+        let cluster = topic.cluster
+        let logs = try [topic.log(2), topic.log(3)]
         for sequence in Int32(0)..<3 {
             try topic.produce(sequence)
             for log in logs {

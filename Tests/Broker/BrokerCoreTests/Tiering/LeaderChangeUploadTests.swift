@@ -35,7 +35,8 @@ import Testing
     }
 
     @Test func followerDeletesOnlyWhatAConfirmedCatalogHolds() throws {
-        let (leader, follower) = (try topic.stores(2), try topic.stores(3))
+        let leader = try topic.stores(2)
+        let follower = try topic.stores(3)
         leader.fails = { $0.writes(".log") ? TestStores.down : nil }
         try produce(0..<7)
         try topic.run(ms: 3000)

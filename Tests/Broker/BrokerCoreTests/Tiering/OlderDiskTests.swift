@@ -32,7 +32,8 @@ import Testing
         test.run(seconds: 6)
         let undone = try test.catalog.segments
         let before = test.stores.objects.filter { hasMarks || !$0.key.contains("/history/") }
-        (test.stores.objects, test.stores.fails) = (before, { _ in TestStores.down })
+        test.stores.objects = before
+        test.stores.fails = { _ in TestStores.down }
         try test.roll(backTo: image)
         try test.produce(4)
         for _ in 0..<restarts { try test.kill() }
@@ -62,7 +63,8 @@ import Testing
         let test = try UploadingNode()
         try test.produce(4)
         test.run(seconds: 8)
-        let (stores, options) = (TestStores(own: test.stores.own), test.node.options)
+        let stores = TestStores(own: test.stores.own)
+        let options = test.node.options
         var copy = try TestNode(on: test.node.fileSystem.afterKill(), seed: 9, stores: stores) {
             $0 = options
         }

@@ -301,7 +301,8 @@ import TierStatus
 
     @Test func purgeWaitsForTheUploadAndSparesThePoint() throws {
         let test = try UploadingNode()
-        let (client, topic) = (test.node.connect(), "app-repartition")
+        let client = test.node.connect()
+        let topic = "app-repartition"
         let id = try client.createTieredTopic(topic)
         try client.produceSegments(2, to: topic)
         func purge() throws -> KafkaError? {

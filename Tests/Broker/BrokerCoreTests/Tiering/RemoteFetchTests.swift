@@ -137,14 +137,16 @@ final class RemoteHead {
         let head = try RemoteHead(partitions: 2)
         _ = try head.fetch([0, 0])
         var request = TestClient.fetchRequest("t", maxWaitMs: 500)
-        (request.maxBytes, request.sessionEpoch) = (1, 0)
+        request.maxBytes = 1
+        request.sessionEpoch = 0
         request.topics[0].partitions.append(.init(partition: 1, partitionMaxBytes: 1 << 20))
         var served: [Int32] = []
         for epoch in 1...Int32(4) {
             let response = try head.client.exchange(request, version: 12)
             served += try response.message.responses.flatMap(\.partitions)
                 .filter { try !response.records($0.records).isEmpty }.map(\.partitionIndex)
-            (request.sessionID, request.sessionEpoch) = (response.message.sessionID, epoch)
+            request.sessionID = response.message.sessionID
+            request.sessionEpoch = epoch
             request.topics = []
         }
         #expect(served == [0, 1, 0, 1])

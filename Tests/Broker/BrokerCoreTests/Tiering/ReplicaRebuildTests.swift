@@ -49,7 +49,8 @@ import TierStatus
     }
 
     private func expectSameState(_ topic: ReplicatedTopic, on follower: Int32) throws {
-        let (ours, theirs) = (try topic.log(follower), try topic.log(topic.leader))
+        let ours = try topic.log(follower)
+        let theirs = try topic.log(topic.leader)
         #expect(ours.logStartOffset == theirs.logStartOffset)
         #expect(ours.logEndOffset == theirs.logEndOffset)
         #expect(

@@ -98,7 +98,8 @@ import Testing
         // An out-of-range error would make the consumer reset its position.
         let fetch = try test.node.connect().call(TestClient.fetchRequest("t", from: 3), version: 12)
         #expect(fetch.responses[0].partitions[0].errorCode == KafkaError.notLeaderOrFollower.code)
-        (test.stores.fails, test.stores.objects) = ({ _ in nil }, objects)
+        test.stores.fails = { _ in nil }
+        test.stores.objects = objects
         test.run(seconds: 6)
         #expect(try test.numbers() == Array(0..<4))
     }

@@ -147,8 +147,12 @@ import Testing
     private func bootstrapped(at version: MetadataVersion) throws -> MemoryFileSystem {
         let id = KafkaUUID(high: 4, low: 4)
         var partition = PartitionRecord()
-        (partition.topicID, partition.partitionID, partition.replicas) = (id, 0, [1, 2])
-        (partition.leader, partition.leaderEpoch, partition.lastKnownElr) = (-1, 1000, [1])
+        partition.topicID = id
+        partition.partitionID = 0
+        partition.replicas = [1, 2]
+        partition.leader = -1
+        partition.leaderEpoch = 1000
+        partition.lastKnownElr = [1]
         let disk = MemoryFileSystem()
         try TestNode(on: disk).stop()
         let records = try BootstrapRecords.records(

@@ -10,7 +10,8 @@ import Testing
         var running: [StoreClient.Then<Int>] = []
         var results: [Result<Int, StoreError>] = []
         for _ in 0..<4 { queue.run({ results.append($0) }) { running.append($0) } }
-        let (missing, down) = (StoreError(.notFound, "a"), StoreError(.unavailable, "b"))
+        let missing = StoreError(.notFound, "a")
+        let down = StoreError(.unavailable, "b")
         #expect(running.count == 1)
         running[0](.failure(missing))
         #expect(running.count == 2 && results == [.failure(missing)])

@@ -142,9 +142,11 @@ extension UploadingNode {
 
     /// Returns the numbers of a topic's records.
     func numbers(of topic: String = "t", from start: Int64 = 0) throws -> [Int] {
-        let (client, cell) = (node.connect(), try #require(node.view.topic(named: topic)?[0]))
+        let client = node.connect()
+        let cell = try #require(node.view.topic(named: topic)?[0])
         try #require(cell.locked { $0.leaderEpoch } != nil)
-        var (numbers, next) = ([Int](), Offset(start))
+        var numbers = [Int]()
+        var next = Offset(start)
         while next < cell.locked({ $0.highWatermark }) {
             let records = try client.fetch(topic, from: next.rawValue).filter { $0.offset >= next }
             numbers += records.map { Int($0.timestamp - VirtualClock.startMs) }

@@ -154,7 +154,8 @@ import Testing
         }
         #expect(dueSince.count == 1 && !dueSince.contains(nil))
         #expect(try test.starts == [0, 1] && test.hasReported("the store is down") != hangs)
-        (test.stores.holds, test.stores.fails) = ({ _ in false }, { _ in nil })
+        test.stores.holds = { _ in false }
+        test.stores.fails = { _ in nil }
         test.node.releaseHeld()
         test.run(seconds: 5)
         #expect(try test.starts == [0, 4] && test.gauges?.copyDueSinceMs == nil)
@@ -219,7 +220,8 @@ import Testing
         test.stores.fails = { _ in TestStores.down }
         try test.produce(5)
         test.node.stop()
-        let (disk, path) = (test.node.fileSystem, "/data/t-0/00000000000000000002.log")
+        let disk = test.node.fileSystem
+        let path = "/data/t-0/00000000000000000002.log"
         var bytes = try #require(try disk.readFile(path, limit: 1024))
         switch damage {
         case "checksum": bytes[100] ^= 1

@@ -32,7 +32,8 @@ import Testing
         test.stores.fails = { $0.writes(".log") ? TestStores.down : nil }
         try test.produce(5)
         test.run(seconds: 2)
-        let (old, real) = (test.stores.objects, test.stores.own)
+        let old = test.stores.objects
+        let real = test.stores.own
         test.stores.fails = { _ in nil }
         test.run(seconds: 6)
         test.stores.own = view.store(real, old: old)
@@ -60,7 +61,8 @@ import Testing
         try test.produce(2)
         test.run(seconds: 3)
         #expect(try test.starts == [0, 1])
-        (test.stores.fails, test.stores.own) = ({ _ in nil }, real)
+        test.stores.fails = { _ in nil }
+        test.stores.own = real
         test.run(seconds: 12)
         #expect(try test.starts == [0, 3])
         try test.stores.expectNoOrphans(test.topicID)
@@ -81,7 +83,8 @@ import Testing
         try test.produce(3)
         test.run(seconds: 5)
         #expect(try test.starts == [0, 0] && test.hasReported("lacks this cluster's newest"))
-        (test.stores.fails, test.stores.own) = ({ _ in nil }, real)
+        test.stores.fails = { _ in nil }
+        test.stores.own = real
         test.run(seconds: 6)
         #expect(try test.starts == [0, 2])
     }
@@ -90,7 +93,8 @@ import Testing
         let test = try UploadingNode(["local.retention.bytes": "-1"])
         try test.produce(3)
         test.run(seconds: 6)
-        let (real, catalog) = (test.stores.own, try test.catalog)
+        let real = test.stores.own
+        let catalog = try test.catalog
         test.stores.own = View.stale.store(real, old: test.stores.objects)
         try test.produce(1)
         test.run(seconds: 1)

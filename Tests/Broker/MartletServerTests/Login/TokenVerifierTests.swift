@@ -154,7 +154,8 @@ import Testing
     @Test func changedKeyFileRevokesKeys() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
-        let (verifier, token) = (try verifier(), try key.sign(Claims()))
+        let verifier = try verifier()
+        let token = try key.sign(Claims())
         guard case .accepted = await verifier.check(token, identity: "") else {
             Issue.record("the published key is not accepted")
             return
@@ -177,7 +178,8 @@ import Testing
     @Test func comparesClaimsByBytes() async throws {
         try publish([key])
         defer { try? FileManager.default.removeItem(at: file) }
-        let (composed, decomposed) = ("\u{E9}", "e\u{301}")
+        let composed = "\u{E9}"
+        let decomposed = "e\u{301}"
         let verifier = try verifier(
             "sasl.oauthbearer.expected.issuer=\(composed)\n"
                 + "sasl.oauthbearer.expected.audience=\(composed)\n")

@@ -197,7 +197,10 @@ final class SecureConnection: ChannelInboundHandler {
     }
 
     private func bringCoordinatorsHere(_ answer: inout FindCoordinatorResponse) {
-        if !answer.host.isEmpty { (answer.host, answer.port) = ("localhost", Int32(listener.port)) }
+        if !answer.host.isEmpty {
+            answer.host = "localhost"
+            answer.port = Int32(listener.port)
+        }
         for index in answer.coordinators.indices where !answer.coordinators[index].host.isEmpty {
             answer.coordinators[index].host = "localhost"
             answer.coordinators[index].port = Int32(listener.port)

@@ -62,9 +62,8 @@ import Testing
         let request = JoinGroupRequest(
             groupID: "g", sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, memberID: memberID,
             protocolType: "consumer", protocols: [.init(name: "range", metadata: [])])
-        let (client, now) = (
-            GroupClient(clientID: "c", host: "/h", apiVersion: 9), world.harness.now
-        )
+        let client = GroupClient(clientID: "c", host: "/h", apiVersion: 9)
+        let now = world.harness.now
         let sent = world.harness.send { $0.joinGroup(request, from: client, $1, now) }
         let response: JoinGroupResponse? = world.harness.answer(to: sent)
         #expect(response?.errorCode == error.rawValue)

@@ -131,7 +131,8 @@ private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16)
     @Test func mergesRangesAsEachOffsetWouldBeMerged() {
         var random = SplitMix64(seed: 2)
         for _ in 0..<200 {
-            var (merged, model) = ([ShareStateBatch](), [Int64: [Int16]]())
+            var merged = [ShareStateBatch]()
+            var model = [Int64: [Int16]]()
             for start in Int64(0)..<8 {
                 let batches = (0..<3).map { _ in
                     let first = Int64.random(in: 0...30, using: &random)
@@ -190,7 +191,8 @@ private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16)
         harness.run(.write, .init(stateEpoch: 2, startOffset: 1, batches: [range(3, 4, 2, 1)]))
         harness.metadata.set("u", nil)
         if seesDeletion { harness.step { $0.topicDeleted(StubMetadata.id("u")) } }
-        let (state, written) = (harness.state, harness.log.endOffset)
+        let state = harness.state
+        let written = harness.log.endOffset
         harness.tick(3)
         #expect(harness.logStart >= written)
         let end = harness.log.endOffset
@@ -236,7 +238,8 @@ private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16)
                 for record in try BatchReader.records(
                     log.span.bytes, at: batch.range.lowerBound, limit: 1 << 20)
                 {
-                    let (key, value) = (try #require(record.key), try #require(record.value))
+                    let key = try #require(record.key)
+                    let value = try #require(record.value)
                     let decoded = try ShareRecord.decode(
                         key: key.span.bytes, value: value.span.bytes)
                     let (operation, timeMs) = try request(try #require(decoded), machine)
@@ -275,7 +278,8 @@ private func range(_ first: Int64, _ last: Int64, _ state: Int8, _ count: Int16)
             let kind: ShareStateOperation.Kind = state.batches.isEmpty ? .initialize : .write
             return (.init(kind, key, state), value.writeTimestamp)
         case .update(let key, let value):
-            let (value, stored) = (try #require(value), try #require(machine.states[key]).state)
+            let value = try #require(value)
+            let stored = try #require(machine.states[key]).state
             let state = ShareState(
                 stateEpoch: stored.stateEpoch, leaderEpoch: value.leaderEpoch,
                 startOffset: value.startOffset, deliveryCompleteCount: value.deliveryCompleteCount,

@@ -21,7 +21,8 @@ import Testing
     @Test func aThreadJoinsGetsAllTasksAndLeaves() throws {
         let inputs = ["lines", "others", "rows"]
         let harness = GroupHarness(Dictionary(uniqueKeysWithValues: inputs.map { ($0, 2) }))
-        var (epoch, active): (Int32, Set<StreamsTask>) = (0, [])
+        var epoch: Int32 = 0
+        var active: Set<StreamsTask> = []
         for var request in try requests() {
             // The group had other members during the recording, so the recorded epochs differ.
             if request.memberEpoch > 0 { request.memberEpoch = epoch }

@@ -51,7 +51,9 @@ struct StubThread {
             request.rebalanceTimeoutMs = 60_000
             request.topology = topology
             request.processID = process
-            (request.activeTasks, request.standbyTasks, request.warmupTasks) = ([], [], [])
+            request.activeTasks = []
+            request.standbyTasks = []
+            request.warmupTasks = []
         } else if lastReported != owned {
             request.activeTasks = owned.active.lists()
             request.standbyTasks = owned.standby.lists()
@@ -67,7 +69,9 @@ struct StubThread {
         let response = harness.heartbeat(request)
         statuses = (response.status ?? []).compactMap { StreamsStatus(rawValue: $0.statusCode) }
         guard response.errorCode == KafkaError.none.rawValue else {
-            (epoch, owned, lastReported) = (0, StreamsTasks(), nil)
+            epoch = 0
+            owned = StreamsTasks()
+            lastReported = nil
             return response
         }
         if epoch == 0 { owned = StreamsTasks() }
@@ -85,7 +89,9 @@ struct StubThread {
     mutating func leave(_ harness: GroupHarness) {
         _ = harness.heartbeat(
             StreamsGroupHeartbeatRequest(groupID: "g", memberID: id, memberEpoch: -1))
-        (epoch, owned, lastReported) = (0, StreamsTasks(), nil)
+        epoch = 0
+        owned = StreamsTasks()
+        lastReported = nil
     }
 }
 

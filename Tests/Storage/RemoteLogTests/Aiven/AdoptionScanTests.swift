@@ -108,7 +108,8 @@ import Testing
     }
 
     @Test func rejectsAManifestUnderAnotherKey() throws {
-        let (first, second) = (bucket.add(0..<10), bucket.add(10..<20))
+        let first = bucket.add(0..<10)
+        let second = bucket.add(10..<20)
         bucket.store.objects[second.manifestKey] = bucket.store.objects[first.manifestKey]
         #expect(failure(local: 20).hasSuffix("describes another segment"))
     }

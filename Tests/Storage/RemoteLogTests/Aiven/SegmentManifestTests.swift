@@ -104,7 +104,8 @@ import Testing
                 return error.description
             }
         }
-        let (bytes, count) = (ChunkIndex.maxChunkBytes, ChunkIndex.maxCount)
+        let bytes = ChunkIndex.maxChunkBytes
+        let count = ChunkIndex.maxCount
         #expect(try failure(chunk: 1 << 30, size: bytes).isEmpty)
         #expect(try failure(chunk: 1 << 30, size: bytes + 1).contains("rsm.config.chunk.size"))
         #expect(try failure(chunk: 1, size: count).contains("not a list of \(count) chunk sizes"))

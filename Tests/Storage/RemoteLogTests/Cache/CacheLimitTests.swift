@@ -76,7 +76,8 @@ import Testing
         let partition = try CachedPartition(capacity: 256 << 10, segmentBytes: 8 << 10)
         try partition.fill(16)
         partition.latencyMs = 100
-        let (size, originals) = (partition.log.sizeInBytes, partition.segments)
+        let size = partition.log.sizeInBytes
+        let originals = partition.segments
         var finished = 0
         func consume(_ request: RemoteRequest, _ name: String) {
             let offset = request.offsets.lowerBound

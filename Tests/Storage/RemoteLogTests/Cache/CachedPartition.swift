@@ -59,8 +59,10 @@ final class CachedPartition: CacheHost {
         var options = RecordBatchBuilder.Options(
             baseOffset: log.logEndOffset + skipping, partitionLeaderEpoch: LeaderEpoch(7))
         if let producer {
-            (options.producerID, options.isTransactional) = (ProducerID(producer), true)
-            (options.producerEpoch, options.baseSequence) = (0, 0)
+            options.producerID = ProducerID(producer)
+            options.isTransactional = true
+            options.producerEpoch = 0
+            options.baseSequence = 0
         }
         var builder = RecordBatchBuilder(options)
         for timestamp in timestamps {
@@ -90,7 +92,8 @@ final class CachedPartition: CacheHost {
         if let ticket = log.beginFlush() { try log.completeFlush(ticket.run()) }
         segments = try log.closedSegments(endingAbove: .zero).map { closed in
             let export = try #require(try log.exportSegment(at: closed.offsets.lowerBound))
-            let (offsets, times) = (try export.offsetIndex.bytes(), try export.timeIndex.bytes())
+            let offsets = try export.offsetIndex.bytes()
+            let times = try export.timeIndex.bytes()
             let head = offsets + times + export.epochCheckpoint
             let all = try head + (export.transactionIndex?.bytes() ?? [])
             let end = offsets.count + times.count

@@ -24,7 +24,8 @@ import Testing
     }
 
     private func verify(_ partition: CachedPartition) throws {
-        let (segment, process) = (partition.segments[0], CatalogProcess(partition.store))
+        let segment = partition.segments[0]
+        let process = CatalogProcess(partition.store)
         let bytes = try #require(partition.store.objects[segment.indexesKey])
         var check = try IndexVerification(bytes, of: segment, logStartOffset: .zero)
         let batches = SegmentBatches(segment, from: process.scheduler.client())

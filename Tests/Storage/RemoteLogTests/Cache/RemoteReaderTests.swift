@@ -51,7 +51,8 @@ import Testing
             let block = try #require(records.block)
             #expect(records.offsets.contains(offset))
             let end = min(records.offsets.upperBound, offset + .random(in: 1...90, using: &random))
-            let (maxBytes, atLeastOne) = (Int.random(in: 0..<12_000, using: &random), seed % 2 == 0)
+            let maxBytes = Int.random(in: 0..<12_000, using: &random)
+            let atLeastOne = seed % 2 == 0
             let found = try block.read(
                 from: offset, maxBytes: maxBytes, upTo: end, atLeastOneBatch: atLeastOne,
                 cachedOnly: true)
@@ -200,7 +201,8 @@ import Testing
             let partition = try CachedPartition(readAhead: 0)
             try partition.fill(16)
             let segment = partition.segments[0]
-            let (intact, size) = (partition.store.objects[segment.logKey] ?? [], segment.size / 16)
+            let intact = partition.store.objects[segment.logKey] ?? []
+            let size = segment.size / 16
             partition.store.objects[segment.logKey]?[damaged * size + 7] = UInt8(damaged + shift)
             var failures = 0
             // The first reads seek, and leave blocks in the cache for those in order.
@@ -282,7 +284,8 @@ import Testing
         }
         var segment = partition.segments[0]
         segment.offsets = Offset(0)..<Offset(1 << 20)
-        (segment.used, segment.indexes.transaction) = (segment.offsets, 0..<34 * count)
+        segment.used = segment.offsets
+        segment.indexes.transaction = 0..<34 * count
         let bytes = writer.toArray()
         #expect(segment.indexes.parts.last?.count == 34)
         segment.indexChecksums = segment.indexes.parts.map {

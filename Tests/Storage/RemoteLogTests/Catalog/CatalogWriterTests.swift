@@ -55,7 +55,8 @@ import Testing
     /// The old leader's commit has three requests: a page, the catalog and a listing.
     @Test(arguments: 0...3)
     func eitherTheOldLeaderIsFencedOrTheNewOneHasItsSegments(claimBefore step: Int) throws {
-        let (old, new) = (try established(), Leader(store, epoch: 2))
+        let old = try established()
+        let new = Leader(store, epoch: 2)
         var requests = 0
         old.process.intercept = { _ in
             if requests == step { try new.open() }
@@ -107,7 +108,8 @@ import Testing
     }
 
     @Test func readerDoesNotConfirmACatalogThatTheNextLeaderMissed() throws {
-        let (old, new) = (try established(), Leader(store, epoch: 2))
+        let old = try established()
+        let new = Leader(store, epoch: 2)
         try new.open()
         #expect(throws: StoreError.self) { try old.commit(adding: 1) }
         let reader = CatalogProcess(store)

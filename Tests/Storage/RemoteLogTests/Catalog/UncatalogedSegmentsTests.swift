@@ -11,7 +11,8 @@ import Testing
 
     init() {
         var random = SplitMix64(seed: 1)
-        let (id, topicID) = (SegmentManifest.newID(using: &random), KafkaUUID(high: 1, low: 2))
+        let id = SegmentManifest.newID(using: &random)
+        let topicID = KafkaUUID(high: 1, low: 2)
         let layout = BucketLayout(topicID: topicID, partition: 0)
         segment = RemoteSegment(
             key: layout.segmentKey(topic: "t", baseOffset: Offset(4), id: id),

@@ -148,7 +148,9 @@ import Testing
             version: CatalogVersion(generation: 1, epoch: LeaderEpoch(2), sequence: 3),
             offsets: Offset(4)..<Offset(9), maxTimestamp: 8)
         plan.records = [OwnerConfig(Self.token).record]
-        (plan.brokers, plan.nextProducerID, plan.omitted) = ([1, 2], 1 << 41, ["é"])
+        plan.brokers = [1, 2]
+        plan.nextProducerID = 1 << 41
+        plan.omitted = ["é"]
         var bytes = try plan.encoded()
         #expect(try ClusterBackup(decoding: bytes, key: "k") == plan)
         bytes[try #require(bytes.firstIndex(of: UInt8(ascii: "9")))] = UInt8(ascii: "7")

@@ -65,7 +65,9 @@ import Testing
         var random = SplitMix64(seed: 1)
         for _ in 0..<300 {
             let fork = Int.random(in: 0...40, using: &random)
-            var (ours, theirs, next) = ([Int32](), [Int32](), Int32(0))
+            var ours = [Int32]()
+            var theirs = [Int32]()
+            var next = Int32(0)
             for offset in 0..<40 {
                 let isNew = offset == fork || Int.random(in: 0..<6, using: &random) == 0
                 if isNew { next += 2 }

@@ -25,8 +25,10 @@ import Testing
         try await node.create("count-a", "count-out", "count-old-changelog")
         let admin = try Admin(bootstrap: node.bootstrap)
         var join = JoinGroupRequest()
-        (join.groupID, join.protocolType) = ("count", "stream")
-        (join.sessionTimeoutMs, join.rebalanceTimeoutMs) = (600_000, 600_000)
+        join.groupID = "count"
+        join.protocolType = "stream"
+        join.sessionTimeoutMs = 600_000
+        join.rebalanceTimeoutMs = 600_000
         join.protocols = [.init(name: "stream")]
         var member = JoinGroupResponse()
         try await eventually("the coordinator has loaded") {
@@ -46,7 +48,8 @@ import Testing
         let work = Task { try await application.run() }
         try await eventually { log.contain("the members of the group count use another protocol") }
         var leave = LeaveGroupRequest()
-        (leave.groupID, leave.memberID) = ("count", member.memberID)
+        leave.groupID = "count"
+        leave.memberID = member.memberID
         _ = try await admin.send(leave, to: .group("count"), versions: 2...2)
         try await node.write([ProducerRecord(topic: "count-a", key: "k", value: "v")])
         #expect(try await node.values("count-out", count: 1) == ["1"])

@@ -23,7 +23,8 @@ struct JavaCase {
 
     private static func load() throws -> [JavaCase] {
         let text = try Repository.text("Tests/Streams/MartletStreamsTests/Golden/take-over.txt")
-        var (cases, changelog) = ([JavaCase](), "")
+        var cases = [JavaCase]()
+        var changelog = ""
         for line in text.utf8.split(separator: UInt8(ascii: "\n")) {
             let words = line.split(separator: UInt8(ascii: " ")).map { String(Substring($0)) }
             switch words[0] {

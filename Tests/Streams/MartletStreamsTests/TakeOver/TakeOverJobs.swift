@@ -67,7 +67,8 @@ struct TakeOverJobs {
     }
 
     private func cogroup() {
-        let (one, two) = (stream("a"), stream("b"))
+        let one = stream("a")
+        let two = stream("b")
         write(
             flow.cogroup("s", key: .utf8, as: .utf8, initial: "") { group in
                 group.add(one) { $0 += $1 }

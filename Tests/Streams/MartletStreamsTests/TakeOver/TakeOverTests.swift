@@ -86,7 +86,8 @@ import Testing
             func byKey(_ lines: [String]) -> [Substring: [String]] {
                 Dictionary(grouping: isOrdered ? lines : lines.sorted()) { $0.prefix { $0 != " " } }
             }
-            let (found, expected) = (byKey(java.first + instance.output), byKey(java.whole))
+            let found = byKey(java.first + instance.output)
+            let expected = byKey(java.whole)
             for key in Set(found.keys).union(expected.keys) {
                 #expect(found[key] == expected[key], "seed \(java.seed)")
             }
@@ -96,8 +97,10 @@ import Testing
     @Test(arguments: ["tumbling-final", "tumbling-suppressed", "sessions-suppressed", "left-join"])
     func idleTimeEmitsWhatJavaLeftOpen(job: String) throws {
         let java = try #require(try JavaCase.all.get().first { $0.job == job && $0.seed == 1 })
-        var (takenOver, own) = (try instance(java), try instance(java))
-        (own.changelogs, own.committed) = ([:], [:])
+        var takenOver = try instance(java)
+        var own = try instance(java)
+        own.changelogs = [:]
+        own.committed = [:]
         try own.start()
         for record in java.firstHalf { try own.send(record) }
         try takenOver.advanceStreamTime(to: 100_000)
@@ -129,7 +132,8 @@ import Testing
         var java = try #require(try JavaCase.all.get().first { $0.job == job && $0.seed == 0 })
         let topic = "\(job)-\(store)-changelog"
         var record = try #require(java.changelogs[topic]?.first { $0.value != nil })
-        let (value, start) = (record.value ?? [], java)
+        let value = record.value ?? []
+        let start = java
         var failures = 0
         for index in value.indices {
             for damaged in [value[..<index], value[..<index] + [0x7F] + value[(index + 1)...]] {

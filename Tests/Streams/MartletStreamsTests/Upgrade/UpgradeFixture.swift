@@ -36,7 +36,8 @@ enum UpgradeFixture {
     static let results = Topic("results", key: .utf8, value: .utf8)
     static let topics = ["events", "orders", "customers", "words", "results"]
     /// Canonically equivalent keys with different bytes.
-    static let (composed, decomposed) = ("caf\u{e9}", "cafe\u{301}")
+    static let composed = "caf\u{e9}"
+    static let decomposed = "cafe\u{301}"
 
     // MARK: Topology
 
@@ -117,7 +118,8 @@ enum UpgradeFixture {
             "versions", key: .json(Account.self), value: .int64, history: .seconds(3600))
         let processed = flow.stream(events).process("total", stores: totals, versions) {
             (step: StepContext<Account, String>) in
-            let (totals, versions) = (step[totals], step[versions])
+            let totals = step[totals]
+            let versions = step[versions]
             return { record in
                 guard let key = record.key else { return }
                 let total = (totals[key] ?? 0) + 1

@@ -184,7 +184,8 @@ import Testing
     /// Restores from compacted changelogs whose tombstones have expired, and uses every key.
     private func resultsAfterCompaction(of source: TopologyTest) throws -> [String: String] {
         let test = TopologyTest(try Fixture.topology())
-        (test.logs, test.committed) = (source.logs, source.committed)
+        test.logs = source.logs
+        test.committed = source.committed
         for (partition, log) in test.logs where partition.topic.hasSuffix("-changelog") {
             test.logs[partition] = compacted(log)
         }

@@ -129,7 +129,8 @@ final class CaseTopology {
         let kind = words[0]
         if kind == "windowStore" { return try windowStore() }
         guard ["dedupe", "scan", "streamTimer", "clockTimer"].contains(kind) else { return nil }
-        let (store, interval) = (Store(compared(.utf8), key: .utf8, value: .utf8), try duration(2))
+        let store = Store(compared(.utf8), key: .utf8, value: .utf8)
+        let interval = try duration(2)
         return try stream(1).includingTombstones.process(name, stores: store) {
             (step: StepContext<String, String>) in
             if kind.hasSuffix("Timer") {
@@ -173,7 +174,8 @@ final class CaseTopology {
     }
 
     private func join() throws -> Texts? {
-        let (left, kind) = (try stream(1), words[3])
+        let left = try stream(1)
+        let kind = words[3]
         let inner: @Sendable (String, String, String) -> String = { mix($0, $1, $2) }
         let outer: @Sendable (String?, String?, String?) -> String = { mix($0, $1, $2) }
         switch (words[0], kind) {
@@ -260,7 +262,9 @@ final class CaseTopology {
     // MARK: Windows
 
     private func windowed(_ flow: Flow) throws -> Texts {
-        let (size, grace, isSession) = (try duration(4), try duration(5), words[3] == "session")
+        let size = try duration(4)
+        let grace = try duration(5)
+        let isSession = words[3] == "session"
         let windows: Windows =
             switch words[3] {
             case "tumbling": .tumbling(size, grace: grace)
@@ -303,9 +307,8 @@ final class CaseTopology {
                 mix($0, $1)
             }
         }
-        let (windowed, emit) = (
-            input.windows(windows), words[6] == "close" ? Emission.onClose : .everyUpdate
-        )
+        let windowed = input.windows(windows)
+        let emit = words[6] == "close" ? Emission.onClose : .everyUpdate
         switch words[2] {
         case "count": return texts(windowed.count(name, emit: emit))
         case "reduce": return windowed.reduce(name, emit: emit, merge)

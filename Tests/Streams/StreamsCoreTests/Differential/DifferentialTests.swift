@@ -33,7 +33,8 @@ import Testing
             try Topology("app") { try builder.build(lines, in: $0) },
             partitions: try #require(Int32(lines[0][2])), faults: SkipPlannedFailures(),
             usesStorage: Int(lines[0][1])?.isMultiple(of: 2) == true)
-        var (expected, newest): ([[String]], Int64) = ([], 0)
+        var expected: [[String]] = []
+        var newest: Int64 = 0
         for words in lines {
             switch words[0] {
             case "case", "node", "tap": break
@@ -52,7 +53,8 @@ import Testing
         }
         let state = try builder.states.flatMap { try $0(test, max(newest, test.now)) }
         let found = try builder.outputs.flatMap { try output(of: $0, test) } + state
-        let (java, swift) = (byKey(expected), byKey(found))
+        let java = byKey(expected)
+        let swift = byKey(found)
         return Set(java.keys).union(swift.keys).sorted().first { java[$0] != swift[$0] }.map {
             "\($0): expected \(java[$0] ?? []), got \(swift[$0] ?? [])"
         }

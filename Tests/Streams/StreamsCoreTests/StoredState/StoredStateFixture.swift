@@ -41,7 +41,8 @@ enum StoredStateFixture {
             "slots", key: .utf8, value: .utf8, size: .seconds(5), retention: .seconds(20))
         let contents = events.process("list", stores: recent, slots) { step in
             { record in
-                let (key, time) = (record.key ?? "", record.timestamp)
+                let key = record.key ?? ""
+                let time = record.timestamp
                 let entries = try step[recent].entries().map { $0.key + $0.value }
                 let windows = step[slots].allWindows().map { $0.key.text + $0.value }
                 try step.send(entries.joined(separator: ","), key: "recent", at: time)
@@ -57,13 +58,15 @@ enum StoredStateFixture {
         @Sendable func pair(_ left: String?, _ right: String?) -> String {
             "\(left ?? "-")+\(right ?? "-")"
         }
-        let (others, window) = (flow.stream(other), JoinWindow.within(.seconds(8)))
+        let others = flow.stream(other)
+        let window = JoinWindow.within(.seconds(8))
         report("inner", events.join("inner", others, window) { pair($0, $1) })
         report("left", events.leftJoin("left", others, window) { pair($0, $1) })
         report("outer", events.outerJoin("outer", others, window) { pair($0, $1) })
         let history = flow.table(other, store: "history", history: .seconds(3600))
         report("grace", events.leftJoin("grace", history, grace: .seconds(6)) { pair($0, $1) })
-        let (rows, names) = (flow.table(input, store: "rows"), flow.table(other, store: "names"))
+        let rows = flow.table(input, store: "rows")
+        let names = flow.table(other, store: "names")
         report("tables", rows.outerJoin(names) { pair($0, $1) }.changes())
         let foreign = rows.leftJoin("foreign", names, by: { String($1.prefix(1)) }, as: .utf8) {
             pair($0, $1)

@@ -22,7 +22,8 @@ import Testing
     func unusableSegmentNeedsADecision(index: Int, isShort: Bool) throws {
         let key = catalog.segments[index].logKey
         if isShort { try cluster.put(key, [1]) } else { try remove(key) }
-        let (before, offsets) = (try cluster.keys, "offsets \(2 * index) to \(2 * index + 1)")
+        let before = try cluster.keys
+        let offsets = "offsets \(2 * index) to \(2 * index + 1)"
         let (code, text) = cluster.run("verify")
         #expect(code == 1 && text.contains(offsets) && text.contains("--incomplete"))
         expectFailure(offsets) { try cluster.restore() }
@@ -64,7 +65,8 @@ import Testing
     @Test func archivedObjectIsUnusable() throws {
         let store = ArchivingStore(archived: catalog.segments[0].logKey)
         for key in try cluster.keys { store.memory.objects[key] = try cluster.get(key) }
-        let (survey, line) = (try store.survey(), "archived: \(store.archived): offsets 0 to 1")
+        let survey = try store.survey()
+        let line = "archived: \(store.archived): offsets 0 to 1"
         let report = try store.run { StoreVerification($0).run(survey, then: $1) }
         #expect(report.findings.map(\.description) == [line])
         let restore = ClusterRestore(store: store, nodeID: 1, staticConfigs: [:], nowMs: 2000)

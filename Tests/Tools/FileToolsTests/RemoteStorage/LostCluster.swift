@@ -122,7 +122,8 @@ final class LostCluster {
             logStartOffset: .zero, cleanShutdown: true, now: 1000)
         var segments: [RemoteSegment] = []
         for list in batches {
-            let (base, bytes) = (log.logEndOffset, list.flatMap { $0 })
+            let base = log.logEndOffset
+            let bytes = list.flatMap { $0 }
             _ = try log.appendReplicated(bytes.span.bytes)
             try log.rollActiveSegment(olderThanMs: 0, now: 1000)
             segments.append(

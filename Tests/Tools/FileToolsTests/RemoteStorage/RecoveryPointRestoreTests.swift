@@ -154,7 +154,8 @@ import Testing
             try cluster.survey().awaitsDeletion(ofTopic: "orders", live: live)
         }
         #expect(try awaits() && !awaits(live: [id]))
-        (cluster.backup.topics, cluster.backup.metadataOffset) = ([], 101)
+        cluster.backup.topics = []
+        cluster.backup.metadataOffset = 101
         try cluster.takePoint([])
         #expect(try cluster.survey().topics[id]?.state == .deleted && awaits())
         let key =
@@ -253,7 +254,8 @@ import Testing
         #expect(output.contains("the state of share groups") == isCreated)
         #expect(try cluster.log(Self.offsets).localRecords().last?.value == group.encodedValue())
         let last = try #require(try cluster.log(TopicName.shareGroupState).localRecords().last)
-        let (name, value) = (last.key ?? [], last.value ?? [])
+        let name = last.key ?? []
+        let value = last.value ?? []
         let decoded = try ShareRecord.decode(key: name.span.bytes, value: value.span.bytes)
         var start: Int64?
         if case .snapshot(key, let snapshot)? = decoded { start = snapshot?.startOffset }

@@ -59,7 +59,8 @@ import ToolSupport
         let cluster = try LostCluster()
         let id = try cluster.addTopic("t", Self.compacted)
         try cluster.upload("t", id, [try batches(2, 5), try batches(9)], isBackup: true) {
-            ($0[1].offsets, $0[1].used) = (Offset(6)..<Offset(14), Offset(6)..<Offset(14))
+            $0[1].offsets = Offset(6)..<Offset(14)
+            $0[1].used = Offset(6)..<Offset(14)
         }
         try cluster.restore()
         let log = try cluster.log("t")
@@ -133,7 +134,9 @@ import ToolSupport
     @Test func topicsAreReconciledWithTheirClaims() throws {
         let cluster = try LostCluster()
         let replaced = try cluster.addTopic("again")
-        let (deleted, newer, again) = (cluster.newID(), cluster.newID(), cluster.newID())
+        let deleted = cluster.newID()
+        let newer = cluster.newID()
+        let again = cluster.newID()
         try cluster.upload("again", replaced, [try batches(0)])
         try cluster.upload("again", again, [try batches(0, 1)], claimOffset: 120)
         try cluster.upload("deleted", deleted, [try batches(0)], claimOffset: 100)

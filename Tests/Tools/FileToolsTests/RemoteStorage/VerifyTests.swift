@@ -28,7 +28,8 @@ import Testing
     }
 
     @Test func missingAndShortObjectsAreNamed() throws {
-        let (first, second) = (catalog.segments[0], catalog.segments[1])
+        let first = catalog.segments[0]
+        let second = catalog.segments[1]
         try FileManager.default.removeItem(atPath: cluster.path(of: first.indexesKey))
         try cluster.put(second.logKey, try cluster.get(second.logKey).dropLast())
         let (code, text) = cluster.run("verify")
@@ -82,7 +83,8 @@ import Testing
     }
 
     @Test func locationAboveTheStoreNamesItsPrefixes() throws {
-        let (store, moved) = (cluster.directory.path + "/store", cluster.directory.path + "/moved")
+        let store = cluster.directory.path + "/store"
+        let moved = cluster.directory.path + "/moved"
         try FileManager.default.moveItem(atPath: store, toPath: moved)
         try FileManager.default.createDirectory(atPath: store, withIntermediateDirectories: false)
         try FileManager.default.moveItem(atPath: moved, toPath: store + "/production")
@@ -103,7 +105,8 @@ import Testing
     private func read(
         _ object: [UInt8], as segment: RemoteSegment, chunkBytes: Int
     ) throws -> (bytes: [UInt8], error: StoreError?) {
-        let (store, scheduler) = (MemoryStore(), StoreScheduler(monotonicMs: 0, wallMs: 0))
+        let store = MemoryStore()
+        let scheduler = StoreScheduler(monotonicMs: 0, wallMs: 0)
         store.objects[segment.logKey] = object
         var seen: [UInt8] = []
         var outcome: Result<Void, StoreError>?

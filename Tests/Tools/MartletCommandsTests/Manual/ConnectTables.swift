@@ -12,10 +12,10 @@ enum ConnectTables {
 
     /// All tables, keyed by their name in the page.
     static var all: [String: String] {
-        let (standalone, distributed) = (
-            WorkerSettings.Mode.standalone.keys, WorkerSettings.Mode.distributed.keys
-        )
-        let (source, sink) = (ConfigCheck.declaredKeys(.source), ConfigCheck.declaredKeys(.sink))
+        let standalone = WorkerSettings.Mode.standalone.keys
+        let distributed = WorkerSettings.Mode.distributed.keys
+        let source = ConfigCheck.declaredKeys(.source)
+        let sink = ConfigCheck.declaredKeys(.sink)
         let connectors = StandaloneWorker.connectors + BuiltInConnectors.all
         let catalog = PluginCatalog.builtIn
         let ofHeaders = declared(catalog.headerConverters)

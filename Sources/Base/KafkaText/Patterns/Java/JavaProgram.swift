@@ -35,7 +35,8 @@ struct JavaProgram: Sendable {
     func groups(_ registers: [Int], in input: PatternInput) -> [String?] {
         (0...groupCount).map { group in
             // Within a lookbehind, the end of a group is saved first.
-            let (first, second) = (registers[2 * group], registers[2 * group + 1])
+            let first = registers[2 * group]
+            let second = registers[2 * group + 1]
             guard first >= 0, second >= 0 else { return nil }
             return input.text(min(first, second)..<max(first, second))
         }

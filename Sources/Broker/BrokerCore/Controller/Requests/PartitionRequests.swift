@@ -18,7 +18,8 @@ extension API {
 /// ListPartitionReassignments (46), AlterPartition (56), AssignReplicasToDirs (73).
 extension ElectLeadersRequest: ControllerRequest {
     func response(by active: ActiveController, _ context: DecisionContext) -> Response {
-        let (logs, now) = (active.elections.logs, active.clock().monotonicMs)
+        let logs = active.elections.logs
+        let now = active.clock().monotonicMs
         return active.decide { controller, _ in controller.electLeaders(self, logs: logs, now: now)
         }
     }

@@ -165,7 +165,8 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePar
         case .failure(let error) where error.code == .unknownTopicOrPartition: break
         case .failure(let error): setError(error.code, message: error.message)
         case .success(let state):
-            (startOffset, leaderEpoch) = (state.startOffset, state.leaderEpoch)
+            startOffset = state.startOffset
+            leaderEpoch = state.leaderEpoch
             guard state.hasLag, let end else { return }
             lag = max(0, max(0, max(0, end) - startOffset) - Int64(state.deliveryCompleteCount))
         }

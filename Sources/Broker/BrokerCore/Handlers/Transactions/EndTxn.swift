@@ -31,7 +31,8 @@ private struct EndTxnHandler {
         {
             return loop.after(Self.holdPollMs, now: now) { end(request, on: shard, context, $1) }
         }
-        let (id, version) = (request.transactionalID, context.apiVersion)
+        let id = request.transactionalID
+        let version = context.apiVersion
         loop.coordinate(shard, context, failed: failure) { machine, caller, now in
             machine.endTransaction(
                 TransactionOutcome(

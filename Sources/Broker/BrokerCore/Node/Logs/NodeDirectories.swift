@@ -57,9 +57,8 @@ public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {
 
     /// Returns the candidate directories for a new replica, best first, and the full ones last.
     func choices(preferring id: KafkaUUID?) -> [LogDirectory] {
-        let (all, full) = (
-            lock.locked { directories.choices(preferring: id) }, space.fullDirectories
-        )
+        let all = lock.locked { directories.choices(preferring: id) }
+        let full = space.fullDirectories
         return all.filter { !full.contains($0.path) } + all.filter { full.contains($0.path) }
     }
     func countPartitions(_ change: Int, in path: String) {

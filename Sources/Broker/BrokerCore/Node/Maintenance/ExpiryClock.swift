@@ -88,12 +88,16 @@ struct ClockReports {
         {
             return
         }
-        (last, unsentMs) = (now, now.wallMs)
+        last = now
+        unsentMs = now.wallMs
     }
 
     /// Adds a report that is due. A request that opens a session at least announces one.
     mutating func add(to request: inout FetchRequest) {
-        if request.sessionEpoch == 0 { (last, request.rackID) = (nil, Self.prefix) }
+        if request.sessionEpoch == 0 {
+            last = nil
+            request.rackID = Self.prefix
+        }
         if let wallMs = unsentMs.take() { request.rackID = "\(Self.prefix)\(wallMs)" }
     }
 }

@@ -57,7 +57,9 @@ public final class NodeCleaner: @unchecked Sendable {
 
         func leaveDirectory() {
             directories = directories.dropFirst()
-            (cells, count, cleaning) = (nil, 0, nil)
+            cells = nil
+            count = 0
+            cleaning = nil
         }
     }
 

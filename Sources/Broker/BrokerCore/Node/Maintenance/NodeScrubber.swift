@@ -43,7 +43,9 @@ package final class NodeScrubber {
     /// Performs no I/O.
     package init(environment: NodeEnvironment, now: ClockReading) {
         self.environment = environment
-        (createdMs, retryMs, debt) = (now.monotonicMs, now.monotonicMs, (0, now.monotonicNs))
+        createdMs = now.monotonicMs
+        retryMs = now.monotonicMs
+        debt = (0, now.monotonicNs)
     }
 
     /// Returns the time until the next step is due under the current configs. Performs no I/O.
@@ -100,7 +102,8 @@ package final class NodeScrubber {
 
     /// Returns the time until a pass starts or resumes without a new request.
     private func scheduleMs(_ view: BrokerView, _ now: ClockReading) -> Int64 {
-        let (interval, uptime) = (intervalMs(view), now.monotonicMs - createdMs)
+        let interval = intervalMs(view)
+        let uptime = now.monotonicMs - createdMs
         if status.isRequestPending { return 0 }
         guard interval > 0 else { return .max }
         let delay = min(interval, Self.resumeDelayMs) - uptime
@@ -145,7 +148,9 @@ package final class NodeScrubber {
     /// Replaces the previous request with one of the form `ID` or `ID:TOPIC`. Returns the topic, if
     /// it must be verified.
     private func accept(_ request: String?) -> String? {
-        (status.request, status.requested, status.isRequestPending) = (request, .init(), false)
+        status.request = request
+        status.requested = .init()
+        status.isRequestPending = false
         topicPass = nil
         guard let request else { return nil }
         let isNew = Self.checksum(request) != checkpoint.request
@@ -155,7 +160,9 @@ package final class NodeScrubber {
         }
         status.isRequestPending = isNew || checkpoint.partition != nil
         if isNew {
-            (pass, checkpoint.partition, checkpoint.request) = (nil, nil, Self.checksum(request))
+            pass = nil
+            checkpoint.partition = nil
+            checkpoint.request = Self.checksum(request)
         }
         return nil
     }
@@ -177,14 +184,18 @@ package final class NodeScrubber {
             wakes = progress.comparisons?.startPass(
                 topic: done.topic, isRequested: status.isRequestPending, view)
             if done === topicPass {
-                (topicPass, checkpoint.request) = (nil, Self.checksum(status.request ?? ""))
+                topicPass = nil
+                checkpoint.request = Self.checksum(status.request ?? "")
             } else {
-                (pass, checkpoint.partition, checkpoint.offset) = (nil, nil, .zero)
+                pass = nil
+                checkpoint.partition = nil
+                checkpoint.offset = .zero
                 checkpoint.verifiedMs = checkpoint.startedMs
             }
             status.isRequestPending = false
             store(in: progress.directory, now)
-            let (findings, failures) = (done.counts.findings, done.counts.failures)
+            let findings = done.counts.findings
+            let failures = done.counts.failures
             environment.report(
                 .scrub(.finished(topic: done.topic, findings: findings, failures: failures)))
         } else if pass != nil, topicPass == nil {
@@ -220,7 +231,10 @@ package final class NodeScrubber {
 
     private func store(in directory: String, _ now: ClockReading) {
         storedMs = now.monotonicMs
-        if let pass { (checkpoint.partition, checkpoint.offset) = (pass.partition, pass.offset) }
+        if let pass {
+            checkpoint.partition = pass.partition
+            checkpoint.offset = pass.offset
+        }
         do throws(FileError) {
             try checkpoint.write(in: directory, environment.fileSystem)
         } catch {

@@ -33,7 +33,8 @@ final class ScrubPass {
         _ view: BrokerView, topic: String?, from checkpoint: ScrubCheckpoint, metadataBytes: Int,
         environment: NodeEnvironment
     ) {
-        (self.topic, self.environment) = (topic, environment)
+        self.topic = topic
+        self.environment = environment
         var all = view.allCells.map { ($0.topicPartition, $0.locked { $0.log.sizeInBytes }) }
         all.append((QuorumReplica.topicPartition, metadataBytes))
         if let topic { all.removeAll { $0.0.topic != topic } }
@@ -123,7 +124,8 @@ final class ScrubPass {
     /// Reads without any lock. Returns whether the segment has more.
     private func readSegment() -> Result<Bool, FileError> {
         guard let segment else { return .success(false) }
-        let (read, position) = (segment.bytesRead, segment.position)
+        let read = segment.bytesRead
+        let position = segment.position
         let result = Result { () throws(FileError) in try segment.step() }
         counts.bytes += segment.bytesRead - read
         let verified = min(segment.position - position, logs[logs.startIndex].bytes)
@@ -147,7 +149,9 @@ final class ScrubPass {
                 fail(error)
             }
             if isVerified || attempts == Self.maxAttempts {
-                (offset, previous, attempts) = (current.offsets.upperBound, current, 0)
+                offset = current.offsets.upperBound
+                previous = current
+                attempts = 0
             }
         }
         let limit = end ?? log.logEndOffset
@@ -196,8 +200,12 @@ final class ScrubPass {
 
     private func nextLog() {
         remainingBytes -= logs.removeFirst().bytes
-        (offset, end, attempts) = (.zero, nil, 0)
-        (segment, previous, snapshots) = (nil, nil, nil)
+        offset = .zero
+        end = nil
+        attempts = 0
+        segment = nil
+        previous = nil
+        snapshots = nil
     }
 
     private func count(_ path: String, _ reason: String) {

@@ -50,7 +50,8 @@ final class ScrubProgress: @unchecked Sendable {
     private var published = Status()
 
     init(_ options: NodeOptions, _ environment: NodeEnvironment) {
-        (directory, isBroker) = (options.metadataDirectory, options.isBroker)
+        directory = options.metadataDirectory
+        isBroker = options.isBroker
         comparisons = isBroker ? ComparisonBoard(directory: directory, environment) : nil
         lock = environment.makeLock()
     }
@@ -65,7 +66,8 @@ final class ScrubProgress: @unchecked Sendable {
         -> [(name: String, value: String)]
     {
         // In this order, a request that has ended is seen with the comparisons that it has started.
-        let (status, compared) = (status, comparisons?.status)
+        let status = status
+        let compared = comparisons?.status
         let verdicts = compared?.findings.sorted ?? []
         let topics = repairs.map(\.partition.topic) + verdicts.map(\.partition.name.topic)
         let own: JSONValue = [

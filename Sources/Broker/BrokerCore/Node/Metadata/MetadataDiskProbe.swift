@@ -43,7 +43,8 @@ final class MetadataDiskProbe {
         let reading = context.clock()
         let now = reading.monotonicMs
         if end != quorum.endOffset {
-            (end, since) = (quorum.endOffset, now)
+            end = quorum.endOffset
+            since = now
             // A jump of the wall clock falsifies one sample, which the median absorbs.
             if let started = quorum.uncommitted.last?.timestamp {
                 slowness.record(ms: max(0, reading.wallMs - started), isAppend: true, now: now)

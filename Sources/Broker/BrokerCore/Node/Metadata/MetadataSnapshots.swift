@@ -37,7 +37,8 @@ final class MetadataSnapshots {
 
     /// Takes a snapshot once the size or time limit since the last one is reached.
     func writeIfDue() {
-        let (now, options) = (context.clock(), context.options)
+        let now = context.clock()
+        let options = context.options
         let isOld = options.snapshotMs > 0 && now.monotonicMs >= lastSnapshotMs + options.snapshotMs
         guard isOld || quorum.bytesSinceSnapshot >= options.snapshotBytes,
             now.monotonicMs >= nextAttempt, !isWriting,

@@ -38,7 +38,8 @@ final class ViewBuilder {
         self.quorum = quorum
         self.logs = logs
         self.coordinators = coordinators
-        let (configs, environment) = (metadata.controller.brokerConfigs, context.environment)
+        let configs = metadata.controller.brokerConfigs
+        let environment = context.environment
         shares = ShareRegistry(configs, makeLock: environment.makeLock)
         clientQuotas = ClientQuotas(
             windows: max(1, configs.number(.quotaWindowNum) - 1),
@@ -90,7 +91,8 @@ final class ViewBuilder {
     ) -> BrokerView {
         var settings = viewSettings(brokerEpoch: brokerEpoch)
         settings.broker.isIsolated = isIsolated
-        let (table, environment) = (logs.table, context.environment)
+        let table = logs.table
+        let environment = context.environment
         let links = self.links ?? LinkCatalog(metadata.image)
         self.links = links
         if linkBoard == nil, !links.links.isEmpty || !links.unreadable.isEmpty {

@@ -83,7 +83,8 @@ final class BrokerHeartbeats {
         _ request: BrokerHeartbeatRequest, reported: Int, then: @escaping (Outcome, Int64) -> Void
     ) {
         sequence += 1
-        let (number, location) = (sequence, channel.location)
+        let number = sequence
+        let location = channel.location
         target = location
         quorum.brokerCount = metadata.image.brokers.count
         quorum.heartbeatSent(now: context.clock())

@@ -64,11 +64,14 @@ final class BrokerIsolation {
     /// Ends the isolation, or sends a query. Returns `false` if neither is due.
     func step(now: Int64) -> Bool {
         if now < heartbeats.sessionEndMs {
-            (silentQueries, nextRedirect, redirectPauseMs) = (0, .min, Self.redirectMs)
+            silentQueries = 0
+            nextRedirect = .min
+            redirectPauseMs = Self.redirectMs
         }
         if let end = redirectEnd {
             guard now >= end || now < heartbeats.sessionEndMs else { return false }
-            (redirectEnd, silentQueries) = (nil, 0)
+            redirectEnd = nil
+            silentQueries = 0
             context.invalidateView()
             return true
         }

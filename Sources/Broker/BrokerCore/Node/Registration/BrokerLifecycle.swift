@@ -66,7 +66,8 @@ final class BrokerLifecycle {
         incarnationID = context.randomUUID()
         provenEpoch = LogDirectoryScan.provenBrokerEpoch(
             partitions.unopenedPlans, configuredDirectories: context.options.logDirectories.count)
-        let (configs, now) = (metadata.controller.brokerConfigs, context.clock().monotonicMs)
+        let configs = metadata.controller.brokerConfigs
+        let now = context.clock().monotonicMs
         nextAttempt = now
         registrationTimeoutMs = configs.number(.initialBrokerRegistrationTimeoutMs)
         registrationDeadline = now + registrationTimeoutMs
@@ -219,7 +220,9 @@ final class BrokerLifecycle {
     /// accepts it once the session of the first has expired.
     private func withdrawClaim(now: Int64) {
         incarnationID = context.randomUUID()
-        (stage, epoch, provenEpoch) = (.unregistered, -1, nil)
+        stage = .unregistered
+        epoch = -1
+        provenEpoch = nil
         registrationDeadline = now + registrationTimeoutMs
         nextAttempt = now
     }

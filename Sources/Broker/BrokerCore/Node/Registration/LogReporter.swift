@@ -80,7 +80,10 @@ final class LogReporter {
             metadata.image.controllers[leader.rawValue]?.features[SupportedFeatures.logReports]
                 != nil
         else {
-            if controllerEpoch != nil { (controllerEpoch, unreported) = (nil, []) }
+            if controllerEpoch != nil {
+                controllerEpoch = nil
+                unreported = []
+            }
             return false
         }
         guard !isInFlight, now >= nextAttempt, hasAllLogs else { return false }
@@ -100,7 +103,8 @@ final class LogReporter {
     /// Records the condition of each replica at the start of a broker epoch.
     private func registered(at epoch: Int64) {
         let intact = brokerEpoch < 0 ? startup.takeIntactReplicas() : nil
-        (brokerEpoch, controllerEpoch) = (epoch, nil)
+        brokerEpoch = epoch
+        controllerEpoch = nil
         let hasCrashed = metadata.ownRegistration?.restart.contains(.crashed) == true
         let damaged = hasCrashed ? context.directories.online.map(\.path).filter(lostJournal) : []
         for topic in metadata.image.topics.sorted {

@@ -44,7 +44,8 @@ final class ProducerIDBlock {
         isInFlight = true
         let request = AllocateProducerIDsRequest(brokerID: context.nodeID, brokerEpoch: brokerEpoch)
         channel.send(request, checking: \.errorCode) { [unowned self] response in
-            (isInFlight, free) = (false, 0..<0)
+            isInFlight = false
+            free = 0..<0
             if let response {
                 let start = response.producerIDStart
                 free = start..<start + Int64(max(0, response.producerIDLen))

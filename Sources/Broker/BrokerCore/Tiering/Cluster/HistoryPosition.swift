@@ -38,7 +38,8 @@ struct StoreConfigs: Equatable, Sendable {
 
     init(_ image: MetadataImage, applying records: [MetadataRecord] = []) {
         let configs = image.configs[.allBrokers].applying(records, of: .allBrokers)
-        (ownerText, historyText) = (configs[OwnerConfig.key], configs[HistoryConfig.key])
+        ownerText = configs[OwnerConfig.key]
+        historyText = configs[HistoryConfig.key]
     }
 
     var owner: OwnerConfig? { ownerText.flatMap { OwnerConfig($0) } }
@@ -89,7 +90,8 @@ final class HistoryTracker {
         let wasAwaited = position.awaited.map { position.lastRecord >= $0 } ?? false
         if wasAwaited { position.awaited = nil }
         guard !position.isCurrent else { return wasAwaited }
-        let (image, node) = (metadata.image, context.nodeID)
+        let image = metadata.image
+        let node = context.nodeID
         position.isCurrent =
             image.brokers[node]?.incarnationID == broker
             || image.controllers[node]?.incarnationID == controller

@@ -28,7 +28,8 @@ final class MetadataBackups {
     private var failures = 0
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
-        (self.context, self.ownership) = (context, ownership)
+        self.context = context
+        self.ownership = ownership
     }
 
     /// Handles a new view, or a change of the ownership.
@@ -36,7 +37,8 @@ final class MetadataBackups {
         let token = context.view.activeController == .here ? ownership.token : nil
         if writer?.owner != token {
             writer = token.map { BackupWriter(context.scheduler.client(), owner: $0) }
-            (last, failures) = (nil, 0)
+            last = nil
+            failures = 0
             cancelTimer()
         }
         guard writer != nil, !isRunning, failures == 0, let delay = backupDelayMs else { return }
@@ -82,8 +84,10 @@ final class MetadataBackups {
             idleIntervals = min(idleIntervals * 2, Self.maxIdleIntervals)
             return run(writer, last.backup, of: last.view)
         }
-        (lastStartMs, idleIntervals) = (context.scheduler.monotonicMs, 1)
-        let (image, offset) = (view.image, view.imageOffset.rawValue)
+        lastStartMs = context.scheduler.monotonicMs
+        idleIntervals = 1
+        let image = view.image
+        let offset = view.imageOffset.rawValue
         let clusterID = view.settings.clusterID
         context.scheduler.inBackground(
             { ClusterBackup(image, clusterID: clusterID, offset: offset) },
@@ -110,7 +114,8 @@ final class MetadataBackups {
             for removal in removals {
                 report(.topicRemoved(id: "\(removal.topicID)", objects: removal.objects))
             }
-            (last, failures) = ((view, backup), 0)
+            last = (view, backup)
+            failures = 0
             let interval = context.number(.remoteLogManagerTaskIntervalMs)
             schedule(afterMs: interval.saturatingProduct(idleIntervals))
         case .failure(let error):

@@ -61,13 +61,15 @@ final class StoreHistory {
         _ objects: ClusterObjects, listedMs: Int64, marks: Bool,
         then: @escaping StoreClient.Then<Verdict>
     ) {
-        let (configs, position) = (StoreConfigs(context.view.image), context.view.history)
+        let configs = StoreConfigs(context.view.image)
+        let position = context.view.history
         if hasAdvanced { advancedFrom = nil }
         guard position.isCurrent, let owner = configs.owner?.token, let config = configs.history
         else { return then(.success(.undecided(ms: intervalMs))) }
         if config.isBehind(objects, owner: owner) { return then(.success(.conflict(.ahead))) }
         guard isComplete(objects, config) else { return then(.success(.conflict(.incomplete))) }
-        (seen, written) = (objects.marks.last { $0.owner <= owner }, nil)
+        seen = objects.marks.last { $0.owner <= owner }
+        written = nil
         if isActive, !objects.hasHistory {
             return begin(owner) { then($0.map { .undecided(ms: 0) }) }
         }
@@ -138,7 +140,8 @@ final class StoreHistory {
     ) {
         guard isActive else { return then(.success(.usable)) }
         if !objects.probes.isEmpty || isAdvanceDue {
-            (advancedFrom, hasChangedCatalog) = (context.view.history.lastRecord, false)
+            advancedFrom = context.view.history.lastRecord
+            hasChangedCatalog = false
             nextAdvanceMs = context.scheduler.monotonicMs.saturatingSum(intervalMs)
             context.commit([.noOpRecord(NoOpRecord())], ifStill: configs)
         }

@@ -20,7 +20,8 @@ final class StoreOwnership {
         var config: OwnerConfig? { configs.owner }
 
         init(_ view: BrokerView) {
-            (configs, isCurrent) = (StoreConfigs(view.image), view.history.isCurrent)
+            configs = StoreConfigs(view.image)
+            isCurrent = view.history.isCurrent
             isActiveController = view.activeController == .here
             brokersWithoutStore = view.image.brokers.ids(lacking: SupportedFeatures.tieredStorage)
         }
@@ -161,7 +162,9 @@ final class StoreOwnership {
         isChecking = false
         let delay: Int64
         switch result {
-        case .success(let ms): (delay, failures) = (ms, 0)
+        case .success(let ms):
+            delay = ms
+            failures = 0
         case .failure(let error):
             failures += 1
             report(.notChecked(reason: error.description))
@@ -306,7 +309,8 @@ final class StoreOwnership {
 
     private func setVerified(_ configs: StoreConfigs?, conflict found: OwnershipConflict? = nil) {
         let before = (token, conflict)
-        (verified, conflict) = (configs, found)
+        verified = configs
+        conflict = found
         updateToken()
         if token != before.0 || conflict != before.1 { onChange() }
     }

@@ -38,7 +38,9 @@ final class PinnedCatalogs {
     private var failures = 0
 
     init(_ context: TieringContext, ownership: StoreOwnership, deletions: DelayedDeletions) {
-        (self.context, self.ownership, self.deletions) = (context, ownership, deletions)
+        self.context = context
+        self.ownership = ownership
+        self.deletions = deletions
     }
 
     /// Protects a partition's current catalog until the round ends.
@@ -46,7 +48,8 @@ final class PinnedCatalogs {
 
     /// Records that points may have been written or deleted.
     func roundEnded() {
-        (pending, isListed) = ([:], false)
+        pending = [:]
+        isListed = false
         advance()
     }
 
@@ -74,10 +77,12 @@ final class PinnedCatalogs {
         isBusy = true
         let done: StoreClient.Then<Void> = { [self] result in
             guard case .failure(let error) = result else {
-                (isBusy, failures) = (false, 0)
+                isBusy = false
+                failures = 0
                 return advance()
             }
-            (isListed, failures) = (false, failures + 1)
+            isListed = false
+            failures += 1
             // The periodic check of the store's owner reports an outage.
             if error.kind != .unavailable {
                 let count = unchecked.reduce(keptKeys.count) { $0 + $1.objectKeys.count }

@@ -16,7 +16,8 @@ final class PointParticipant {
     private var lease: StoreScheduler.Ticket?
 
     init(_ context: TieringContext, uploads: NodeUploads) {
-        (self.context, self.uploads) = (context, uploads)
+        self.context = context
+        self.uploads = uploads
     }
 
     /// Performs a step. After a failure, the round cannot continue.
@@ -55,7 +56,8 @@ final class PointParticipant {
     private func end() {
         if let lease { context.scheduler.cancel(lease) }
         current?.capture.end()
-        (current, lease) = (nil, nil)
+        current = nil
+        lease = nil
     }
 }
 
@@ -101,8 +103,11 @@ private final class PointCapture {
     private var pending: [Pending] = []
 
     init(_ first: PointStep, _ context: TieringContext, _ uploads: NodeUploads) throws(StoreError) {
-        (self.first, self.context, services) = (first, context, uploads.services)
-        (imageOffset, startMs) = (context.view.imageOffset, context.scheduler.monotonicMs)
+        self.first = first
+        self.context = context
+        services = uploads.services
+        imageOffset = context.view.imageOffset
+        startMs = context.scheduler.monotonicMs
         try services.ownership.requireToken()
         coordinators = try leaders(of: context.view.image.topics[TopicName.transactionState])
         var led: [(Leader, PointScope.Topic)] = []
@@ -178,7 +183,8 @@ private final class PointCapture {
     /// The log end, unlike the high watermark, includes the output acknowledged with `acks=1`.
     func noteEnds(inStage stage: Int64) {
         for index in pending.indices {
-            let (cell, topic) = (pending[index].leader.cell, pending[index].topic)
+            let cell = pending[index].leader.cell
+            let topic = pending[index].topic
             guard topic.stages.contains(where: { $0.rawValue == stage }) else { continue }
             guard topic.stage.rawValue == stage else {
                 pending[index].uploadEnd = cell.locked { $0.log.logEndOffset }
@@ -229,7 +235,8 @@ private final class PointCapture {
             remaining.append(part)
             progress.pendingBytes += part.replica.bytesToUpload(through: part.uploadEnd)
         }
-        (pending, progress.pendingPartitions) = (remaining, Int64(remaining.count))
+        pending = remaining
+        progress.pendingPartitions = Int64(remaining.count)
         let slowest = pending.first { $0.replica.persistentFailure != nil } ?? pending.first
         progress.waitingFor = slowest.map { part in
             "\(part.leader.cell.topicPartition)" + (obstacle(of: part).map { " (\($0))" } ?? "")
@@ -258,7 +265,8 @@ private final class PointCapture {
 
     /// Returns the reason why a partition's upload does not advance, if it is known.
     private func obstacle(of part: Pending) -> String? {
-        let (cell, end) = (part.leader.cell, part.uploadEnd)
+        let cell = part.leader.cell
+        let end = part.uploadEnd
         let isReplicated = cell.locked { replica in
             let last = replica.log.closedSegments(endingAbove: end - 1, limit: 1).first
             return replica.highWatermark >= last?.offsets.upperBound ?? end
@@ -279,7 +287,9 @@ private final class PointCapture {
 
     private func release(_ part: Pending) {
         let cell = part.leader.cell
-        cell.locked { _ in (cell.holds.cleanableEnd, cell.holds.keepsStart) = (Offset(.max), false)
+        cell.locked { _ in
+            cell.holds.cleanableEnd = Offset(.max)
+            cell.holds.keepsStart = false
         }
         part.replica.resumeSchedule()
     }

@@ -41,10 +41,14 @@ final class PointRound {
         _ context: TieringContext, _ ownership: StoreOwnership, owner: OwnerToken,
         isRequested: Bool, send: @escaping Send
     ) {
-        (self.context, self.ownership, self.owner) = (context, ownership, owner)
-        (self.isRequested, self.send) = (isRequested, send)
+        self.context = context
+        self.ownership = ownership
+        self.owner = owner
+        self.isRequested = isRequested
+        self.send = send
         id = Int64(bitPattern: context.random.next())
-        (startMs, takenMs) = (context.scheduler.monotonicMs, context.scheduler.wallMs)
+        startMs = context.scheduler.monotonicMs
+        takenMs = context.scheduler.wallMs
         scope = PointScope(context.view, includesDelayed: isRequested)
         brokers = context.view.image.sortedBrokers.filter { !$0.isFenced }.map(\.id)
     }
@@ -123,7 +127,8 @@ final class PointRound {
 
     /// Polls all brokers, which also renews the leases of those that have finished.
     private func awaitUploads(polls: Int, then: @escaping StoreClient.Then<Void>) {
-        var (partitions, bytes) = (Int64(0), Int64(0))
+        var partitions = Int64(0)
+        var bytes = Int64(0)
         var waiting: [String] = []
         broadcast(step(.upload)) { [self] reported in
             if let partition = reported.waitingFor { waiting.append(partition) }
@@ -132,7 +137,8 @@ final class PointRound {
             progress.ends.merge(reported.ends) { $1 }
         } then: { [self] result in
             result.continuing(then) {
-                (progress.pendingPartitions, progress.pendingBytes) = (partitions, bytes)
+                progress.pendingPartitions = partitions
+                progress.pendingBytes = bytes
                 // The longest description is the most likely to have a reason.
                 progress.waitingFor = waiting.max { ($0.utf8.count, $0) < ($1.utf8.count, $1) }
                 onProgress()

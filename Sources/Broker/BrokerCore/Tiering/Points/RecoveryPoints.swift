@@ -67,7 +67,8 @@ final class RecoveryPoints {
     private var nowMs: Int64 { context.scheduler.monotonicMs }
 
     init(_ context: TieringContext, ownership: StoreOwnership, uploads: NodeUploads) {
-        (self.context, self.ownership) = (context, ownership)
+        self.context = context
+        self.ownership = ownership
         participant = PointParticipant(context, uploads: uploads)
     }
 
@@ -79,7 +80,8 @@ final class RecoveryPoints {
         guard context.environment.stores.own != nil else { return }
         let view = context.view
         if view.pointCoordinator != view.settings.nodeID.rawValue {
-            (term, intervalSource) = (nil, nil)
+            term = nil
+            intervalSource = nil
         } else if intervalSource?.configs != view.image.configs
             || intervalSource?.topics != view.image.topics.count
         {
@@ -179,7 +181,8 @@ final class RecoveryPoints {
                 let known = newest ?? objects.pointOrigins.first { $0.owner == owner }
                 let age = wallMs.saturatingDifference(known?.takenMs ?? wallMs)
                 term.report.sinceMs = nowMs.saturatingDifference(max(0, age))
-                (term.report.status.hasPoint, term.newest) = (newest != nil, nil)
+                term.report.status.hasPoint = newest != nil
+                term.newest = nil
                 term.isOverdue =
                     !objects.points.isEmpty || age < 0 || objects.backups.contains(where: \.isPlan)
                 guard known == nil, objects.isOwned(by: owner) else { return then(.success(())) }
@@ -192,7 +195,10 @@ final class RecoveryPoints {
 
     private func takePoint(_ term: Term, _ owner: OwnerToken) {
         let served = term.waiting
-        if term.earlyMs.next != nil { (term.earlyMs, term.isOverdue) = ((nil, nowMs), true) }
+        if term.earlyMs.next != nil {
+            term.earlyMs = (nil, nowMs)
+            term.isOverdue = true
+        }
         let round = PointRound(context, ownership, owner: owner, isRequested: !served.isEmpty) {
             [unowned self] in send($0, to: $1, then: $2)
         }
@@ -204,8 +210,10 @@ final class RecoveryPoints {
         }
         round.run(after: term.newest) { [unowned self] result in
             let outcome = result.map { stored in
-                (term.newest, term.isOverdue) = (stored, false)
-                (term.report.sinceMs, term.report.status.hasPoint) = (round.startMs, true)
+                term.newest = stored
+                term.isOverdue = false
+                term.report.sinceMs = round.startMs
+                term.report.status.hasPoint = true
                 for id in served { term.requests[id]?.isDone = true }
             }
             finish(term, outcome, wasCostly: round.isPrepared)
@@ -216,7 +224,8 @@ final class RecoveryPoints {
         isBusy = false
         defer { schedule() }
         dropExpiredRequests(term)
-        (term.report.status.pendingPartitions, term.report.status.pendingBytes) = (0, 0)
+        term.report.status.pendingPartitions = 0
+        term.report.status.pendingBytes = 0
         term.waitingFor = nil
         guard case .failure(let error) = result else { return term.failures = 0 }
         term.failures += 1

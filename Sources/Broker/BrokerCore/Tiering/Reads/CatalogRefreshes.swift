@@ -22,7 +22,10 @@ final class CatalogRefreshes {
     init(
         _ context: TieringContext, uploads: NodeUploads, sources: SourceTopics, host: NodeCacheHost
     ) {
-        (self.context, self.uploads, self.sources, self.host) = (context, uploads, sources, host)
+        self.context = context
+        self.uploads = uploads
+        self.sources = sources
+        self.host = host
     }
 
     /// Calls `then` once `cell.remote` is recent, or with an error that needs an operator. While

@@ -82,7 +82,8 @@ final class Downloads {
 
     /// Returns the records at an offset. `then` runs immediately if they are cached.
     func read(_ read: RemoteRead, deadlineMs: Int64, then: @escaping (RemoteOutcome) -> Void) {
-        let (cell, offset) = (read.cell, read.offset)
+        let cell = read.cell
+        let offset = read.offset
         withCatalog(of: cell, at: offset, deadlineMs: deadlineMs, then: then) {
             [unowned self] remote, tiers, done in
             guard remote.catalog.segmentIndex(of: offset) != nil else {

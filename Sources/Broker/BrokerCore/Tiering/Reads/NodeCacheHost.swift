@@ -81,7 +81,8 @@ final class NodeCacheHost: CacheHost {
     func downloadEnded(
         of partition: TopicPartition, _ result: Result<Int, StoreError>, elapsedMs: Int64
     ) {
-        let (metrics, topic) = (context.metrics, partition.topic)
+        let metrics = context.metrics
+        let topic = partition.topic
         metrics.count(.fetchRequests, topic: topic)
         metrics.record(.download, ms: elapsedMs, now: now.wallMs)
         switch result {
@@ -104,9 +105,11 @@ final class NodeCacheHost: CacheHost {
     /// Reports a failed read to the operator, unless it was reported recently.
     func report(_ error: StoreError, of partition: TopicPartition) {
         if context.scheduler.monotonicMs - reportedSinceMs >= Self.reportIntervalMs {
-            (reported, reportedSinceMs) = ([], context.scheduler.monotonicMs)
+            reported = []
+            reportedSinceMs = context.scheduler.monotonicMs
         }
-        let (isDelay, reason) = (error.kind == .unavailable, error.description)
+        let isDelay = error.kind == .unavailable
+        let reason = error.description
         guard reported.insert(isDelay ? "\(partition)" : reason).inserted else { return }
         context.environment.report(
             .remoteRead(

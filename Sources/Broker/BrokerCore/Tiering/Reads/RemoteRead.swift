@@ -30,7 +30,10 @@ struct RemoteReadError: Error {
         message = error.description
     }
 
-    init(_ code: KafkaError, _ message: String) { (self.code, self.message) = (code, message) }
+    init(_ code: KafkaError, _ message: String) {
+        self.code = code
+        self.message = message
+    }
 }
 
 /// The result of a `RemoteRead`, from which an event loop reads without waiting for the store.

@@ -16,7 +16,8 @@ final class RebuildDownloads {
     func catalog(
         of cell: PartitionCell, leader: LeaderTiers, then: @escaping StoreClient.Then<Catalog>
     ) {
-        let (client, name) = (client, cell.topicPartition)
+        let client = client
+        let name = cell.topicPartition
         queue.run(then) { done in
             CatalogLoader(client, topicID: cell.topicID, partition: name.partition).newest {
                 $0.continuing(done) { stored in

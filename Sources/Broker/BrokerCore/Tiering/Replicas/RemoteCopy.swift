@@ -41,7 +41,9 @@ final class RemoteCopy {
         let start = target.cell.locked { $0.log.logEndOffset }
         segments = target.catalog.segments.drop { $0.used.upperBound <= start }
             .prefix { $0.used.lowerBound < target.end }
-        (self.target, self.context, self.then) = (target, context, then)
+        self.target = target
+        self.context = context
+        self.then = then
     }
 
     /// Copies the remaining segments.
@@ -74,7 +76,8 @@ final class RemoteCopy {
     private static func append(
         _ chunk: SegmentBatches.Chunk, of segment: RemoteSegment, to target: Target
     ) -> Step {
-        let (bytes, end) = (chunk.bytes, min(segment.used.upperBound, target.end))
+        let bytes = chunk.bytes
+        let end = min(segment.used.upperBound, target.end)
         // Bytes have no padding.
         let span = unsafe bytes.span.bytes
         for batch in chunk.batches {

@@ -28,8 +28,11 @@ final class ReplicaResume {
         _ cell: PartitionCell, _ context: TieringContext, _ ownership: StoreOwnership,
         _ queue: StoreQueue, finished: @escaping () -> Void
     ) {
-        (self.cell, self.context, self.ownership) = (cell, context, ownership)
-        (self.queue, self.finished) = (queue, finished)
+        self.cell = cell
+        self.context = context
+        self.ownership = ownership
+        self.queue = queue
+        self.finished = finished
         loader = CatalogLoader(
             context.scheduler.client(), topicID: cell.topicID,
             partition: cell.topicPartition.partition)

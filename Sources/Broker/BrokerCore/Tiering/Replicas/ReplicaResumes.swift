@@ -11,7 +11,8 @@ final class ReplicaResumes {
     private var running: Set<ObjectIdentifier> = []
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
-        (self.context, self.ownership) = (context, ownership)
+        self.context = context
+        self.ownership = ownership
     }
 
     /// Handles a new view.

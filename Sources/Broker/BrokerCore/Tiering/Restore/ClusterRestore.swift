@@ -31,8 +31,10 @@ package struct ClusterRestore<Store: SynchronousStore> {
 
     /// - Parameter nowMs: Milliseconds since 1970.
     package init(store: Store, nodeID: Int32, staticConfigs: ConfigSet, nowMs: Int64) {
-        (self.store, self.nodeID) = (store, nodeID)
-        (self.staticConfigs, self.nowMs) = (staticConfigs, nowMs)
+        self.store = store
+        self.nodeID = nodeID
+        self.staticConfigs = staticConfigs
+        self.nowMs = nowMs
     }
 
     /// Builds the node's replicas in `logDirectories`, and writes their checkpoints.

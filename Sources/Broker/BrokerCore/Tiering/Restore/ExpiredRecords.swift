@@ -42,7 +42,8 @@ package enum ExpiredRecords: String, CaseIterable {
             config.delete = configs.list(.cleanupPolicy).contains("delete")
             config.retentionMs = configs.number(.retentionMs)
             config.retentionBytes = Int(configs.number(.retentionBytes))
-            var (expired, total) = (Int64(0), Int64(0))
+            var expired = Int64(0)
+            var total = Int64(0)
             for catalog in catalogs {
                 let start = catalog.logStartOffset
                 let end = try expiredEnd(of: catalog, config, nowMs: nowMs) ?? start

@@ -48,7 +48,8 @@ package final class NodeRestore {
         context = ReplicaRestore.Context(
             client: client, fileSystem: fileSystem, controller: controller, topics: ends,
             nowMs: entry.writtenMs)
-        (generation, self.directories) = (entry.owner.generation, directories)
+        generation = entry.owner.generation
+        self.directories = directories
         loads = directories.map { _ in (0, 0) }
         for topic in plan.topics {
             for (index, partition) in topic.partitions.enumerated()
@@ -93,7 +94,8 @@ package final class NodeRestore {
         }
         let index = emptiest ?? 0
         loads[index] = (loads[index].bytes + bytes, loads[index].count + 1)
-        let (name, directory) = (replica.name, directories[index])
+        let name = replica.name
+        let directory = directories[index]
         let path = "\(directory)/\(name)"
         ReplicaRestore.run(
             name, from: catalog, appending: replica.source.appended, epoch: replica.epoch, in: path,

@@ -53,8 +53,12 @@ struct PointSelection {
         damage: [String: StoreVerification.Finding] = [:], limit: RestoreLimit,
         keepsHoles: Bool = false, registries: Set<String>
     ) {
-        (self.point, self.survey, self.damage) = (point, survey, damage)
-        (self.limit, self.keepsHoles, self.registries) = (limit, keepsHoles, registries)
+        self.point = point
+        self.survey = survey
+        self.damage = damage
+        self.limit = limit
+        self.keepsHoles = keepsHoles
+        self.registries = registries
         let reason =
             survey.points.isEmpty
             ? "the store has no recovery point" : "the recovery point is not used"
@@ -116,7 +120,8 @@ struct PointSelection {
     private mutating func cut(
         _ newest: RestoredLog, at part: RecoveryPoint.Partition
     ) -> RestoredLog {
-        let (layout, topic) = (newest.catalog.layout, newest.catalog.topic)
+        let layout = newest.catalog.layout
+        let topic = newest.catalog.topic
         let end = part.offsets.upperBound
         // Later schemas do no harm, and their IDs must not be issued again.
         if registries.contains(topic), newest.offsets.upperBound >= end { return newest }
@@ -154,7 +159,8 @@ struct PointSelection {
             count = found[(anchor ?? 0)...].firstIndex { !$0.isEmpty } ?? segments.count
         }
         for run in (0..<count).split(whereSeparator: { found[$0].isEmpty }) {
-            let (first, last) = (segments[run.startIndex], segments[run.endIndex - 1])
+            let first = segments[run.startIndex]
+            let last = segments[run.endIndex - 1]
             holes.append(
                 "offsets \(first.used.lowerBound) to \(last.used.upperBound - 1) of \(log.name): "
                     + "consumers stop there until the objects can be read, or until martlet "

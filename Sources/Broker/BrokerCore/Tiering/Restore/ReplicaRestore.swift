@@ -46,7 +46,9 @@ final class ReplicaRestore {
         epoch: LeaderEpoch, in path: String,
         _ context: Context
     ) throws(StoreError) {
-        (self.context, self.catalog, self.epoch) = (context, catalog, epoch)
+        self.context = context
+        self.catalog = catalog
+        self.epoch = epoch
         self.appended = appended
         let kind = InternalTopic(named: name.topic)
         positions = kind.map { RestoredPositions(holdsShareState: $0 == .shareGroups) }

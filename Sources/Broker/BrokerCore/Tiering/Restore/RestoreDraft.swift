@@ -99,7 +99,8 @@ package struct RestoreDraft {
     {
         var catalog = log.catalog
         let stored = survey.topics[catalog.topicID]?.partitions[catalog.partition]
-        let (newest, end) = (stored?.catalog ?? catalog, log.offsets.upperBound)
+        let newest = stored?.catalog ?? catalog
+        let end = log.offsets.upperBound
         if stored?.catalog == nil, stored?.newestVersion == nil, end == .zero, log.appended.isEmpty
         {
             return nil
@@ -117,7 +118,8 @@ package struct RestoreDraft {
             survey.replace(catalog)
         }
         var source = RestorePlanner.source(catalog)
-        (source.positionLimit, source.appended) = (log.pointEnd, log.appended)
+        source.positionLimit = log.pointEnd
+        source.appended = log.appended
         return source
     }
 }

@@ -29,7 +29,8 @@ struct RestorePlanner {
                 remedy: "Delete that object to restore from the previous backup.")
         }
         var plan = survey.backup ?? ClusterBackup(clusterID: clusterID, metadataOffset: 0)
-        (plan.clusterID, plan.metadataOffset) = (clusterID, 0)
+        plan.clusterID = clusterID
+        plan.metadataOffset = 0
         if survey.backup == nil {
             plan.records = try BootstrapRecords.records(at: .latestProduction)
             plan.omitted = ["ACLs, quotas and configs: the store has no metadata backup"]
@@ -88,7 +89,8 @@ struct RestorePlanner {
                     plan.omitted.append("the earlier topic \(name), with the ID \(earlier.id)")
                 }
             }
-            (byName[name], generations[name]) = (unlistedTopic(name, topic.id, plan), created)
+            byName[name] = unlistedTopic(name, topic.id, plan)
+            generations[name] = created
         }
         for name in excludedTopics {
             guard byName.removeValue(forKey: name) != nil else {
@@ -148,7 +150,8 @@ struct RestorePlanner {
         }
         var hasRecords = false
         for index in topic.partitions.indices {
-            let (old, found) = (topic.partitions[index], stored?.partitions[Int32(index)])
+            let old = topic.partitions[index]
+            let found = stored?.partitions[Int32(index)]
             if let damage = found?.damage { throw Self.unusable(topic.name, "\(damage)") }
             let catalog = found?.catalog
             let epochs = [found?.writer.epoch, catalog?.epochs.last?.epoch]

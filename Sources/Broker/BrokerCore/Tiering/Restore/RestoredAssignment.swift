@@ -14,7 +14,8 @@ struct RestoredAssignment {
     init(from old: [Int32], to new: [Int32]) {
         brokers = new
         for id in new { successors[id] = id }
-        let (missing, added) = (old.filter { !new.contains($0) }, new.filter { !old.contains($0) })
+        let missing = old.filter { !new.contains($0) }
+        let added = new.filter { !old.contains($0) }
         for (lost, successor) in zip(missing, added) { successors[lost] = successor }
     }
 

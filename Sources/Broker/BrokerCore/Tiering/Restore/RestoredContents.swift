@@ -23,7 +23,9 @@ final class RestoredContents {
     init(_ logs: [RestoredLog], of topics: [ClusterBackup.Topic], _ store: any SynchronousStore)
         throws
     {
-        (self.logs, self.topics, self.store) = (logs, topics, store)
+        self.logs = logs
+        self.topics = topics
+        self.store = store
         try store.forEach(logs.filter(\.catalog.isBackup)) { [self] log, client, done in
             let topic = log.catalog.topic
             guard let kind = InternalTopic(named: topic) else {

@@ -19,7 +19,8 @@ package struct RestoredDirectories {
     /// Creates and locks the directories. Throws if one has other contents than those of an
     /// interrupted restore.
     package init(_ paths: [String], _ fileSystem: any FileSystem) throws {
-        (self.paths, self.fileSystem) = (paths, fileSystem)
+        self.paths = paths
+        self.fileSystem = fileSystem
         for path in paths where try fileSystem.status(path) != nil {
             let names = try fileSystem.list(path).filter { !Self.ignored.contains($0) }
             if names.contains(Self.markerName), !names.contains(MetaProperties.fileName) {
@@ -51,7 +52,8 @@ package struct RestoredDirectories {
 
     /// Writes the checkpoints of the replicas in a log directory, which must be closed.
     func writeCheckpoints(_ logs: [TopicPartition: Range<Offset>], in path: String) throws {
-        let (starts, ends) = (logs.mapValues(\.lowerBound), logs.mapValues(\.upperBound))
+        let starts = logs.mapValues(\.lowerBound)
+        let ends = logs.mapValues(\.upperBound)
         try OffsetCheckpoint(.logStartOffset, in: path, fileSystem: fileSystem).write(starts)
         try OffsetCheckpoint(.recoveryPoint, in: path, fileSystem: fileSystem).write(ends)
         try OffsetCheckpoint(.highWatermark, in: path, fileSystem: fileSystem).write(ends)

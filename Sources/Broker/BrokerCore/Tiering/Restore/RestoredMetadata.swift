@@ -72,9 +72,12 @@ package struct RestoredMetadata {
         ]
         for (index, partition) in topic.partitions.enumerated() {
             var record = PartitionRecord()
-            (record.topicID, record.partitionID) = (topic.id, Int32(index))
-            (record.replicas, record.leaderEpoch) = (partition.replicas, partition.leaderEpoch)
-            (record.leader, record.partitionEpoch) = (PartitionImage.noLeader, 0)
+            record.topicID = topic.id
+            record.partitionID = Int32(index)
+            record.replicas = partition.replicas
+            record.leaderEpoch = partition.leaderEpoch
+            record.leader = PartitionImage.noLeader
+            record.partitionEpoch = 0
             // With ELR, a broker's first registration would remove it from the ISR and the ELR.
             if features.keepsEligibleLeaders {
                 record.lastKnownElr = Array(partition.replicas.prefix(1))

@@ -111,7 +111,8 @@ final class SourceBindings {
                 + "topic, delete this one and create it again"
         }
         if topic.source.id == nil || topic.partitions < source.partitions {
-            let (id, count) = (source.id, source.partitions)
+            let id = source.id
+            let count = source.partitions
             context.effects.controllerJobs.append { $0.bind(topic, to: id, partitions: count) }
         }
         return source.isUploaded

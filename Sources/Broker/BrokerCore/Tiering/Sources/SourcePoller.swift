@@ -28,7 +28,9 @@ final class SourcePoller {
     private var next: [(StoreError?) -> Void] = []
 
     init(_ cell: PartitionCell, _ context: TieringContext, queue: StoreQueue) {
-        (self.cell, self.context, self.queue) = (cell, context, queue)
+        self.cell = cell
+        self.context = context
+        self.queue = queue
     }
 
     private var situation: (source: SourceTopic?, role: PartitionReplica.Role) {
@@ -52,7 +54,10 @@ final class SourcePoller {
     func pollIfRead() {
         guard current == nil else { return }
         let isWanted = cell.locked { replica in
-            defer { (bytesOut, replica.hasIdleConsumer) = (cell.traffic.bytesOut, false) }
+            defer {
+                bytesOut = cell.traffic.bytesOut
+                replica.hasIdleConsumer = false
+            }
             let isRead =
                 replica.hasIdleConsumer || replica.hasWaitingConsumers
                 || cell.traffic.bytesOut != bytesOut
@@ -81,8 +86,10 @@ final class SourcePoller {
     // MARK: Polling
 
     private func start() {
-        (current, next) = (next, [])
-        let (startMs, situation) = (context.scheduler.monotonicMs, situation)
+        current = next
+        next = []
+        let startMs = context.scheduler.monotonicMs
+        let situation = situation
         polled = situation
         let done: StoreClient.Then<Void> = { [self] in finish($0, startedAt: startMs) }
         guard let source = situation.source, let id = source.id else {
@@ -92,7 +99,8 @@ final class SourcePoller {
             context.scheduler.after(ms: 0) { done(.failure(StoreError(.unavailable, reason))) }
             return
         }
-        let (client, partition) = (context.scheduler.client(.source), cell.topicPartition.partition)
+        let client = context.scheduler.client(.source)
+        let partition = cell.topicPartition.partition
         let loaded: StoreClient.Then<SourcePartition?> = { [self] result in
             result.continuing(done) { found in
                 guard found != nil || cell.locked({ $0.log.logEndOffset }) == .zero else {
@@ -123,7 +131,8 @@ final class SourcePoller {
             report(.truncated(cell.topicPartition, end: end))
         }
         known = found
-        let (cell, durability) = (cell, context.view.settings.durability)
+        let cell = cell
+        let durability = context.view.settings.durability
         let nowMs = context.scheduler.wallMs
         context.scheduler.inBackground({ cell.serve(found, durability, nowMs: nowMs) }) {
             [context] result in
@@ -144,9 +153,12 @@ final class SourcePoller {
         var failure: StoreError?
         let interval = context.number(.martletRemoteSourcePollMs)
         switch result {
-        case .success: (failures, dueMs) = (0, startMs.saturatingSum(interval))
+        case .success:
+            failures = 0
+            dueMs = startMs.saturatingSum(interval)
         case .failure(let error):
-            (failure, failures) = (error, failures + 1)
+            failure = error
+            failures += 1
             let delay = min(interval, context.backoffMs(afterFailures: failures))
             dueMs = context.scheduler.monotonicMs + delay
             if polled?.source?.id != nil || failures == Self.quietFailures {

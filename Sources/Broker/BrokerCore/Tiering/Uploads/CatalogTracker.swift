@@ -29,7 +29,8 @@ final class CatalogTracker {
     private var listingRetry = RetryState()
 
     init(_ cell: PartitionCell, _ services: UploadServices) {
-        (self.cell, self.services) = (cell, services)
+        self.cell = cell
+        self.services = services
         loader = CatalogLoader(
             services.store, topicID: cell.topicID, partition: cell.topicPartition.partition)
     }
@@ -48,14 +49,17 @@ final class CatalogTracker {
     /// - Parameter uploaded: the keys of the segments that its uploads have listed.
     func accept(_ confirmed: CatalogLoader.Found, uploaded: [String]) {
         guard isNewest(confirmed) else { return }
-        (found, adopted, scan) = (confirmed, nil, nil)
+        found = confirmed
+        adopted = nil
+        scan = nil
         listed.formUnion(uploaded)
         publish()
     }
 
     /// Stops local retention until a later load has verified the store again.
     func distrust() {
-        (listed, isWithheld) = ([], found?.catalog != nil)
+        listed = []
+        isWithheld = found?.catalog != nil
         cell.locked { $0.log.uploadedEnd = nil }
     }
 
@@ -157,7 +161,8 @@ final class CatalogTracker {
     private func startLoading() {
         guard !isLoading, !waiting.isEmpty else { return }
         let callers = waiting
-        (waiting, isLoading) = ([], true)
+        waiting = []
+        isLoading = true
         let finish: StoreClient.Then<Void> = { [self] result in
             isLoading = false
             var error: StoreError?
@@ -165,14 +170,16 @@ final class CatalogTracker {
             for caller in callers { caller(error) }
             startLoading()
         }
-        let (before, regression) = (found?.catalog, regressionCheck())
+        let before = found?.catalog
+        let regression = regressionCheck()
         loader.inspect(after: found) { [self] result in
             result.continuing(finish) { stored in
                 if let error = regression(stored.catalog) { return finish(.failure(error)) }
                 adopt(after: stored.catalog) { [self] result in
                     result.continuing(finish) { extended in
                         if found?.catalog === before || isNewest(stored) {
-                            (found, adopted) = (stored, extended)
+                            found = stored
+                            adopted = extended
                         }
                         publish()
                         listSegments { finish(.success(())) }
@@ -238,7 +245,10 @@ final class CatalogTracker {
         let isTrusted = found.isConfirmed && adopted == nil && isOwn
         let end = isTrusted ? listedEnd(of: aligned, above: relied) : aligned.endOffset
         isWithheld = !isOwn || !unlisted.isEmpty
-        if isTrusted, !isWithheld, draft.gap == nil { (verified, listed) = (catalog, []) }
+        if isTrusted, !isWithheld, draft.gap == nil {
+            verified = catalog
+            listed = []
+        }
         let isTiered = cell.locked { replica in
             let log = replica.log
             guard log.truncationCount == truncations, log.config.tiering != nil else {

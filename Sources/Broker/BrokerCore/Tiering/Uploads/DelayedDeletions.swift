@@ -45,7 +45,8 @@ final class DelayedDeletions {
     private var failures = 0
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
-        (self.context, self.ownership) = (context, ownership)
+        self.context = context
+        self.ownership = ownership
     }
 
     /// `martlet.remote.delete.delay.ms`.
@@ -123,7 +124,8 @@ final class DelayedDeletions {
         context.scheduler.client().delete(keys) { [self, batch, keys] result in
             if case .failure(let error) = result { return retry(batch, keys.count, error) }
             forget(batch)
-            (failures, isBusy) = (0, false)
+            failures = 0
+            isBusy = false
             send()
         }
     }

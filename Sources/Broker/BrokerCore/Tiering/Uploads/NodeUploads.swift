@@ -96,7 +96,8 @@ final class NodeUploads {
     private func topicNames(in view: BrokerView) -> (names: [String], disabled: [String]) {
         let configs = view.image.configs
         if let topics, topics.configs == configs { return (topics.names, topics.disabled) }
-        var (names, disabled) = (TopicName.backedUp, [String]())
+        var names = TopicName.backedUp
+        var disabled = [String]()
         for resource in configs.resources where resource.type == .topic {
             let own = configs[resource]
             if own.flagIfSet(.remoteStorageEnable) == true || own.deletesOnDisable {

@@ -69,8 +69,12 @@ final class PartitionUploader {
         _ cell: PartitionCell, _ survey: LeaderLogState, _ known: CatalogTracker,
         _ deletionLag: DelayedDeletions.Lag, _ services: UploadServices, wake: @escaping () -> Void
     ) {
-        (self.cell, self.survey, self.known) = (cell, survey, known)
-        (self.services, self.wake, epoch) = (services, wake, survey.epoch)
+        self.cell = cell
+        self.survey = survey
+        self.known = known
+        self.services = services
+        self.wake = wake
+        epoch = survey.epoch
         firstEnd = survey.lineage.endOffset
         sweeps = SweepSchedule(
             firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
@@ -221,7 +225,8 @@ final class PartitionUploader {
 
     /// Returns whether a segment that left the log at `sinceMs` is no longer kept.
     private func isExpired(_ segment: RemoteSegment, sinceMs: Int64) -> Bool {
-        let (config, now) = (survey.config, services.context.expiryMs(of: cell))
+        let config = survey.config
+        let now = services.context.expiryMs(of: cell)
         let retentionMs = config.delete && config.retentionMs >= 0 ? config.retentionMs : .max
         return now.saturatingDifference(segment.maxTimestamp) > retentionMs
             || survey.isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
@@ -318,7 +323,8 @@ final class PartitionUploader {
     private func forgetStore() {
         uploads?.cancelAll()
         if writer != nil { sweeps.restart(now: services.nowMs) }
-        (writer, isCatalogLoaded) = (nil, false)
+        writer = nil
+        isCatalogLoaded = false
     }
 
     private func loadCatalog(then: @escaping StoreClient.Then<Void>) {
@@ -393,7 +399,8 @@ final class PartitionUploader {
     }
 
     private func commit(_ plan: UploadPlanner.Plan, then: @escaping StoreClient.Then<Void>) {
-        let (draft, name) = (plan.draft, cell.topicPartition)
+        let draft = plan.draft
+        let name = cell.topicPartition
         // Local retention may have followed a later leader's catalog. The draft then lacks offsets
         // that are in the store, and must not raise the log start offset past them.
         if let writer, let error = known.found?.listing.fencing(writer.id) {
@@ -471,7 +478,8 @@ final class PartitionUploader {
         if let first = segments.first, !kept.isSubset(of: keptSegments) {
             services.report(.uncataloged(cell.topicPartition, count: kept.count, firstKey: first))
         }
-        (keptSegments, hasOrphans) = (segments, false)
+        keptSegments = segments
+        hasOrphans = false
         let unused = orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) }
         let obsolete = unused.filter { !awaitsUpload($0) }
         delete([], and: obsolete)

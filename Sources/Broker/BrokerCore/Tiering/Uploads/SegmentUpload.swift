@@ -59,8 +59,12 @@ final class SegmentUpload {
         _ local: ClosedSegment, of cell: PartitionCell, writer: CatalogWriter, isBackup: Bool,
         _ services: UploadServices
     ) {
-        (self.local, self.cell, self.writer, epoch) = (local, cell, writer, writer.id.epoch)
-        (self.isBackup, self.services) = (isBackup, services)
+        self.local = local
+        self.cell = cell
+        self.writer = writer
+        epoch = writer.id.epoch
+        self.isBackup = isBackup
+        self.services = services
     }
 
     /// The key of the objects that this upload writes; `nil` unless it has started to.
@@ -115,7 +119,9 @@ final class SegmentUpload {
     func run(unlessIdenticalTo existing: RemoteSegment?, then done: @escaping Done) {
         let then: Done = { [self] in done(isCancelled ? .cancelled : $0) }
         guard isWanted else { return then(.outdated) }
-        let (cell, local, isBackup) = (cell, local, isBackup)
+        let cell = cell
+        let local = local
+        let isBackup = isBackup
         services.context.scheduler.inBackground {
             SegmentFiles.open(local, of: cell, fingerprinting: isBackup)
         } then: { [self] (result: Result<SegmentFiles?, StoreError>) in
@@ -149,7 +155,8 @@ final class SegmentUpload {
         } then: { [self] (result: Result<SegmentCheck, StoreError>) in
             guard isWanted, isCurrent(files) else { return then(.outdated) }
             if case .failure(let error) = result, [.corrupt, .localFile].contains(error.kind) {
-                let (context, base) = (services.context, local.offsets.lowerBound)
+                let context = services.context
+                let base = local.offsets.lowerBound
                 context.effects.outcome.wakes += cell.locked {
                     let reason = "\($0.log.directory): the segment at offset \(base) is unreadable"
                     return context.view.damage?.suspect(
@@ -162,7 +169,9 @@ final class SegmentUpload {
 
     private func write(_ files: SegmentFiles, then: @escaping Done) {
         guard isWanted else { return then(.outdated) }
-        let (context, store, name) = (services.context, services.store, cell.topicPartition)
+        let context = services.context
+        let store = services.store
+        let name = cell.topicPartition
         let id = SegmentManifest.newID(using: &context.random)
         let key = BucketLayout(topicID: cell.topicID, partition: name.partition)
             .segmentKey(topic: name.topic, baseOffset: local.offsets.lowerBound, id: id)
@@ -194,7 +203,8 @@ final class SegmentUpload {
     /// Succeeds once the objects are listed in the store that has the writer's catalog. Some
     /// may have gone to a mount point while it was empty.
     private func confirm(_ written: Copy, failures: Int = 0, then: @escaping Done) {
-        let (context, segment) = (services.context, written.segment)
+        let context = services.context
+        let segment = written.segment
         let done: StoreClient.Then<[RemoteSegment]> = { [self] result in
             switch result {
             case .success(let missing):

@@ -50,7 +50,8 @@ final class TieredReplica {
     private var context: TieringContext { services.context }
 
     init(_ cell: PartitionCell, _ services: UploadServices) {
-        (self.cell, self.services) = (cell, services)
+        self.cell = cell
+        self.services = services
         known = CatalogTracker(cell, services)
         deletionLag = DelayedDeletions.Lag(topic: cell.topicPartition.topic)
         delayMs = services.intervalMs
@@ -68,7 +69,8 @@ final class TieredReplica {
             known.distrust()
         }
         lastLeadership = (current.0, current.1, current.2)
-        (refreshDelayMs, nextRefreshMs) = (0, .min)
+        refreshDelayMs = 0
+        nextRefreshMs = .min
         return true
     }
 
@@ -135,7 +137,10 @@ final class TieredReplica {
             if awaitsUpload { deadlines.append(follow()) }
         case .success(.leader(let survey)):
             let offsets = [survey.lineage.logStartOffset, survey.dueEnd, survey.closedEnd]
-            if offsets != lastOffsets { (lastOffsets, delayMs) = (offsets, quick) }
+            if offsets != lastOffsets {
+                lastOffsets = offsets
+                delayMs = quick
+            }
             if let pointEnd, survey.dueEnd < pointEnd { delayMs = quick }
             wasStartSettled = survey.isStartSettled
             deadlines = lead(survey)

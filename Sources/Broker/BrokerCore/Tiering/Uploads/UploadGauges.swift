@@ -18,14 +18,14 @@ struct UploadGauges {
         _ survey: LeaderLogState, _ catalog: Catalog?, nowMs: Int64
     ) -> TieringMetrics.Partition {
         var state = TieringMetrics.Partition()
-        (state.deleteLagBytes, state.deleteLagSegments) = (deletionLag.bytes, deletionLag.segments)
+        state.deleteLagBytes = deletionLag.bytes
+        state.deleteLagSegments = deletionLag.segments
         if let catalog {
             if measured?.catalog !== catalog {
                 measured = (catalog, catalog.segments.reduce(0) { $0 + $1.size })
             }
-            (state.remoteBytes, state.remoteSegments) = (
-                measured?.bytes ?? 0, catalog.segments.count
-            )
+            state.remoteBytes = measured?.bytes ?? 0
+            state.remoteSegments = catalog.segments.count
         }
         guard survey.copies else {
             due.removeAll()

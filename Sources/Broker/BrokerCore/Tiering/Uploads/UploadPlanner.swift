@@ -45,7 +45,9 @@ final class UploadPlanner {
         _ cell: PartitionCell, _ survey: LeaderLogState, _ services: UploadServices,
         finished: @escaping (_ hasFailed: Bool) -> Void
     ) {
-        (self.cell, self.services, self.finished) = (cell, services, finished)
+        self.cell = cell
+        self.services = services
+        self.finished = finished
         replicatedEnd = survey.lineage.endOffset
         copiedCleaningCount = survey.cleaningCount
     }
@@ -86,7 +88,10 @@ final class UploadPlanner {
     /// Records that the plan's draft is being written, or is equal to the current catalog.
     func accept(_ plan: Plan) {
         for upload in plan.included { upload.markCataloged() }
-        if let count = plan.replacedAt { (copiedCleaningCount, replacement) = (count, nil) }
+        if let count = plan.replacedAt {
+            copiedCleaningCount = count
+            replacement = nil
+        }
     }
 
     /// Starts the first pending uploads. The claim must be in the store.
@@ -114,7 +119,8 @@ final class UploadPlanner {
         _ upload: SegmentUpload, unlessIdenticalTo existing: RemoteSegment?,
         then done: @escaping SegmentUpload.Done
     ) {
-        let (cell, base) = (cell, upload.local.offsets.lowerBound)
+        let cell = cell
+        let base = upload.local.offsets.lowerBound
         guard uploads[base] === upload else { return done(.cancelled) }
         services.context.scheduler.inBackground { () -> StoreError? in
             do throws(LogError) {
@@ -224,7 +230,8 @@ final class UploadPlanner {
         }
         plan.included = wanted.compactMap { uploads[$0.offsets.lowerBound] }
         plan.draft.replaceSegments(with: plan.included.compactMap { $0.copy?.segment })
-        (plan.replacedAt, plan.awaitsReplacement) = (survey.cleaningCount, false)
+        plan.replacedAt = survey.cleaningCount
+        plan.awaitsReplacement = false
         return plan
     }
 }

@@ -25,7 +25,8 @@ final class UploadServices {
     private var lastSession: Int64 = 0
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
-        (self.context, self.ownership) = (context, ownership)
+        self.context = context
+        self.ownership = ownership
         deletions = DelayedDeletions(context, ownership: ownership)
         pins = PinnedCatalogs(context, ownership: ownership, deletions: deletions)
         intervalMs = context.number(.remoteLogManagerTaskIntervalMs)

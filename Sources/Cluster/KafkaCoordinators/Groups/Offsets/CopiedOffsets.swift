@@ -14,8 +14,11 @@ package struct CopiedOffset: Equatable, Sendable {
         group: String, partition: TopicPartition, offset: Int64, leaderEpoch: Int32 = -1,
         metadata: String = ""
     ) {
-        (self.group, self.partition, self.offset) = (group, partition, offset)
-        (self.leaderEpoch, self.metadata) = (leaderEpoch, metadata)
+        self.group = group
+        self.partition = partition
+        self.offset = offset
+        self.leaderEpoch = leaderEpoch
+        self.metadata = metadata
     }
 }
 

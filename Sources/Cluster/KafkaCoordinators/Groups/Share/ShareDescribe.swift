@@ -15,7 +15,8 @@ extension GroupMachine {
                 assignmentEpoch: state.assignmentEpoch, assignorName: "simple",
                 members: state.members.valuesSortedByKey().map(description(of:)))
         } catch {
-            (described.errorCode, described.errorMessage) = (error.code.rawValue, error.message)
+            described.errorCode = error.code.rawValue
+            described.errorMessage = error.message
         }
         reply(to: caller, ShareGroupDescribeResponse(groups: [described])) {
             ShareGroupDescribeResponse.refusal($0, of: groupID)

@@ -136,12 +136,15 @@ struct ShareGroupTopics: Equatable {
     }
 
     mutating func startDeleting(_ id: KafkaUUID) {
-        (initializing[id], initialized[id]) = (nil, nil)
+        initializing[id] = nil
+        initialized[id] = nil
         deleting.insert(id)
     }
 
     mutating func remove(_ id: KafkaUUID) {
-        (initializing[id], initialized[id], names[id]) = (nil, nil, nil)
+        initializing[id] = nil
+        initialized[id] = nil
+        names[id] = nil
         deleting.remove(id)
     }
 }

@@ -101,7 +101,8 @@ extension GroupMachine {
         next.assigned = state.target(of: member.id).filter { subscribed.contains($0.key) }
         next.state = .stable
         if member.epoch != state.assignmentEpoch {
-            (next.previousEpoch, next.epoch) = (member.epoch, state.assignmentEpoch)
+            next.previousEpoch = member.epoch
+            next.epoch = state.assignmentEpoch
         }
         return next
     }

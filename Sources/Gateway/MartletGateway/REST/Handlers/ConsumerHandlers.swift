@@ -15,7 +15,8 @@ extension RESTService {
 
     func consumer(_ operation: ConsumerOperation, _ call: Call) async throws -> RESTResponse {
         if operation == .create { return try await create(call) }
-        let (group, id) = (call.request.name("group"), call.request.name("instance"))
+        let group = call.request.name("group")
+        let id = call.request.name("instance")
         let name = ConsumerName(group: group, instance: id)
         guard let instance = instances.enter(name) else {
             throw RESTError.consumerNotFound(id, in: group)

@@ -47,7 +47,8 @@ extension RESTService {
             // A reader must not create its topic again after a deletion.
             $0.network.createsTopics = false
         }
-        let (log, fetch) = (log, call.clients.fetch)
+        let log = log
+        let fetch = call.clients.fetch
         let body = ResponseBody { writer in
             let consumer = SharingConsumer(try Consumer(settings, logger: log), fetch)
             do {

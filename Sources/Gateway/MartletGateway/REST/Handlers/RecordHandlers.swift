@@ -122,7 +122,8 @@ extension RESTService {
                 return done(Reply(Self.restError(error), id: id))
             }
         }
-        let (sent, cluster) = (document, call.request.name("cluster_id"))
+        let sent = document
+        let cluster = call.request.name("cluster_id")
         await Self.send(sent.record, producer) { result in
             switch result {
             case .success(let position): done(Reply(sent, position, cluster: cluster, id: id))

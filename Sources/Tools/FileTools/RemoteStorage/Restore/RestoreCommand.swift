@@ -36,7 +36,9 @@ struct RestoreCommand {
 
     /// Parses the options.
     init(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
-        (self.store, self.options, self.console) = (store, options, console)
+        self.store = store
+        self.options = options
+        self.console = console
         expiredRecords = try choice(ExpiredRecords.option)
         limit = try choice(RestoreLimit.option)
         incomplete = try choice(IncompleteSegments.option)
@@ -77,7 +79,8 @@ struct RestoreCommand {
         restore.options.excludedTopics = options.values("--exclude-topic")
         restore.options.expiredRecords =
             expiredRecords ?? (options.has("--dry-run") ? .delete : nil)
-        (restore.options.limit, restore.options.incomplete) = (limit ?? .consistent, incomplete)
+        restore.options.limit = limit ?? .consistent
+        restore.options.incomplete = incomplete
         restore.validate = { stored in
             try checkBroker(
                 in: stored.plan,

@@ -35,8 +35,10 @@ struct HeterogeneousUniformAssignor {
     /// subscribers.
     private func topicsByDemand() -> [Int] {
         board.topics.indices.filter { !board.subscribers[$0].isEmpty }.sorted { a, b in
-            let (sizeA, sizeB) = (board.partitionCount(of: a), board.partitionCount(of: b))
-            let (countA, countB) = (board.subscribers[a].count, board.subscribers[b].count)
+            let sizeA = board.partitionCount(of: a)
+            let sizeB = board.partitionCount(of: b)
+            let countA = board.subscribers[a].count
+            let countB = board.subscribers[b].count
             if sizeA * countB != sizeB * countA { return sizeA * countB > sizeB * countA }
             return (countA, a) < (countB, b)
         }
