@@ -24,14 +24,12 @@ let coldModules: Set<String> = [
     // Startup, shutdown and logins.
     "KafkaCredentials",
     // Pages and reports for operators. The modules below them read and decode the records.
-    "BlockingAdmin", "ClusterDiagnosis", "FileTools", "LinkInspection", "MartletConsole",
-    "TableInspection", "TableStatus", "TierQueries",
+    "BlockingAdmin", "ClusterDiagnosis", "FileTools", "MartletConsole",
     // Catalogs, which handle a few requests for each commit of a table.
-    "IcebergClient", "TableCatalog", "TablePointers", "Warehouse",
+    "TableCatalog", "Warehouse",
     // Commands and launchers, which wait for the cluster or for a process.
-    "AdminTools", "ApplyTool", "ClusterFile", "ContainerImages", "LinkTool", "MartletCommands",
-    "MartletDoctor", "NodeCommands", "StorageCommand", "Supervision", "TableTool", "martlet",
-    "martlet-core",
+    "AdminTools", "ClusterFile", "ContainerImages", "MartletCommands", "MartletDoctor",
+    "NodeCommands", "StorageCommand", "Supervision", "martlet", "martlet-core",
     // Code that only tests and builds run.
     "FuzzTargets", "protocolgen",
     // Examples that no benchmark runs.
@@ -41,12 +39,12 @@ let coldModules: Set<String> = [
 
 /// The add-ons that handle records, but too few in the tests of CI to repay their optimization.
 let coldModulesOfCI: Set<String> = [
-    "AMQPWire", "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork",
-    "ConsoleCore", "ElasticsearchConnector", "HTTPConnector", "JMSConnector", "MQTTConnector",
-    "MartletConnect", "MartletGateway", "MartletRegistry", "MartletSchemas", "MartletStreams",
-    "MySQLConnector", "MySQLOffsets", "MySQLSchema", "MySQLWire", "PostgresConnector",
-    "PostgresWire", "RESTCore", "RecordDecoding", "RecordTools", "RegistryService", "S3Connector",
-    "TopicTables", "client-load", "imagescale", "streams-load",
+    "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "ConsoleCore",
+    "ElasticsearchConnector", "HTTPConnector", "JMSConnector", "MQTTConnector", "MartletConnect",
+    "MartletGateway", "MartletRegistry", "MartletSchemas", "MartletStreams", "MessagingWire",
+    "MySQLConnector", "MySQLCore", "PostgresConnector", "PostgresWire", "RESTCore",
+    "RecordDecoding", "RecordTools", "RegistryService", "S3Connector", "TableWriterProcess",
+    "client-load", "imagescale", "streams-load",
 ]
 
 let swiftTargets: [Target] = [
@@ -56,15 +54,11 @@ let swiftTargets: [Target] = [
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
-    core("Wire/LinkStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
+    core("Wire/NodeStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
     core("Wire/RecordDigests", ["KafkaRecords", "KafkaWire"]),
-    core("Wire/ShareStatus", ["KafkaText"]),
-    core("Wire/TableStatus", ["KafkaConfig", "KafkaText", "KafkaWire"]),
-    core("Wire/TierStatus", ["KafkaText", "KafkaWire"]),
-    core("Formats/AvroFiles", ["CMartletCodecs", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
-    core("Formats/Iceberg", ["AvroFiles", "KafkaRecords", "KafkaText", "SchemaLanguages"]),
+    core("Formats/Iceberg", ["KafkaRecords", "KafkaText", "SchemaLanguages"]),
     core("Formats/MartletParquet", ["KafkaRecords", "KafkaText"]),
-    core("Formats/SchemaLanguages", ["KafkaText", "KafkaWire"]),
+    core("Formats/SchemaLanguages", ["CMartletCodecs", "KafkaRecords", "KafkaText", "KafkaWire"]),
     core("Network/CertificateFormats", ["KafkaText"]),
     shell(
         "Network/MartletHTTPServer",
@@ -114,28 +108,15 @@ let swiftTargets: [Target] = [
             "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "MartletHTTPClient",
             "MartletObjectStore", "NIOCore", "NIOSSL", "PosixFiles", "RemoteLog",
         ]),
-    shell(
-        "Storage/Warehouse",
-        [
-            "Iceberg", "KafkaConfig", "KafkaText", "LogStorage", "PosixFiles", "RemoteLog",
-            "StoreBackends",
-        ]),
-    shell(
-        "Storage/IcebergClient",
-        [
-            "Iceberg", "KafkaConfig", "KafkaCredentials", "KafkaSASL", "KafkaTLS", "KafkaText",
-            "MartletHTTPClient", "MartletObjectStore", "NIOCore", "NIOPosix", "ObjectStoreCore",
-            "Warehouse",
-        ]),
     core(
         "Cluster/ClusterController",
-        ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus"]),
+        ["KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "NodeStatus"]),
     core(
         "Cluster/ClusterLinks",
         [
             "ClusterController", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol",
             "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "LinkStatus", "LogStorage",
+            "LogStorage", "NodeStatus",
         ]),
     core(
         "Cluster/KafkaCoordinators",
@@ -152,21 +133,19 @@ let swiftTargets: [Target] = [
     core(
         "Cluster/ReplicaComparison",
         [
-            "DequeModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "RecordDigests",
-            "TierStatus",
+            "DequeModule", "KafkaRecords", "KafkaText", "KafkaWire", "LogStorage", "NodeStatus",
+            "RecordDigests",
         ]),
     core(
         "Cluster/SharePartitions",
-        ["KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "ShareStatus"]),
+        ["KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaText", "KafkaWire", "NodeStatus"]),
     core(
         "Broker/BrokerCore",
         [
             "BrokerMetrics", "ClusterController", "ClusterLinks", "DequeModule", "HeapModule",
-            "KafkaConfig",
-            "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus",
-            "LogStorage", "MetadataQuorum", "RemoteLog", "ReplicaComparison", "SharePartitions",
-            "ShareStatus", "TierStatus",
+            "KafkaConfig", "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
+            "MetadataQuorum", "NodeStatus", "RemoteLog", "ReplicaComparison", "SharePartitions",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     shell(
@@ -175,15 +154,18 @@ let swiftTargets: [Target] = [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
             "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "KafkaConfig",
             "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol", "KafkaReplication",
-            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "LinkStatus", "ListeningSockets",
-            "LogStorage", "Logging", "MartletHTTPClient", "MetadataQuorum", "NIOConcurrencyHelpers",
-            "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "PosixFiles", "RemoteLog",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "ListeningSockets", "LogStorage",
+            "Logging", "MartletHTTPClient", "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore",
+            "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "NodeStatus", "PosixFiles", "RemoteLog",
             "ServerTLS", "StoreBackends",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(
         "Client/BlockingAdmin",
-        ["CommandBasics", "KafkaProtocol", "KafkaTLS", "KafkaWire", "MartletClient", "ShareStatus"]),
+        [
+            "CommandBasics", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
+            "MartletClient", "NodeStatus",
+        ]),
     core(
         "Client/ClientCore",
         [
@@ -194,18 +176,10 @@ let swiftTargets: [Target] = [
         "Client/ClusterDiagnosis",
         [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "LinkInspection", "LinkStatus", "MartletClient", "MartletHTTPClient", "NIOCore",
-            "NIOPosix", "NIOSSL", "ShareStatus", "TableInspection", "TableStatus", "TierQueries",
-            "TierStatus",
+            "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix", "NIOSSL", "NodeStatus",
         ]),
     core("Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "Yams"]),
     shell("Client/CommandBasics", ["KafkaTLS"]),
-    shell(
-        "Client/LinkInspection",
-        [
-            "BlockingAdmin", "KafkaConfig", "KafkaText", "KafkaWire", "LinkStatus", "MartletClient",
-            "TierQueries",
-        ]),
     shell(
         "Client/MartletClient",
         [
@@ -216,12 +190,6 @@ let swiftTargets: [Target] = [
     shell("Client/Rebalancing", ["KafkaWire", "MartletClient"]),
     shell("Client/RecordDecoding", ["BlockingAdmin", "KafkaRecords", "KafkaText", "KafkaWire"]),
     shell("Client/SharedFetching", ["KafkaWire", "Logging", "MartletClient"]),
-    shell(
-        "Client/TableInspection",
-        ["BlockingAdmin", "KafkaConfig", "KafkaText", "MartletClient", "TableStatus"]),
-    shell(
-        "Client/TierQueries",
-        ["KafkaProtocol", "KafkaText", "KafkaWire", "MartletClient", "TierStatus"]),
     shell("Streams/DiskStates", ["CMartletLMDB", "StreamsCore"]),
     shell(
         "Streams/MartletSchemas",
@@ -264,7 +232,7 @@ let swiftTargets: [Target] = [
             "MartletClient", "MartletHTTPClient", "MartletHTTPServer", "MartletRegistryClient",
             "MartletSignals", "NIOCore", "NIOSSL", "ServerTLS",
         ]),
-    core("Connectors/AMQPWire", []),
+    core("Connectors/MessagingWire", []),
     shell(
         "Connectors/ChangeCapture",
         ["ConnectCore", "Crypto", "KafkaConfig", "KafkaText", "Logging", "MartletClient"]),
@@ -277,29 +245,28 @@ let swiftTargets: [Target] = [
             "Hummingbird", "KafkaConfig", "KafkaTLS", "KafkaText", "MartletClient",
             "MartletConnect", "MartletHTTPServer", "NIOCore",
         ]),
-    core("Connectors/IcebergTables", ["Iceberg", "KafkaText", "KafkaWire", "MartletParquet"]),
     shell(
         "Connectors/JMSConnector",
         [
-            "AMQPWire", "ConnectorNetwork", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
-            "MartletConnect", "StompWire",
+            "ConnectorNetwork", "KafkaTLS", "KafkaText", "KafkaWire", "MartletClient",
+            "MartletConnect", "MessagingWire",
         ]),
     shell(
         "Connectors/MQTTConnector",
-        ["ConnectorNetwork", "KafkaTLS", "Logging", "MQTTWire", "MartletClient", "MartletConnect"]),
-    core("Connectors/MQTTWire", []),
+        [
+            "ConnectorNetwork", "KafkaTLS", "Logging", "MartletClient", "MartletConnect",
+            "MessagingWire",
+        ]),
     shell(
         "Connectors/MySQLConnector",
         [
             "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "CryptoExtras",
             "KafkaConfig", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletClient",
-            "MartletConnect", "MySQLOffsets", "MySQLSchema", "MySQLWire", "NIOSSL",
+            "MartletConnect", "MySQLCore", "NIOSSL",
         ]),
-    core("Connectors/MySQLOffsets", ["ConnectCore", "KafkaText", "MySQLSchema", "MySQLWire"]),
-    core("Connectors/MySQLSchema", ["KafkaText"]),
     core(
-        "Connectors/MySQLWire",
-        ["CMartletCodecs", "CMartletZstd", "Crypto", "KafkaRecords", "KafkaText"]),
+        "Connectors/MySQLCore",
+        ["CMartletCodecs", "CMartletZstd", "ConnectCore", "Crypto", "KafkaRecords", "KafkaText"]),
     shell(
         "Connectors/PostgresConnector",
         [
@@ -311,40 +278,55 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/S3Connector",
         [
-            "AvroFiles", "Crypto", "KafkaRecords", "KafkaText", "MartletConnect",
-            "MartletHTTPClient", "MartletObjectStore", "MartletParquet", "NIOCore",
-            "SchemaLanguages",
+            "Crypto", "KafkaRecords", "KafkaText", "MartletConnect", "MartletHTTPClient",
+            "MartletObjectStore", "MartletParquet", "NIOCore", "SchemaLanguages",
         ]),
-    core("Connectors/StompWire", []),
     core(
-        "Connectors/TableRows",
+        "Tables/IcebergOperations",
+        ["Iceberg", "KafkaConfig", "KafkaText", "KafkaWire", "MartletParquet"]),
+    core(
+        "Tables/RowConversion",
         [
-            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText",
+            "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaRecords", "KafkaText",
             "MartletParquet", "SchemaLanguages",
         ]),
-    core(
-        "Connectors/TableWriter",
+    shell(
+        "Tables/TableCatalog",
         [
-            "Iceberg", "IcebergTables", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
-            "MartletParquet", "TableRows",
+            "BlockingAdmin", "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaProtocol",
+            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "StoreBackends",
+            "Warehouse",
+        ]),
+    core(
+        "Tables/TableWriterCore",
+        [
+            "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
+            "MartletParquet", "RowConversion",
         ]),
     shell(
-        "Connectors/TopicTables",
+        "Tables/TableWriterProcess",
         [
-            "BlockingAdmin", "Iceberg", "IcebergTables", "KafkaConfig", "KafkaProtocol",
+            "BlockingAdmin", "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaProtocol",
             "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient",
-            "MartletHTTPClient", "MartletRegistryClient", "SchemaLanguages", "TableRows",
-            "TableStatus", "TableWriter",
+            "MartletHTTPClient", "MartletRegistryClient", "NodeStatus", "RowConversion",
+            "SchemaLanguages", "TableWriterCore",
+        ]),
+    shell(
+        "Tables/Warehouse",
+        [
+            "Iceberg", "KafkaConfig", "KafkaCredentials", "KafkaSASL", "KafkaTLS", "KafkaText",
+            "LogStorage", "MartletHTTPClient", "MartletObjectStore", "NIOCore", "NIOPosix",
+            "ObjectStoreCore", "PosixFiles", "RemoteLog", "StoreBackends",
         ]),
     core("Gateway/ConsoleCore", ["ClientCore", "ConnectCore", "KafkaText", "SchemaLanguages"]),
     shell(
         "Gateway/MartletConsole",
         [
             "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
-            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "LinkInspection",
-            "Logging", "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore",
+            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore", "NodeStatus",
             "RESTCore", "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages",
-            "ShareStatus", "SharedFetching", "TableInspection", "TierQueries", "TierStatus",
+            "SharedFetching",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -364,53 +346,35 @@ let swiftTargets: [Target] = [
             "Hummingbird", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletRegistry",
             "NIOCore", "SchemaLanguages",
         ]),
-    shell(
-        "Gateway/TableCatalog",
-        [
-            "BlockingAdmin", "Iceberg", "IcebergClient", "KafkaConfig", "KafkaProtocol",
-            "KafkaRecords", "KafkaText", "KafkaWire", "Logging", "MartletClient", "StoreBackends",
-            "TablePointers", "Warehouse",
-        ]),
-    core("Gateway/TablePointers", ["Iceberg", "KafkaConfig", "KafkaText"]),
     core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
     core(
         "Simulation/ClusterSimulator",
         [
             "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "HeapModule",
             "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
-            "KafkaWire", "LinkStatus", "LogStorage", "MetadataQuorum", "RemoteLog", "ShareStatus",
-            "StreamsCore", "TierStatus",
+            "KafkaWire", "LogStorage", "MetadataQuorum", "NodeStatus", "RemoteLog", "StreamsCore",
         ]),
     core(
         "Simulation/FuzzTargets",
         [
-            "AMQPWire", "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore",
-            "ClusterController", "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
-            "Iceberg", "IcebergTables", "KafkaConfig",
-            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
-            "KafkaSecurity", "KafkaText", "KafkaWire", "LinkStatus", "LogStorage", "MQTTWire",
-            "MartletParquet",
-            "MetadataQuorum", "MySQLSchema", "MySQLWire", "ObjectStoreCore", "PostgresWire",
-            "RESTCore", "RemoteLog", "ReplicaComparison", "SchemaLanguages", "StompWire",
-            "StreamsCore", "TablePointers", "TableRows",
-            "TableStatus", "TableWriter", "TierStatus",
+            "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore", "ClusterController",
+            "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore", "Iceberg",
+            "IcebergOperations", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol",
+            "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "LogStorage", "MartletParquet", "MessagingWire", "MetadataQuorum", "MySQLCore",
+            "NodeStatus", "ObjectStoreCore", "PostgresWire", "RESTCore", "RemoteLog",
+            "ReplicaComparison", "RowConversion", "SchemaLanguages", "StreamsCore",
+            "TableWriterCore",
         ]),
     core("Simulation/HistoryChecker", []),
     shell(
         "Tools/AdminTools",
         [
-            "BlockingAdmin", "ClusterController", "KafkaConfig", "KafkaCoordinators",
+            "BlockingAdmin", "ClusterController", "ClusterFile", "KafkaConfig", "KafkaCoordinators",
             "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
-            "MartletClient", "MetadataQuorum", "PosixFiles", "Rebalancing", "RemoteLog",
-            "ShareStatus", "StorageCommand", "TierQueries", "TierStatus", "ToolSupport",
+            "MartletClient", "MetadataQuorum", "NodeStatus", "PosixFiles", "Rebalancing",
+            "RemoteLog", "StorageCommand", "ToolSupport",
         ]),
-    shell(
-        "Tools/ApplyTool",
-        [
-            "ClusterFile", "KafkaConfig", "KafkaSecurity", "KafkaText", "MartletClient",
-            "ToolSupport",
-        ]
-    ),
     shell("Tools/CommandLineSupport", ["CommandBasics", "KafkaConfig", "KafkaText"]),
     shell(
         "Tools/ContainerImages",
@@ -418,39 +382,33 @@ let swiftTargets: [Target] = [
             "CommandLineSupport", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage",
             "PosixFiles", "StorageCommand",
         ]),
-    shell(
-        "Tools/LinkTool",
-        [
-            "KafkaConfig", "KafkaText", "LinkInspection", "LinkStatus", "MartletClient",
-            "ToolSupport",
-        ]),
     shell("Tools/MartletDoctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
     shell(
         "Tools/FileTools",
         [
-            "AdminTools", "BrokerCore", "ClusterController", "Crypto", "HistoryChecker",
-            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
-            "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "PosixFiles",
-            "RecordDecoding", "RemoteLog", "StorageCommand", "StoreBackends", "SwiftASN1",
-            "TierQueries", "TierStatus", "ToolSupport", "X509",
+            "AdminTools", "BlockingAdmin", "BrokerCore", "ClusterController", "Crypto",
+            "HistoryChecker", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
+            "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "NodeStatus",
+            "PosixFiles", "RecordDecoding", "RemoteLog", "StorageCommand", "StoreBackends",
+            "SwiftASN1", "ToolSupport", "X509",
         ]),
     shell(
         "Tools/MartletCommands",
         [
-            "AdminTools", "ApplyTool", "CProcessCalls", "ClientCore", "ElasticsearchConnector",
-            "FileTools", "HTTPConnector", "JMSConnector", "KafkaConfig", "KafkaRecords",
-            "KafkaText", "LinkTool", "ListeningSockets", "Logging", "MQTTConnector",
-            "MartletClient", "MartletConnect", "MartletDoctor", "MartletGateway", "MartletRegistry",
-            "MySQLConnector", "NodeCommands", "PostgresConnector", "RecordTools", "RegistryService",
+            "AdminTools", "CProcessCalls", "ClientCore", "ElasticsearchConnector", "FileTools",
+            "HTTPConnector", "JMSConnector", "KafkaConfig", "KafkaRecords", "KafkaText",
+            "ListeningSockets", "Logging", "MQTTConnector", "MartletClient", "MartletConnect",
+            "MartletDoctor", "MartletGateway", "MartletRegistry", "MySQLConnector", "NodeCommands",
+            "NodeStatus", "PostgresConnector", "RecordTools", "RegistryService", "RowConversion",
             "S3Connector", "SchemaLanguages", "ServerTLS", "Supervision", "TableCatalog",
-            "TableRows", "TableStatus", "TableTool", "TableWriter", "ToolSupport", "TopicTables",
+            "TableWriterCore", "TableWriterProcess", "ToolSupport",
         ]),
     shell(
         "Tools/NodeCommands",
         [
             "BrokerCore", "BrokerMetrics", "CProcessCalls", "CommandLineSupport", "ContainerImages",
             "KafkaConfig", "KafkaTLS", "KafkaText", "ListeningSockets", "Logging", "MartletServer",
-            "MartletSignals", "PosixFiles", "StoreBackends", "Supervision", "TableStatus",
+            "MartletSignals", "NodeStatus", "PosixFiles", "StoreBackends", "Supervision",
         ]),
     shell(
         "Tools/RecordTools",
@@ -471,7 +429,6 @@ let swiftTargets: [Target] = [
             "CProcessCalls", "CThreadCalls", "CommandLineSupport", "KafkaConfig", "KafkaTLS",
             "KafkaText", "KafkaWire", "ListeningSockets", "Logging", "MartletSignals", "NIOCore",
         ]),
-    shell("Tools/TableTool", ["KafkaText", "TableInspection", "TableStatus", "ToolSupport"]),
     shell("Tools/ToolSupport", ["BlockingAdmin", "CommandLineSupport", "MartletClient"]),
     executable("Tools/martlet", ["MartletCommands"]),
     executable(
@@ -529,7 +486,7 @@ let programs: [Target] = [
 ]
 
 let testTargets: [Target] = [
-    support("TableTestSupport", ["Iceberg", "IcebergTables", "KafkaWire", "MartletParquet"]),
+    support("TableTestSupport", ["Iceberg", "IcebergOperations", "KafkaWire", "MartletParquet"]),
     support("TestSupport", ["Logging"]),
     support("ToolTestSupport", ["KafkaProtocol", "KafkaWire", "ToolSupport"]),
     tests("Base/KafkaText", data: ["Golden"]),
@@ -556,8 +513,6 @@ let testTargets: [Target] = [
         data: ["Golden"]),
     tests("Storage/RemoteLog", ["TestSupport"], data: ["Aiven/Golden"]),
     tests("Storage/StoreBackends", ["NIOHTTP1", "NIOPosix"]),
-    tests("Storage/Warehouse"),
-    tests("Storage/IcebergClient", ["NIOHTTP1"]),
     tests("Cluster/ClusterController", ["KafkaRecords", "TestSupport"]),
     tests("Cluster/ClusterLinks"),
     tests("Cluster/KafkaCoordinators", ["TestSupport"], data: ["Golden", "Transcripts"]),
@@ -596,37 +551,36 @@ let testTargets: [Target] = [
         data: ["Golden"]),
     tests("Connect/ConnectWorkerCore", ["TestSupport"], data: ["Golden"]),
     tests("Connect/MartletConnect", ["MartletTesting", "TestSupport"]),
-    tests("Connectors/AMQPWire"),
+    tests("Connectors/MessagingWire"),
     tests("Connectors/ChangeCapture", ["MartletTesting", "TestSupport"]),
     tests("Connectors/ConnectorNetwork"),
     tests("Connectors/ElasticsearchConnector", ["TestSupport"], data: ["Golden"]),
     tests("Connectors/HTTPConnector", ["Logging", "MartletTesting"]),
-    tests(
-        "Connectors/IcebergTables", ["TableTestSupport"]
-    ),
     tests("Connectors/JMSConnector"),
     tests("Connectors/MQTTConnector"),
     tests(
         "Connectors/MySQLConnector",
         data: ["Golden"]),
-    tests("Connectors/MySQLOffsets", ["KafkaWire"], data: ["Golden"]),
-    tests("Connectors/MySQLSchema"),
-    tests("Connectors/MySQLWire"),
+    tests("Connectors/MySQLCore", ["KafkaWire"], data: ["Golden"]),
     tests("Connectors/PostgresConnector", ["KafkaWire", "TestSupport"], data: ["Golden"]),
     tests("Connectors/PostgresWire"),
     tests(
         "Connectors/S3Connector", ["TestSupport"],
         data: ["Golden"]
     ),
-    tests("Connectors/TableWriter", ["TableTestSupport"], data: ["Golden"]),
-    tests("Connectors/TopicTables", data: ["Golden"]),
-    tests("Connectors/TableRows", ["KafkaWire"]),
+    tests(
+        "Tables/IcebergOperations", ["TableTestSupport"]
+    ),
+    tests("Tables/RowConversion", ["KafkaWire"]),
+    tests("Tables/TableCatalog", data: ["Golden"]),
+    tests("Tables/TableWriterCore", ["TableTestSupport"], data: ["Golden"]),
+    tests("Tables/TableWriterProcess", data: ["Golden"]),
+    tests("Tables/Warehouse", ["NIOHTTP1"]),
     tests("Gateway/ConsoleCore"),
     tests("Gateway/MartletConsole", ["MartletHTTPServer", "MartletTesting", "TestSupport"]),
     tests("Gateway/MartletGateway", ["MartletTesting", "TestSupport"]),
     tests("Gateway/RESTCore"),
     tests("Gateway/RegistryService", ["MartletHTTPServer", "MartletTesting", "TestSupport"]),
-    tests("Gateway/TableCatalog", data: ["Golden"]),
     tests("Gateway/MartletRegistry"),
     tests("Simulation/ClusterSimulator", data: ["Transcripts"]),
     tests("Simulation/FuzzTargets", ["TestSupport"], data: ["Corpus"]),

@@ -156,7 +156,9 @@ STAGES = [
     *seeds("tiers-damage", "--tiers --damage", 10_000, 5_000),
     *seeds("backups", "--backups", 10_000, 5_000),
     *seeds("links", "--links", 20_000, 5_000),
-    Stage("seeds/tables", "TABLE_SEEDS=1000 make test-swift FILTER=TableWriterTests.SimulationTests", ("build-tests",)),
+    Stage(
+        "seeds/tables", "TABLE_SEEDS=1000 make test-swift FILTER=TableWriterCoreTests.SimulationTests", ("build-tests",)
+    ),
     Stage("power-cuts", "make power-cuts"),
 
     # Each of the following groups needs a build of its own.

@@ -12,13 +12,12 @@ SHARES := 20
 SHARE ?= $(shell scripts/share $(SHARES))
 # The test targets without sockets, timers or `await` (TestPhaseTests). All others run in a process
 # of their own: behind thousands of CPU-bound tests they would time out.
-CPU_BOUND := AMQPWire BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController \
-    ClusterFile ClusterLinks ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore \
-    KafkaCoordinators DiskStates FuzzTargets Iceberg IcebergTables TableRows TableWriter \
-    HistoryChecker KafkaConfig KafkaConnection KafkaProtocol KafkaRecords KafkaSecurity KafkaText KafkaWire \
-    Layering LogStorage MetadataQuorum MySQLOffsets MySQLSchema MySQLWire ObjectStoreCore MartletParquet PostgresWire \
-    RESTCore Rebalancing RemoteLog KafkaReplication SchemaLanguages MartletRegistry SharePartitions StreamsCore \
-    RecordDigests ReplicaComparison protocolgen
+CPU_BOUND := BrokerCore BrokerMetrics CertificateFormats ClientCore ClusterController ClusterFile ClusterLinks \
+    ClusterSimulator ConfigParity ConnectCore ConnectWorkerCore DiskStates FuzzTargets HistoryChecker Iceberg \
+    IcebergOperations KafkaConfig KafkaConnection KafkaCoordinators KafkaProtocol KafkaRecords KafkaReplication \
+    KafkaSecurity KafkaText KafkaWire Layering LogStorage MartletParquet MartletRegistry MessagingWire \
+    MetadataQuorum MySQLCore ObjectStoreCore PostgresWire RESTCore Rebalancing RecordDigests RemoteLog \
+    ReplicaComparison RowConversion SchemaLanguages SharePartitions StreamsCore TableWriterCore protocolgen
 CPU_BOUND_TESTS := ^($(subst $() ,|,$(CPU_BOUND)))Tests[.]
 # Tests of tools block their threads, so the number that run at once is limited.
 FEW_AT_A_TIME := SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=8

@@ -4,8 +4,8 @@ import KafkaCredentials
 import KafkaSecurity
 import KafkaTLS
 import KafkaText
-import LinkStatus
 import NIOSSL
+import NodeStatus
 import Synchronization
 
 /// The TLS contexts and SASL credentials with which this node connects to the sources of links.

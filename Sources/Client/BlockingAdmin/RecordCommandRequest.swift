@@ -1,6 +1,6 @@
 import KafkaProtocol
 import MartletClient
-import ShareStatus
+import NodeStatus
 
 extension Admin {
     /// Skips or retries one record of a share group, whose members may be running.

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Finds what a link would copy and what would not carry over. It changes nothing.
 package final class DryRun {

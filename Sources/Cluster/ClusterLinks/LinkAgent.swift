@@ -1,6 +1,6 @@
 import ClusterController
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// One broker's work for one link (ADR 66): it copies the partitions that the broker leads and the
 /// groups that it coordinates. The active broker with the lowest ID also supervises the link.

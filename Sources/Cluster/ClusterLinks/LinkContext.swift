@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The settings and services that the parts of one link share on one broker.
 final class LinkContext {

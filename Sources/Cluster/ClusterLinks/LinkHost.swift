@@ -4,8 +4,8 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaText
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 
 /// The broker on which a link runs. Every callback runs later, on the link's own thread.
 package protocol LinkHost: AnyObject {

@@ -1,6 +1,6 @@
 import ClusterController
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The statuses that the brokers of this cluster have reported for one link.
 struct LinkProgress {

@@ -1,6 +1,6 @@
 import KafkaWire
+import NodeStatus
 import RecordDigests
-import TierStatus
 
 /// One attempt to compare the in-sync replicas of a partition. Any of them may coordinate it.
 ///

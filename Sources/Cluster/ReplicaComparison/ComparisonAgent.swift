@@ -1,6 +1,6 @@
 import DequeModule
 import KafkaWire
-import TierStatus
+import NodeStatus
 
 /// Compares a broker's replicas with those of other brokers, one partition at a time, serves their
 /// requests, and keeps the verdicts (ADR 73). Without work or findings, it has no timer.

@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaWire
 import LogStorage
-import TierStatus
+import NodeStatus
 
 /// The verdicts of a broker's partitions that are not clean, and whether it has comparisons left to
 /// do. The file is beside the metadata log. It only informs: no repair rests on a stored verdict.

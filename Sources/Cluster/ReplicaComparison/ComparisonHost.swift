@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import TierStatus
+import NodeStatus
 
 /// The services of a broker that comparisons need. All calls and callbacks run on one event loop.
 package protocol ComparisonHost: AnyObject {

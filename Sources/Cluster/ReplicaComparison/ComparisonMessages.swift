@@ -1,7 +1,7 @@
 import KafkaText
 import KafkaWire
+import NodeStatus
 import RecordDigests
-import TierStatus
 
 /// A request from the broker that coordinates a comparison to a replica. It travels as the
 /// configuration keys of a DescribeConfigs request, which other programs find no values for.

@@ -1,7 +1,7 @@
 import KafkaWire
 import LogStorage
+import NodeStatus
 import RecordDigests
-import TierStatus
 
 /// When a comparison started, which decides the requests that its verdict satisfies.
 struct ComparisonStart {

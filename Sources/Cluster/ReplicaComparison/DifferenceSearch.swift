@@ -1,6 +1,6 @@
 import KafkaWire
+import NodeStatus
 import RecordDigests
-import TierStatus
 
 /// Chooses the queries of a comparison, and derives the differences from their digests.
 ///

@@ -1,6 +1,6 @@
 import KafkaWire
 import LogStorage
-import TierStatus
+import NodeStatus
 
 /// Repairs an outvoted replica: it leaves the ISR, sets aside its records from the first difference
 /// on, and copies them again as a follower (ADR 73).

@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KafkaWire
-public import ShareStatus
+public import NodeStatus
 
 /// The delivery state of one group on one partition, held by the partition's leader (KIP-932).
 ///

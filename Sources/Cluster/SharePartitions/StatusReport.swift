@@ -1,5 +1,5 @@
 import KafkaWire
-public import ShareStatus
+public import NodeStatus
 
 extension SharePartition {
     /// Fills in `status` for operators.

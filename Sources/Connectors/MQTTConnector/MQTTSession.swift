@@ -1,7 +1,7 @@
 import ConnectorNetwork
 import KafkaTLS
-import MQTTWire
 import MartletConnect
+import MessagingWire
 import Synchronization
 
 /// An MQTT connection that is subscribed to the connector's topics. One task reads; any thread may

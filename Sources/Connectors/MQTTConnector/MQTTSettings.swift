@@ -1,6 +1,6 @@
 import ConnectorNetwork
-import MQTTWire
 import MartletConnect
+import MessagingWire
 
 /// The configuration keys of the MQTT source.
 struct MQTTSettings: ConnectorSettings {

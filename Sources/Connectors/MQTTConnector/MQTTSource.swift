@@ -1,7 +1,7 @@
 import Logging
-import MQTTWire
 import MartletClient
 import MartletConnect
+import MessagingWire
 import Synchronization
 
 /// Subscribes to MQTT topics. With QoS 1 and 2, messages are acknowledged once their records are in

@@ -1,4 +1,4 @@
-import MQTTWire
+import MessagingWire
 
 /// Tracks the pending acknowledgements of QoS 1 and 2 messages.
 ///

@@ -1,4 +1,4 @@
-import MQTTWire
+import MessagingWire
 
 /// Validates topic filters, because many servers just close the connection on an invalid one.
 enum TopicFilter {

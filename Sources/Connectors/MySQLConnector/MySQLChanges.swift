@@ -3,8 +3,7 @@ import ConnectCore
 import ConnectWorkerCore
 import Logging
 import MartletConnect
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 
 /// The records of the snapshot that `snapshot.mode` calls for, followed by the streamed changes.
 struct MySQLChanges: AsyncSequence {

@@ -3,8 +3,7 @@ import ConnectCore
 import ConnectWorkerCore
 import Logging
 public import MartletConnect
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 
 /// The connectors for MySQL and MariaDB.
 public enum MySQLConnectors {

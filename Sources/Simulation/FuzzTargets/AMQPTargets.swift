@@ -1,4 +1,4 @@
-import AMQPWire
+import MessagingWire
 
 /// Fuzz targets for the connectors' AMQP 1.0 parsers.
 let amqpTargets = [

@@ -1,5 +1,5 @@
 import Iceberg
-import TablePointers
+import IcebergOperations
 
 /// The fuzz targets for Iceberg's metadata, catalog requests and manifests.
 let icebergTargets = [

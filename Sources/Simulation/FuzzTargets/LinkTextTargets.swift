@@ -1,6 +1,6 @@
 import ClusterController
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Fuzz targets for the settings, states, commands, steps and statuses of links.
 let linkTextTargets = [FuzzTarget("link-text", fuzzLinkText)]

@@ -1,5 +1,4 @@
-import MQTTWire
-import StompWire
+import MessagingWire
 
 /// Fuzz targets for the connectors' MQTT and STOMP parsers.
 let messagingTargets = [FuzzTarget("mqtt", fuzzMQTT), FuzzTarget("stomp", fuzzStomp)]

@@ -1,6 +1,5 @@
 import KafkaText
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// Fuzz targets for the parsers of the MySQL source.
 let mysqlTargets = [

@@ -1,10 +1,10 @@
 import Iceberg
-import IcebergTables
+import IcebergOperations
 import KafkaConfig
 import KafkaRecords
 import MartletParquet
+import RowConversion
 import SchemaLanguages
-import TableRows
 
 /// The fuzz target for records that become rows of a table.
 let rowTargets = [FuzzTarget("table-rows", fuzzRows)]

@@ -1,4 +1,4 @@
-import TableWriter
+import TableWriterCore
 
 /// The fuzz target for the table property `martlet.offsets.TOPIC`.
 let tableOffsetsTargets = [FuzzTarget("table-offsets", fuzzTableOffsets)]

@@ -1,5 +1,5 @@
 import KafkaWire
-import TableStatus
+import NodeStatus
 
 /// The fuzz target for the reports of table writers.
 let tableStatusTargets = [FuzzTarget("table-status", fuzzTableStatus)]

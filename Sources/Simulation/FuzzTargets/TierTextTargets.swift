@@ -1,7 +1,7 @@
 import KafkaWire
+import NodeStatus
 import RemoteLog
 import ReplicaComparison
-import TierStatus
 
 /// Fuzz targets for the status of a tiered partition and for `martlet.remote.source.topic`, and
 /// for the messages and the findings of replica comparisons.

@@ -1,14 +1,11 @@
 import AdminTools
-import ApplyTool
 import FileTools
-import LinkTool
 import Logging
 import MartletDoctor
 import MartletGateway
 import NodeCommands
 import RecordTools
 import Supervision
-import TableTool
 import ToolSupport
 
 /// The single binary that contains the server and all tools.

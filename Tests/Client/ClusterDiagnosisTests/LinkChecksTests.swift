@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaWire
-import LinkInspection
-import LinkStatus
+import NodeStatus
 import Testing
 
 @testable import ClusterDiagnosis

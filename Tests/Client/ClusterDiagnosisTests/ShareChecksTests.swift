@@ -1,5 +1,5 @@
 import KafkaWire
-import ShareStatus
+import NodeStatus
 import Testing
 
 @testable import ClusterDiagnosis

@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaWire
-import TableInspection
-import TableStatus
+import NodeStatus
 import Testing
 
 @testable import ClusterDiagnosis

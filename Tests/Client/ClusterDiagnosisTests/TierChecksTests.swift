@@ -1,6 +1,6 @@
 import KafkaWire
+import NodeStatus
 import Testing
-import TierStatus
 
 @testable import ClusterDiagnosis
 

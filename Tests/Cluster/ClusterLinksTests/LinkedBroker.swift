@@ -3,7 +3,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
 import KafkaWire
-import LinkStatus
+import NodeStatus
 import Testing
 
 @testable import ClusterController

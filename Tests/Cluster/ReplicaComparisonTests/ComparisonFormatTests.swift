@@ -1,9 +1,9 @@
 import Foundation
 import KafkaWire
 import LogStorage
+import NodeStatus
 import RecordDigests
 import Testing
-import TierStatus
 
 @testable import ReplicaComparison
 

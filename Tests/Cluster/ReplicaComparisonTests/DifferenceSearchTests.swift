@@ -1,7 +1,7 @@
 import KafkaWire
+import NodeStatus
 import RecordDigests
 import Testing
-import TierStatus
 
 @testable import ReplicaComparison
 

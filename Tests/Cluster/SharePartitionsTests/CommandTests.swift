@@ -1,5 +1,5 @@
 import KafkaProtocol
-import ShareStatus
+import NodeStatus
 import Testing
 
 @testable import SharePartitions

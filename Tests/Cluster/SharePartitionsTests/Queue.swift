@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KafkaWire
-import ShareStatus
+import NodeStatus
 
 @testable import SharePartitions
 

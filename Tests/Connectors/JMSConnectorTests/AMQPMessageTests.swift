@@ -1,5 +1,5 @@
-import AMQPWire
 import MartletConnect
+import MessagingWire
 import Testing
 
 @testable import JMSConnector

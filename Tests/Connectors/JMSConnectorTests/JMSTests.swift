@@ -1,5 +1,5 @@
 import MartletConnect
-import StompWire
+import MessagingWire
 import Testing
 
 @testable import JMSConnector

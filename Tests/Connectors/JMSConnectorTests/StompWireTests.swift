@@ -1,6 +1,6 @@
 import Testing
 
-@testable import StompWire
+@testable import MessagingWire
 
 @Suite struct StompWireTests {
     private let message = StompFrame(

@@ -2,7 +2,7 @@ import MartletConnect
 import Testing
 
 @testable import MQTTConnector
-@testable import MQTTWire
+@testable import MessagingWire
 
 @Suite struct AcknowledgementTests {
     private func message(_ id: UInt16, qos: UInt8) -> MQTTMessage {

@@ -1,7 +1,7 @@
 import Testing
 
 @testable import MQTTConnector
-@testable import MQTTWire
+@testable import MessagingWire
 
 @Suite struct MQTTWireTests {
     private func packets(_ bytes: [UInt8], pieces: Int) throws -> [ServerPacket] {

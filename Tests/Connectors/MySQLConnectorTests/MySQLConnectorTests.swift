@@ -2,7 +2,7 @@ import ChangeCapture
 import ConnectCore
 import Foundation
 import MartletConnect
-import MySQLSchema
+import MySQLCore
 import Testing
 
 @testable import MySQLConnector

@@ -1,5 +1,5 @@
-import AvroFiles
 import MartletConnect
+import SchemaLanguages
 import Testing
 
 @testable import S3Connector

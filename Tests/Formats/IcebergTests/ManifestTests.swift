@@ -1,5 +1,5 @@
-import AvroFiles
 import KafkaText
+import SchemaLanguages
 import Testing
 
 @testable import Iceberg

@@ -7,7 +7,7 @@ import Testing
     /// The folders of `Sources`. Each imports only itself and the folders before it.
     private static let layers = [
         "Base", "Wire", "Formats", "Network", "Storage", "Cluster", "Broker", "Client", "Streams",
-        "Connect", "Connectors", "Gateway", "Simulation", "Tools",
+        "Connect", "Connectors", "Tables", "Gateway", "Simulation", "Tools",
     ]
     /// Modules of the toolchain, which a target need not declare.
     private static let system: Set<String> = [

@@ -1,6 +1,6 @@
 import KafkaRecords
 import KafkaWire
-import ShareStatus
+import NodeStatus
 import Testing
 
 @testable import ClusterSimulator

@@ -1,4 +1,4 @@
-@testable import AMQPWire
+@testable import MessagingWire
 
 extension Seeds {
     /// A server's frames in response to a source connector, and a message.

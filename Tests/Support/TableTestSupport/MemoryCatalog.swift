@@ -1,5 +1,5 @@
 import Iceberg
-import IcebergTables
+import IcebergOperations
 import KafkaWire
 import MartletParquet
 

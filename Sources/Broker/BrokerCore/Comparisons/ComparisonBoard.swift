@@ -4,8 +4,8 @@ import KafkaConfig
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import NodeStatus
 import ReplicaComparison
-import TierStatus
 
 /// Passes work to the broker's `ComparisonAgent`, which runs on the first event loop, and holds the
 /// findings that it publishes. Any thread may use it.

@@ -2,8 +2,8 @@ import ClusterController
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
+import NodeStatus
 import ReplicaComparison
-import TierStatus
 
 /// Serves the DescribeConfigs requests with which another broker compares a partition (ADR 73).
 /// They need CLUSTER_ACTION.

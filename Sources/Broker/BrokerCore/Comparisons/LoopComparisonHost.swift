@@ -5,8 +5,8 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import NodeStatus
 import ReplicaComparison
-import TierStatus
 
 /// Runs the broker's `ComparisonAgent`, and gives it the services of the first event loop.
 final class LoopComparisonHost: ComparisonHost {

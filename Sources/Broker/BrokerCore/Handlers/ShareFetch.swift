@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
+import NodeStatus
 import SharePartitions
-import ShareStatus
 
 extension API {
     static let shareFetch = API(

@@ -3,7 +3,7 @@ import ClusterLinks
 import KafkaConfig
 import KafkaProtocol
 import KafkaSecurity
-import LinkStatus
+import NodeStatus
 
 /// The DescribeConfigs requests for the status of links and for a dry run (ADR 66).
 struct LinkQueries {

@@ -5,8 +5,8 @@ import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 
 /// Gives links the services of an event loop.
 final class LoopLinkHost: LinkHost {

@@ -1,7 +1,7 @@
 import ClusterController
 import ClusterLinks
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Runs the `LinkAgent` of each link that belongs to one event loop (ADR 66). A loop creates it
 /// with the first link or dry run.

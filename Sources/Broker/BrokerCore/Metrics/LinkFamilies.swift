@@ -1,5 +1,5 @@
 import BrokerMetrics
-import LinkStatus
+import NodeStatus
 
 extension NodeMetrics {
     /// The metrics of links, for the partitions that this broker leads. None without links.

@@ -1,6 +1,6 @@
 import BrokerMetrics
+import NodeStatus
 import SharePartitions
-import ShareStatus
 
 /// The state and the counters of one loaded share-partition. Counters start when it is loaded.
 struct ShareReport {

@@ -2,7 +2,7 @@ import BrokerMetrics
 import KafkaReplication
 import KafkaWire
 import LogStorage
-import TierStatus
+import NodeStatus
 
 /// The metrics of tiered storage (KIP-405, KIP-963). Only a node with a remote store has them.
 extension NodeMetrics {

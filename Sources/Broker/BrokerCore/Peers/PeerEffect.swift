@@ -1,5 +1,5 @@
 public import KafkaSecurity
-import LinkStatus
+import NodeStatus
 
 /// Identifies one attempt to connect to another node; never reused.
 public struct PeerConnectionID: Hashable, Sendable {

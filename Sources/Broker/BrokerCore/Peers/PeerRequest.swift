@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Where another node listens.
 public struct PeerEndpoint: Hashable, Sendable, CustomStringConvertible {

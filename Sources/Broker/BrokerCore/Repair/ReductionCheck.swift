@@ -1,7 +1,7 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
-import TierStatus
+import NodeStatus
 
 /// Verifies a replica that will remain after a reassignment has removed the others, and then
 /// compares it with them.

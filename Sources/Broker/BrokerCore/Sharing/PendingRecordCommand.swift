@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaWire
+import NodeStatus
 import SharePartitions
-import ShareStatus
 
 /// An operator's `RecordCommand` on the partition's leader. It needs no session, and loads the
 /// share-partition if no member has.

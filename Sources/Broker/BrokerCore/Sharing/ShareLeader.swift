@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import NodeStatus
 import SharePartitions
-import ShareStatus
 
 /// The state machine of one share-partition that this node leads (ADR 39).
 ///

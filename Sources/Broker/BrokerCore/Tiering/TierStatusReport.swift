@@ -1,8 +1,8 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import NodeStatus
 import RemoteLog
-import TierStatus
 
 extension BrokerView {
     /// Returns the status of the tiered and read-only partitions that this node leads, in order of

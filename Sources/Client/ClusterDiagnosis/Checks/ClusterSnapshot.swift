@@ -1,7 +1,6 @@
+import BlockingAdmin
 import KafkaWire
-import LinkInspection
-import TableInspection
-import TierStatus
+import NodeStatus
 
 /// A snapshot of a cluster as seen by a client, and the only input of the checks. Times are
 /// milliseconds since 1970 on the local clock.

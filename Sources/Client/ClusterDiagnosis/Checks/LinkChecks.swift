@@ -1,6 +1,5 @@
 import BlockingAdmin
-import LinkInspection
-import LinkStatus
+import NodeStatus
 
 /// Checks of links to other clusters.
 extension ClusterSnapshot {

@@ -1,7 +1,7 @@
 import BlockingAdmin
 import KafkaText
 import KafkaWire
-import ShareStatus
+import NodeStatus
 
 extension ClusterSnapshot {
     /// A share group.

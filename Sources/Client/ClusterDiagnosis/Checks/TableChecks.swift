@@ -1,6 +1,5 @@
 import BlockingAdmin
-import TableInspection
-import TableStatus
+import NodeStatus
 
 /// Checks of the topics' tables.
 extension ClusterSnapshot {

@@ -1,7 +1,6 @@
 import BlockingAdmin
 import KafkaWire
-import TierQueries
-import TierStatus
+import NodeStatus
 
 /// Checks of tiered storage.
 extension ClusterSnapshot {

@@ -1,10 +1,7 @@
 import BlockingAdmin
 import KafkaConfig
-import LinkInspection
 import MartletClient
-import TableInspection
-import TierQueries
-import TierStatus
+import NodeStatus
 
 /// Collects the `ClusterSnapshot` that the checks inspect.
 struct SnapshotQueries {

@@ -1,7 +1,7 @@
 import KafkaConfig
 import KafkaSecurity
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The parsed links of an image, and their topics.
 package struct LinkCatalog: Sendable {

@@ -2,7 +2,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaSecurity
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 extension Controller {
     /// Handles an IncrementalAlterConfigs request for links. Each resource holds one link's

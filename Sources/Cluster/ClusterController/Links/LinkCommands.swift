@@ -1,7 +1,7 @@
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The requests of operators. They set the wanted state, which brokers then reach with steps.
 extension LinkChange {

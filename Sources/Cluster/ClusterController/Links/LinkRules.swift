@@ -1,7 +1,7 @@
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 extension SupportedFeatures {
     /// Registered by the nodes that keep linked topics read-only (ADR 66). Never finalized.

@@ -2,7 +2,7 @@ import KafkaConfig
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// A change that a broker requests for a link (ADR 66). The controller rejects it unless the link,
 /// the topic and its revision are still those that the broker saw.

@@ -1,7 +1,7 @@
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The steps of brokers.
 extension LinkChange {

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaCoordinators
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Maintains the copied offsets of this broker's groups without the source. In `finishing` and
 /// after a truncation, it moves those beyond the end of the copy back, or consumers would skip new

@@ -4,7 +4,7 @@ import KafkaCoordinators
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Copies the offsets of the groups that this broker coordinates.
 ///

@@ -2,7 +2,7 @@ import KafkaCoordinators
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// A group at the source.
 struct SourceGroup {

@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 
 /// One linked partition that this broker leads. Its position is the end of its log.
 final class CopiedPartition {

@@ -1,5 +1,5 @@
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Compares a copy with the source's log, and decides what must happen before it continues.
 struct LogAlignment {

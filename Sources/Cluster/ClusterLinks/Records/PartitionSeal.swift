@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 
 /// A leader's part of `sealing` and `finishing`. It depends only on the log, so any later leader
 /// can repeat it.

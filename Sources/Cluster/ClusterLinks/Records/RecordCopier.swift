@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Copies the records of the linked partitions that this broker leads. It serves each partition's
 /// next need, and assigns it to the fetcher of its leader at the source.

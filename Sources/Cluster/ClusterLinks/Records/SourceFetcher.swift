@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Fetches records from one broker of the source, as a `read_uncommitted` consumer. The next fetch
 /// follows each response immediately.

@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The part of a source's log that a copy may share.
 struct SourceBounds {

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Sends the requests of an ordinary client to a link's source, in the highest version that both
 /// sides support. Apache Kafka 2.8 supports all of them.

@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaText
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The source's brokers and topics, from one Metadata response.
 struct SourceCluster {

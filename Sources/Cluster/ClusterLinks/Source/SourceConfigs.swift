@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
-import LinkStatus
+import NodeStatus
 
 /// The effective configs of a topic at the source.
 struct SourceConfigs {

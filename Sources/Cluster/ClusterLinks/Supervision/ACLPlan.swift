@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaSecurity
-import LinkStatus
+import NodeStatus
 
 /// The steps that give this cluster the source's ACLs. They delete only ACLs that the link created.
 struct ACLPlan {

@@ -1,6 +1,6 @@
 import ClusterController
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Decides the steps of an orderly promotion. Its topics advance together, because transactions
 /// and group offsets span them.

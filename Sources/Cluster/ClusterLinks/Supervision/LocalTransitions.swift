@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaConfig
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The supervisor's work that needs only this cluster, so that an unreachable source never delays
 /// a failover.

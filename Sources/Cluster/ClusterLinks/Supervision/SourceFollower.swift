@@ -1,6 +1,6 @@
 import ClusterController
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The supervisor's work that needs the source. Each round copies ACLs, topics and configs, and
 /// then advances an orderly promotion or watches the promoted topics.

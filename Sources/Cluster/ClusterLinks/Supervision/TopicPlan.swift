@@ -2,7 +2,7 @@ import ClusterController
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// The steps that give this cluster the source's topics, partitions and topic configs.
 struct TopicPlan {

@@ -1,4 +1,4 @@
-import ShareStatus
+import NodeStatus
 
 extension SharePartition {
     /// Returns why `command` does not apply to a record, as a predicate, or `nil` if it does.

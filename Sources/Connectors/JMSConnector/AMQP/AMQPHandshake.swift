@@ -1,6 +1,6 @@
-import AMQPWire
 import ConnectorNetwork
 import MartletConnect
+import MessagingWire
 
 /// Performs the connection handshake: protocol headers, SASL authentication and the exchange of
 /// `open` frames.

@@ -1,6 +1,6 @@
-import AMQPWire
 import KafkaText
 import KafkaWire
+import MessagingWire
 
 /// Annotations of JMS over AMQP, and their values.
 private enum Annotation {

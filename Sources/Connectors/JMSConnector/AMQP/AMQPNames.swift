@@ -1,4 +1,4 @@
-import AMQPWire
+import MessagingWire
 
 /// Maps queue and topic names to and from a server's AMQP addresses.
 struct AMQPNames: Sendable {

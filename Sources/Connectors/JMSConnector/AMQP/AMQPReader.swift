@@ -1,5 +1,5 @@
-import AMQPWire
 import MartletConnect
+import MessagingWire
 import Synchronization
 
 /// Reads a queue or a topic. Messages are accepted individually, and the server's credit is

@@ -1,6 +1,6 @@
-import AMQPWire
 import ConnectorNetwork
 import MartletConnect
+import MessagingWire
 import Synchronization
 
 /// An authenticated connection with a single session. One task reads; any thread may send.

@@ -1,5 +1,5 @@
-import AMQPWire
 import MartletConnect
+import MessagingWire
 import Synchronization
 
 /// Writes to a queue or a topic, and waits until the server has accepted each message.

@@ -1,5 +1,5 @@
-import AMQPWire
 import KafkaText
+import MessagingWire
 
 /// Converts AMQP ids to strings. JMS ids are always strings, and message ids start with `ID:`; AMQP
 /// ids can also be numbers, UUIDs or bytes. The prefixes match other JMS-over-AMQP clients.

@@ -1,4 +1,4 @@
-import StompWire
+import MessagingWire
 
 extension JMSMessage {
     /// Headers of STOMP and of JMS; all others are properties of the message.

@@ -1,5 +1,5 @@
 import MartletConnect
-import StompWire
+import MessagingWire
 
 /// Reads a queue or a topic. Messages are acknowledged one by one.
 final class StompReader: JMSReader {

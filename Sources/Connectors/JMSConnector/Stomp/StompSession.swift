@@ -1,6 +1,6 @@
 import ConnectorNetwork
 import MartletConnect
-import StompWire
+import MessagingWire
 import Synchronization
 
 /// An authenticated STOMP connection. One task reads; any thread may send.

@@ -1,5 +1,5 @@
 import MartletConnect
-import StompWire
+import MessagingWire
 import Synchronization
 
 /// Writes to a queue or a topic. Each write is one server transaction, so a failed write leaves no

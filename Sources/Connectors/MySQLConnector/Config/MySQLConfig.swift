@@ -2,7 +2,7 @@ import ChangeCapture
 import ConnectCore
 import ConnectWorkerCore
 import KafkaConfig
-import MySQLSchema
+import MySQLCore
 
 /// The settings of one of Debezium's connector classes.
 struct MySQLSettings<Class: ConnectorClass>: ConnectorSettings {

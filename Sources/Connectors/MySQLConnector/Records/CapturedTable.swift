@@ -1,7 +1,6 @@
 import ChangeCapture
 import ConnectCore
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// A table's definition, with the conversion of its rows to records.
 final class CapturedTable: Sendable {

@@ -1,5 +1,4 @@
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// A character set of the server. The tables of those that are not Unicode encodings are read from
 /// the server, so that streamed strings equal the ones that the server converts for a snapshot.

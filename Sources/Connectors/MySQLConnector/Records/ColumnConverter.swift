@@ -2,8 +2,7 @@ import ChangeCapture
 import ConnectCore
 import Foundation
 import KafkaText
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// The schema of a column's field, and the conversion of its values, as in Debezium.
 struct ColumnConverter: Sendable {

@@ -1,6 +1,5 @@
 import KafkaText
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 extension ColumnValue {
     /// Parses a value of a query result. One that does not have the type's syntax stays text, which

@@ -1,7 +1,6 @@
 import ChangeCapture
 import ConnectCore
-import MySQLOffsets
-import MySQLSchema
+import MySQLCore
 
 /// Builds the events of the schema change topic.
 struct SchemaChangeRecords: Sendable {

@@ -1,6 +1,6 @@
 import ChangeCapture
 import ConnectCore
-import MySQLOffsets
+import MySQLCore
 
 extension CaptureDialect {
     /// Returns the dialect of the connector `mysql` or `mariadb`.

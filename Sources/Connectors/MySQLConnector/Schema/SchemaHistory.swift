@@ -8,7 +8,7 @@ import KafkaWire
 import Logging
 import MartletClient
 import MartletConnect
-import MySQLSchema
+import MySQLCore
 import Synchronization
 
 /// The storage of a schema history: a topic with one partition, a file of lines, or memory.

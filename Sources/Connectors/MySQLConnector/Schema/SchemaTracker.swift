@@ -3,9 +3,7 @@ import ConnectCore
 import ConnectWorkerCore
 import KafkaText
 import Logging
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 import Synchronization
 
 /// Keeps the catalog at the reader's position in the binlog, and records its changes in the schema

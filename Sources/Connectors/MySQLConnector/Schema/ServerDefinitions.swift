@@ -1,7 +1,5 @@
 import Logging
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// The server's present definitions. One also applies at an earlier offset if the binlog has no
 /// statement that changes its table after that offset.

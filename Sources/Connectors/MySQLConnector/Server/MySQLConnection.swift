@@ -2,7 +2,7 @@ import ConnectorNetwork
 import CryptoExtras
 import Foundation
 import KafkaText
-import MySQLWire
+import MySQLCore
 import Synchronization
 
 /// A connection to a MySQL or MariaDB server, for one task at a time. It closes when its last

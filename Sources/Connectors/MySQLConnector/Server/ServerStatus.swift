@@ -1,6 +1,5 @@
 import ChangeCapture
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 
 /// The server does not have the binlog from the stored offset on.
 struct MissingPosition: Error, CustomStringConvertible {

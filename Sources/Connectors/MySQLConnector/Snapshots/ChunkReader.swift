@@ -1,7 +1,6 @@
 import ChangeCapture
 import ConnectCore
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 import Synchronization
 
 /// Reads the chunks of incremental snapshots, and writes their watermarks.

@@ -1,6 +1,5 @@
 import ChangeCapture
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 import Synchronization
 
 /// The watermarks of read-only incremental snapshots: positions of the binlog, which the chunk

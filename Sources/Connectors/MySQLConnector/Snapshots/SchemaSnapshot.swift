@@ -2,9 +2,7 @@ import ChangeCapture
 import ConnectWorkerCore
 import KafkaText
 import Logging
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// Reads the server's current table definitions into the catalog, as the statements that Debezium
 /// records for a snapshot.

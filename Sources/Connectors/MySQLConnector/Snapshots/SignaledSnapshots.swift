@@ -2,9 +2,7 @@ import ChangeCapture
 import ConnectCore
 import ConnectWorkerCore
 import Logging
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// Executes the signals of a binlog reader: incremental and blocking snapshots.
 ///

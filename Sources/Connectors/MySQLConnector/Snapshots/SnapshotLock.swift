@@ -1,6 +1,5 @@
 import ChangeCapture
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 import Synchronization
 
 /// Takes the lock of `snapshot.locking.mode`.

@@ -3,9 +3,7 @@ import ConnectCore
 import ConnectWorkerCore
 import Logging
 import MartletConnect
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// The initial snapshot: the table definitions and the rows at one position of the binlog.
 final class SnapshotPhase {

@@ -1,8 +1,7 @@
 import ChangeCapture
 import ConnectWorkerCore
 import Logging
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 
 /// A transaction whose view of the tables corresponds to a position of the binlog.
 struct SnapshotView {

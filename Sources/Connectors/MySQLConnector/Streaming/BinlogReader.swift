@@ -2,9 +2,7 @@ import ChangeCapture
 import ConnectCore
 import ConnectWorkerCore
 import Logging
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// Converts the events of the binlog to records.
 final class BinlogReader {

@@ -1,7 +1,6 @@
 import ChangeCapture
 import ConnectorNetwork
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 
 /// The events of the binlog from an offset on, with compressed transactions unpacked.
 final class BinlogStream {

@@ -1,5 +1,4 @@
-import MySQLOffsets
-import MySQLWire
+import MySQLCore
 
 /// Finds the XA transactions that were prepared before a run started.
 struct EarlierTransactions {

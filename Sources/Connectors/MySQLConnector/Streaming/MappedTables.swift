@@ -1,7 +1,5 @@
 import ConnectWorkerCore
-import MySQLOffsets
-import MySQLSchema
-import MySQLWire
+import MySQLCore
 
 /// The tables that table map events have announced, each checked against its known definition.
 struct MappedTables {

@@ -1,5 +1,5 @@
-import AvroFiles
 import KafkaRecords
+import SchemaLanguages
 
 /// How a block of records is compressed and framed in a file.
 enum BlockFormat {

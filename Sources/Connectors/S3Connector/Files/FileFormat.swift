@@ -1,7 +1,7 @@
-import AvroFiles
 import Crypto
 import MartletConnect
 import MartletParquet
+import SchemaLanguages
 
 /// Turns records into the content of files (`format.class`).
 struct FileFormat {

@@ -1,4 +1,3 @@
-import AvroFiles
 import KafkaText
 import SchemaLanguages
 

@@ -2,7 +2,6 @@ import BlockingAdmin
 import Hummingbird
 import KafkaText
 import MartletClient
-import TierQueries
 
 /// Routes for brokers, their log directories and partition reassignments.
 extension ConsoleAPI {

@@ -1,9 +1,9 @@
+import BlockingAdmin
 import Hummingbird
 import KafkaText
 import Logging
 import MartletClient
-import TierQueries
-import TierStatus
+import NodeStatus
 
 /// The console's backend API, under `/console/api`.
 struct ConsoleAPI: Sendable {

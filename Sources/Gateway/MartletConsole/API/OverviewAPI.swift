@@ -1,9 +1,8 @@
+import BlockingAdmin
 import ConsoleCore
 import Hummingbird
 import KafkaText
-import LinkInspection
 import MartletClient
-import TableInspection
 
 /// Routes for the charts, the findings of `martlet doctor`, tables, and links to other clusters.
 extension ConsoleAPI {

@@ -2,7 +2,7 @@ import BlockingAdmin
 import Hummingbird
 import KafkaText
 import MartletClient
-import ShareStatus
+import NodeStatus
 
 /// The routes that show and change the state of a share group's records.
 extension ConsoleAPI {

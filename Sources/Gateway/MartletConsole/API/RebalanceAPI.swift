@@ -1,8 +1,8 @@
+import BlockingAdmin
 import Hummingbird
 import KafkaText
 import MartletClient
 import Rebalancing
-import TierQueries
 
 /// Routes that plan, run and monitor a rebalance of the brokers' load.
 extension ConsoleAPI {

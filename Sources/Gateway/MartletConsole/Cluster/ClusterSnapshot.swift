@@ -1,7 +1,7 @@
+import BlockingAdmin
 import KafkaWire
 import MartletClient
-import TierQueries
-import TierStatus
+import NodeStatus
 
 /// A snapshot of the cluster's topics, partitions, offsets and sizes.
 struct ClusterSnapshot: Sendable {

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import TierStatus
+import NodeStatus
 
 /// The clients of one cluster of a `--backups` world: a producer, the pipelines and a share group.
 /// They know nothing about the clients of a lost cluster.

@@ -1,6 +1,6 @@
 import KafkaRecords
 import KafkaWire
-import ShareStatus
+import NodeStatus
 
 /// One delivery of a record to a share worker, and what became of it. Times are virtual, in ns.
 ///

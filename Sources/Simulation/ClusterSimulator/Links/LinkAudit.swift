@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 
 /// Checks the copies of a `--links` world against the recorded logs and the producers' results.
 final class LinkAudit {

@@ -2,8 +2,8 @@ import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 import RemoteLog
 
 /// The incidents of a `--links` world. Each starts and ends with a link that copies.

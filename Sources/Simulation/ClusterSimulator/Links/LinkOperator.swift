@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Runs the clusters of a `--links` world, and sends an operator's requests. Each method returns
 /// when its work is complete, so that a scenario reads as a sequence of steps.

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import LinkStatus
+import NodeStatus
 
 /// Runs a `--links` seed: B copies A through some incidents and is promoted. Then A may follow B
 /// and take over again, and C may follow B.

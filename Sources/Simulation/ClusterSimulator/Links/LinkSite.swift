@@ -3,8 +3,8 @@ import ClusterController
 import KafkaRecords
 import KafkaReplication
 import KafkaWire
-import LinkStatus
 import LogStorage
+import NodeStatus
 
 /// The batches that the leaders of one partition have committed, before any compaction or deletion.
 struct CommittedLog {

@@ -2,7 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import ShareStatus
+import NodeStatus
 
 /// Runs a share group whose workers are killed and replaced, with plain and transactional
 /// producers. At the end, its lag must reach 0 and its deliveries must obey `ShareHistory`.

@@ -1,7 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaWire
-import ShareStatus
+import NodeStatus
 
 /// The requests of an operator who limits, inspects and unblocks the share group's partitions.
 final class ShareOperator {

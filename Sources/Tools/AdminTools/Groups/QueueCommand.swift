@@ -1,6 +1,6 @@
 import KafkaText
 import MartletClient
-import ShareStatus
+import NodeStatus
 import ToolSupport
 
 /// The actions of `share-groups` that Kafka's tool lacks: skip, retry and redrive.

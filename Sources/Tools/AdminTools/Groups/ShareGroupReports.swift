@@ -1,6 +1,6 @@
 import KafkaText
 import MartletClient
-import ShareStatus
+import NodeStatus
 import ToolSupport
 
 /// `share-groups --describe`: selects and prints the report for each group.

@@ -1,7 +1,6 @@
 import BlockingAdmin
 import MartletClient
 import Rebalancing
-import TierQueries
 import ToolSupport
 
 /// The cluster requests that `rebalance` needs in addition to those of `reassign-partitions`.

@@ -1,7 +1,7 @@
+import BlockingAdmin
 import KafkaText
 import MartletClient
-import TierQueries
-import TierStatus
+import NodeStatus
 import ToolSupport
 
 /// The differences between replicas that the brokers know, and the replicas that were not compared.

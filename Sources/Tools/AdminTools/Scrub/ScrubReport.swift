@@ -1,6 +1,6 @@
+import BlockingAdmin
 import KafkaText
 import MartletClient
-import TierQueries
 import ToolSupport
 
 /// The scrubbers and repairs of all brokers at one moment.

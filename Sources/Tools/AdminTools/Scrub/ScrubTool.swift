@@ -1,5 +1,5 @@
+import BlockingAdmin
 import MartletClient
-import TierQueries
 import ToolSupport
 
 /// `martlet scrub`. It sends its requests as dynamic broker configs (ADR 56).

@@ -1,7 +1,7 @@
+import BlockingAdmin
 import KafkaWire
 import MartletClient
-import TierQueries
-import TierStatus
+import NodeStatus
 import ToolSupport
 
 /// `martlet remote-storage backup`: requests a recovery point, and waits for it.

@@ -4,12 +4,12 @@ import Logging
 import MartletClient
 import MartletRegistry
 import RegistryService
+import RowConversion
 import SchemaLanguages
 import Synchronization
-import TableRows
-import TableWriter
+import TableWriterCore
+import TableWriterProcess
 import ToolSupport
-import TopicTables
 
 /// The cluster's own schema registry, read from its topic, so that tables need no gateway. It reads
 /// only when a table needs a schema, and never creates the topic.

@@ -3,11 +3,11 @@ import KafkaConfig
 import Logging
 import MartletClient
 import NodeCommands
+import NodeStatus
 import Supervision
 import TableCatalog
-import TableStatus
+import TableWriterProcess
 import ToolSupport
-import TopicTables
 
 extension TableAddOn: RunnableAddOn {
     /// The node's keys under `martlet.table.schema.registry.`, without the prefix.

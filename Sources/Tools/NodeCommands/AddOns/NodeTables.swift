@@ -5,9 +5,9 @@ import KafkaConfig
 import KafkaTLS
 import Logging
 import MartletServer
+import NodeStatus
 import Supervision
 import Synchronization
-import TableStatus
 
 /// The node's side of its table writer: it passes on the assignment, and keeps the writer's reports
 /// for the metrics. The supervisor's thread starts when the cluster has its first table.

@@ -5,10 +5,10 @@ import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import LogStorage
+import NodeStatus
 import RemoteLog
 import ReplicaComparison
 import Testing
-import TierStatus
 
 @testable import BrokerCore
 

@@ -1,6 +1,6 @@
 import KafkaProtocol
 import KafkaWire
-import LinkStatus
+import NodeStatus
 import Testing
 
 @testable import BrokerCore

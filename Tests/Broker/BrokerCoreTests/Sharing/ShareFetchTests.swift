@@ -1,7 +1,7 @@
 import KafkaProtocol
 import KafkaRecords
 import KafkaWire
-import ShareStatus
+import NodeStatus
 import Testing
 
 @testable import BrokerCore

@@ -2,7 +2,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaReplication
 import KafkaWire
-import ShareStatus
+import NodeStatus
 import Testing
 
 @testable import BrokerCore

@@ -1,8 +1,8 @@
 import KafkaProtocol
 import KafkaWire
+import NodeStatus
 import RemoteLog
 import Testing
-import TierStatus
 
 extension TestStores {
     /// The recovery points in the node's own store, oldest first.

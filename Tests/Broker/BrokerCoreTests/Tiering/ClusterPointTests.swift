@@ -1,9 +1,9 @@
 import ClusterController
 import KafkaProtocol
 import KafkaWire
+import NodeStatus
 import RemoteLog
 import Testing
-import TierStatus
 
 @testable import BrokerCore
 

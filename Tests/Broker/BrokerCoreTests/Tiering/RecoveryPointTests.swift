@@ -3,9 +3,9 @@ import KafkaRecords
 import KafkaSecurity
 import KafkaWire
 import LogStorage
+import NodeStatus
 import RemoteLog
 import Testing
-import TierStatus
 
 @testable import BrokerCore
 

@@ -2,9 +2,9 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import NodeStatus
 import RemoteLog
 import Testing
-import TierStatus
 
 @testable import BrokerCore
 

@@ -1,6 +1,6 @@
 import KafkaProtocol
+import NodeStatus
 import Testing
-import TierStatus
 
 /// Tests the status of tiered partitions that `doctor`, `rebalance` and the console query.
 @Suite struct TierStatusTests {

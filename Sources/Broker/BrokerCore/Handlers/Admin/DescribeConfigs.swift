@@ -1,8 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaSecurity
-import ShareStatus
-import TierStatus
+import NodeStatus
 
 extension API {
     /// Broker configs are authorized against the cluster resource.

@@ -1,8 +1,8 @@
 import BrokerMetrics
 import KafkaText
 import KafkaWire
+import NodeStatus
 import ReplicaComparison
-import TierStatus
 
 /// The state of a node's scrubber, for metrics and tools. Any thread may use it.
 ///

@@ -3,8 +3,8 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaText
 import KafkaWire
+import NodeStatus
 import RemoteLog
-import TierStatus
 
 /// A request from the coordinator of a recovery point to a broker. It travels as the configuration
 /// keys of a DescribeConfigs request.

@@ -3,8 +3,8 @@ import ClusterController
 import KafkaConfig
 import KafkaProtocol
 import KafkaWire
+import NodeStatus
 import RemoteLog
-import TierStatus
 
 /// Decides when the coordinating broker takes a recovery point, and reports its age (ADR 61).
 final class RecoveryPoints {

@@ -1,0 +1,173 @@
+import Iceberg
+import IcebergOperations
+import KafkaText
+import MartletParquet
+
+/// The reason why a record is not a row of a plan's schema.
+enum Misfit: Error {
+    /// No schema that the table can evolve to holds the record.
+    case bad(String)
+    /// A member has a value but no column.
+    case needsColumn
+    /// A value needs this promotion of the field with this ID.
+    case needsPromotion(Int, IcebergType)
+}
+
+/// A table's columns, each matched once with the shape that a record's schema declares for it.
+struct RowPlan {
+    /// A column. It contains no references, so that reading it costs no reference counting.
+    struct Column {
+        enum Kind {
+            case boolean, int, long, float, double, date, time, timestamp, timestamptz, string
+            case uuid, binary, decimal, fixed, structure, list, map
+        }
+
+        var kind: Kind
+        var slot: ParquetSlot
+        /// The declared shape, and whether it changes the decoded value.
+        var shape: Int
+        var isInterpreted = false
+        /// Whether the value is stored as JSON text.
+        var isText = false
+        /// The position of the column's field in its parent's declared record; -1 if it has none.
+        var position = -1
+        /// The precision and scale of a decimal, or the length of a fixed type.
+        var size = 0
+        var scale = 0
+        var children = 0..<0
+        /// The range of the name in `RowPlan.names`.
+        var name = 0..<0
+    }
+
+    let shapes: Shapes
+    /// The columns. The first is the row itself.
+    private(set) var columns: [Column] = []
+    private(set) var names: [UInt8] = []
+    /// The field of each column, and its dotted path.
+    private(set) var fields: [(field: IcebergField, path: String)] = []
+    /// Columns by the hash of their parent and name.
+    private var hashed: [UInt64: Int] = [:]
+
+    /// Compiles a plan.
+    ///
+    /// - Parameter isMetadata: whether it fills `KafkaColumns`, or else all other columns.
+    init(_ schema: IcebergSchema, shape: Int, in shapes: Shapes, isMetadata: Bool = false)
+        throws(DataError)
+    {
+        self.shapes = shapes
+        let nodes = try schema.parquetLayout().fields
+        let own = zip(schema.fields, nodes).filter {
+            KafkaColumns.contains($0.0.name) == isMetadata
+        }
+        guard let slot = nodes.first?.slot else { throw DataError("the table has no columns") }
+        columns = [Column(kind: .structure, slot: slot, shape: shape)]
+        fields = [(IcebergField(id: 0, name: "", type: .structure([])), "")]
+        add(own, to: 0, ancestors: [shape])
+    }
+
+    private mutating func add(
+        _ children: [(IcebergField, ParquetNode)], to parent: Int, ancestors: [Int]
+    ) {
+        let outer = shapes[columns[parent].shape]
+        let first = columns.count
+        columns[parent].children = first..<first + children.count
+        for (field, node) in children {
+            var column = Column(kind: .structure, slot: node.slot, shape: Shapes.any)
+            if columns[parent].kind == .structure {
+                column.shape = shapes.member(named: field.name, of: outer)
+                column.position =
+                    shapes.field(named: field.name, of: outer).map { $0 - outer.fields.lowerBound }
+                    ?? -1
+            } else if columns[parent].kind == .list || columns.count > first {
+                column.shape = shapes.element(of: outer)
+            } else if outer.kind == .map {
+                column.shape = shapes.fields[outer.fields.lowerBound].shape
+            }
+            column.name = names.count..<names.count + field.name.utf8.count
+            names += field.name.utf8
+            hashed[Self.hash(names.span.extracting(column.name), parent)] = columns.count
+            column.set(
+                field.type, shapes[column.shape], isRecursive: ancestors.contains(column.shape))
+            columns.append(column)
+            fields.append(
+                (field, parent == 0 ? field.name : "\(fields[parent].path).\(field.name)"))
+        }
+        for (index, (field, node)) in zip(first..., children) where !field.type.isPrimitive {
+            let nodes = columns[index].kind == .map ? node.children[0].children : node.children
+            let ancestors = ancestors + [columns[index].shape]
+            add(Array(zip(field.type.children, nodes)), to: index, ancestors: ancestors)
+        }
+    }
+
+    /// Returns the column of a struct's member. `guess` saves the search.
+    @inline(__always) func column(
+        named key: Value, in parent: Int, guess: Int, _ values: borrowing Values
+    )
+        -> Int?
+    {
+        let children = columns[parent].children
+        if children.contains(guess), values.equals(key, names.span.extracting(columns[guess].name))
+        {
+            return guess
+        }
+        guard let found = hashed[Self.hash(values.bytes.span.extracting(key.range), parent)] else {
+            return nil
+        }
+        if children.contains(found), values.equals(key, names.span.extracting(columns[found].name))
+        {
+            return found
+        }
+        for index in children where values.equals(key, names.span.extracting(columns[index].name)) {
+            return index
+        }
+        return nil
+    }
+
+    /// FNV-1a.
+    private static func hash(_ name: Span<UInt8>, _ parent: Int) -> UInt64 {
+        var hash = 0xcbf2_9ce4_8422_2325 &+ UInt64(parent) << 8
+        for index in name.indices { hash = (hash ^ UInt64(name[index])) &* 0x100_0000_01b3 }
+        return hash
+    }
+}
+
+/// Holds a plan, so that using it retains one object instead of each of the plan's arrays.
+final class SharedPlan {
+    let plan: RowPlan
+
+    init(_ plan: RowPlan) { self.plan = plan }
+}
+
+extension RowPlan.Column {
+    fileprivate mutating func set(_ type: IcebergType, _ declared: Shape, isRecursive: Bool) {
+        switch type {
+        case .boolean: kind = .boolean
+        case .int: kind = .int
+        case .long: kind = .long
+        case .float: kind = .float
+        case .double: kind = .double
+        case .date: kind = .date
+        case .time: kind = .time
+        case .timestamp: kind = .timestamp
+        case .timestamptz: kind = .timestamptz
+        case .string: kind = .string
+        case .uuid: kind = .uuid
+        case .binary: kind = .binary
+        case .decimal(let precision, let digits):
+            kind = .decimal
+            size = precision
+            scale = digits
+        case .fixed(let length):
+            kind = .fixed
+            size = length
+        case .structure: kind = .structure
+        case .list: kind = .list
+        case .map: kind = .map
+        }
+        isText =
+            kind == .string && (declared.meaning == .json || isRecursive && shape != Shapes.any)
+        // A number that has become a date or time keeps filling the column that it had before.
+        let isNumber = (kind == .int || kind == .long) && [.int, .long].contains(declared.kind)
+        isInterpreted = isText || declared.meaning != .plain && !isNumber
+    }
+}
