@@ -119,6 +119,12 @@ let swiftTargets: [Target] = [
             "LogStorage", "NodeStatus",
         ]),
     core(
+        "Cluster/ClusterPeers",
+        [
+            "KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "NodeStatus",
+        ]),
+    core(
         "Cluster/KafkaCoordinators",
         [
             "HeapModule", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
@@ -142,22 +148,38 @@ let swiftTargets: [Target] = [
     core(
         "Broker/BrokerCore",
         [
-            "BrokerMetrics", "ClusterController", "ClusterLinks", "DequeModule", "HeapModule",
-            "KafkaConfig", "KafkaConnection", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
-            "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
-            "MetadataQuorum", "NodeStatus", "RemoteLog", "ReplicaComparison", "SharePartitions",
+            "BrokerMetrics", "ClusterController", "ClusterLinks", "ClusterPeers", "DequeModule",
+            "HeapModule", "KafkaConfig", "KafkaConnection", "KafkaCoordinators", "KafkaProtocol",
+            "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
+            "LogStorage", "MetadataQuorum", "NodeStatus", "PartitionCells", "RemoteLog",
+            "ReplicaComparison", "SharePartitions", "TieredStorage",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
+    core(
+        "Broker/PartitionCells",
+        [
+            "BrokerMetrics", "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaWire", "LogStorage", "RemoteLog",
+        ]),
+    core(
+        "Broker/TieredStorage",
+        [
+            "BrokerMetrics", "ClusterController", "ClusterPeers", "DequeModule", "KafkaConfig",
+            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
+            "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage", "MetadataQuorum", "NodeStatus",
+            "PartitionCells", "RemoteLog",
+        ]),
     shell(
         "Broker/MartletServer",
         [
             "BrokerCore", "BrokerMetrics", "CFileCalls", "CThreadCalls", "CertificateFormats",
-            "ClusterController", "Crypto", "CryptoExtras", "DequeModule", "KafkaConfig",
-            "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol", "KafkaReplication",
-            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "ListeningSockets", "LogStorage",
-            "Logging", "MartletHTTPClient", "MetadataQuorum", "NIOConcurrencyHelpers", "NIOCore",
-            "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS", "NodeStatus", "PosixFiles", "RemoteLog",
-            "ServerTLS", "StoreBackends",
+            "ClusterController", "ClusterPeers", "Crypto", "CryptoExtras", "DequeModule",
+            "KafkaConfig", "KafkaCoordinators", "KafkaCredentials", "KafkaProtocol",
+            "KafkaReplication", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
+            "ListeningSockets", "LogStorage", "Logging", "MartletHTTPClient", "MetadataQuorum",
+            "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix", "NIOSSL", "NIOTLS",
+            "NodeStatus", "PartitionCells", "PosixFiles", "RemoteLog", "ServerTLS", "StoreBackends",
+            "TieredStorage",
         ]),
     shell("Broker/MartletTesting", ["BrokerCore", "KafkaWire", "Logging", "MartletServer"]),
     shell(
@@ -350,16 +372,17 @@ let swiftTargets: [Target] = [
     core(
         "Simulation/ClusterSimulator",
         [
-            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "HeapModule",
-            "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaReplication",
-            "KafkaWire", "LogStorage", "MetadataQuorum", "NodeStatus", "RemoteLog", "StreamsCore",
+            "BrokerCore", "BrokerMetrics", "ClientCore", "ClusterController", "ClusterPeers",
+            "HeapModule", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaWire", "LogStorage", "MetadataQuorum", "NodeStatus",
+            "PartitionCells", "RemoteLog", "StreamsCore", "TieredStorage",
         ]),
     core(
         "Simulation/FuzzTargets",
         [
             "BrokerCore", "BrokerMetrics", "CertificateFormats", "ClientCore", "ClusterController",
-            "ClusterFile", "ConnectCore", "ConnectWorkerCore", "ConsoleCore", "Iceberg",
-            "IcebergOperations", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol",
+            "ClusterFile", "ClusterPeers", "ConnectCore", "ConnectWorkerCore", "ConsoleCore",
+            "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol",
             "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MartletParquet", "MessagingWire", "MetadataQuorum", "MySQLCore",
             "NodeStatus", "ObjectStoreCore", "PostgresWire", "RESTCore", "RemoteLog",
@@ -390,7 +413,7 @@ let swiftTargets: [Target] = [
             "HistoryChecker", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
             "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "NodeStatus",
             "PosixFiles", "RecordDecoding", "RemoteLog", "StorageCommand", "StoreBackends",
-            "SwiftASN1", "ToolSupport", "X509",
+            "SwiftASN1", "TieredStorage", "ToolSupport", "X509",
         ]),
     shell(
         "Tools/MartletCommands",

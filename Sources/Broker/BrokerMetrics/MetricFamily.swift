@@ -86,3 +86,19 @@ public struct MetricFamily: Sendable {
         self.init(name, .summary, help, labels, .summaries(summaries))
     }
 }
+
+extension MetricFamily {
+    /// A gauge without labels, of `kafka.DOMAIN:type=TYPE,name=NAME`.
+    package static func gauge(
+        _ domain: String, _ type: String, _ name: String, _ help: String, _ value: Int
+    ) -> MetricFamily {
+        MetricFamily(MetricName(domain, type, name), .gauge, help, value)
+    }
+
+    /// A counter without labels, for the Kafka meter `kafka.DOMAIN:type=TYPE,name=NAME`.
+    package static func counter(
+        _ domain: String, _ type: String, _ name: String, _ help: String, _ value: Int
+    ) -> MetricFamily {
+        MetricFamily(MetricName(domain, type, name), .counter, help, value)
+    }
+}

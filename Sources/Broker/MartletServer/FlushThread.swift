@@ -5,6 +5,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import NIOConcurrencyHelpers
+import PartitionCells
 
 /// Runs the `GroupCommit` of one log directory, and the flushes and checkpoints that it requests.
 ///

@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
@@ -6,6 +7,7 @@ import KafkaSecurity
 import KafkaWire
 import LogStorage
 import NIOCore
+import PartitionCells
 import Synchronization
 
 /// Performs the I/O of one event loop. It passes socket and timer events to the broker's request

@@ -1,5 +1,6 @@
 import BrokerCore
 import BrokerMetrics
+import ClusterPeers
 import Synchronization
 
 /// Logs and counts the connections to other nodes that reached the wrong process.

@@ -1,6 +1,7 @@
 import BrokerCore
 import BrokerMetrics
 import ClusterController
+import ClusterPeers
 import KafkaConfig
 import KafkaCoordinators
 import KafkaProtocol
@@ -10,6 +11,8 @@ import LogStorage
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import PartitionCells
+import TieredStorage
 
 /// Connects a node's core to its threads: the event loops, one flush thread per log directory, the
 /// controller's thread, the maintenance thread and the I/O pool. It routes effects between them and
@@ -341,7 +344,7 @@ final class NodeShell: @unchecked Sendable {
     /// Executes the effects of a periodic maintenance task: wakes delayed requests, requests
     /// flushes, and passes disk failures, deletions, finished moves and ISR changes to the
     /// controller's thread.
-    func carryOut(_ outcome: NodeMaintenance.Outcome) {
+    func carryOut(_ outcome: MaintenanceOutcome) {
         wake(outcome.wakes, except: nil)
         for (directory, error) in outcome.failures { directoryFailed(directory, error) }
         flush(outcome.flushes.map { ($0, .required) })

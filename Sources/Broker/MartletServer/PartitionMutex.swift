@@ -1,5 +1,6 @@
 import BrokerCore
 import Glibc
+import PartitionCells
 
 /// The pthread mutex that guards one partition in a real server, as opposed to a simulation.
 ///

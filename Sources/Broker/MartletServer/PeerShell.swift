@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterPeers
 import Glibc
 import KafkaSecurity
 import KafkaTLS

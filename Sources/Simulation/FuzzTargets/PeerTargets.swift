@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterPeers
 import KafkaProtocol
 import KafkaWire
 

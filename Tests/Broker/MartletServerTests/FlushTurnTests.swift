@@ -8,6 +8,7 @@ import PosixFiles
 import Testing
 
 @testable import MartletServer
+@testable import PartitionCells
 
 /// Flushes of one log by several threads.
 @Suite struct FlushTurnTests {

@@ -1,6 +1,7 @@
 import BrokerCore
 import Testing
 
+@testable import ClusterPeers
 @testable import MartletServer
 
 /// Metrics of threads that sleep between events.

@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import Testing
 
+@testable import ClusterPeers
 @testable import MartletServer
 
 /// Requests from node to node over real sockets.

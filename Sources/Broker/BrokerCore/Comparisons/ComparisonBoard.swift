@@ -5,6 +5,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import NodeStatus
+import PartitionCells
 import ReplicaComparison
 
 /// Passes work to the broker's `ComparisonAgent`, which runs on the first event loop, and holds the

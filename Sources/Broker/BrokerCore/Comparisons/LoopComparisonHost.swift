@@ -6,6 +6,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import NodeStatus
+import PartitionCells
 import ReplicaComparison
 
 /// Runs the broker's `ComparisonAgent`, and gives it the services of the first event loop.

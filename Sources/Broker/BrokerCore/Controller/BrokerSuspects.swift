@@ -1,3 +1,4 @@
+import ClusterPeers
 import DequeModule
 
 /// The brokers whose processes may have died, and the schedule of their liveness probes (ADR 11).

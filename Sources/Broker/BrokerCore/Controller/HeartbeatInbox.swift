@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaProtocol
 import KafkaWire
+import PartitionCells
 
 /// The heartbeats that the event loops have received for the active controller (ADR 49).
 ///

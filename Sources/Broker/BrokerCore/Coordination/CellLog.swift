@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The log of a coordinator: a local partition of `__consumer_offsets`, `__transaction_state` or
 /// `__share_group_state`. Each call takes the partition's lock.

@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// An in-progress write of one transaction marker to partitions of this node.
 ///

@@ -4,6 +4,7 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// A coordinator state machine hosted by this node: how it receives the node's state and how its
 /// commands are executed.

@@ -1,5 +1,6 @@
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// A read that waits until all previously acknowledged records are readable.
 ///

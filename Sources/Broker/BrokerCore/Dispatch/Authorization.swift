@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaText
 import KafkaWire
+import PartitionCells
 
 extension BrokerView {
     /// Returns whether the requester may perform an operation on a resource; always `true` without

@@ -2,6 +2,8 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaSecurity
 import KafkaWire
+import PartitionCells
+import TieredStorage
 
 /// The operations of an event loop that a request handler may use.
 ///

@@ -3,6 +3,7 @@ import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Reads the partitions of a Fetch request once. A delayed fetch repeats this each time it is
 /// woken.

@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The kind of fetcher, which determines the readable records.
 enum FetchReader: Equatable, Sendable {
@@ -26,13 +27,6 @@ enum FetchReader: Equatable, Sendable {
     var isReplica: Bool {
         if case .replica = self { true } else { false }
     }
-}
-
-/// The limits for reading one partition in a fetch.
-struct FetchBounds {
-    var maxBytes: Int
-    var atLeastOneBatch: Bool
-    var cachedOnly: Bool
 }
 
 extension PartitionReplica {

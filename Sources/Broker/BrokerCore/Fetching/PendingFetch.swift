@@ -1,5 +1,6 @@
 import KafkaProtocol
 import KafkaReplication
+import PartitionCells
 
 /// The state of a Fetch request, kept while it waits for `minBytes`, a sync, a prefetch or a
 /// download.

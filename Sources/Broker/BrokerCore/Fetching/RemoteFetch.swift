@@ -3,6 +3,8 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
+import TieredStorage
 
 /// The reads of one Fetch request from below its partitions' local start offsets (ADR 45).
 final class RemoteFetch {

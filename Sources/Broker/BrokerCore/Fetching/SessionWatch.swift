@@ -1,5 +1,6 @@
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// Tracks which partitions of a fetch session must be read, so that the cost of fetching from one
 /// does not depend on the number of idle ones (ADR 26).

@@ -3,7 +3,9 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
+import TieredStorage
 
 extension API {
     static let listOffsets = API(ListOffsetsRequest.self, needs: .named((.describe, .topic))) {

@@ -1,5 +1,6 @@
 import ClusterController
 import KafkaWire
+import PartitionCells
 
 /// The encoded brokers and partitions of the Metadata responses that were built from one view.
 ///

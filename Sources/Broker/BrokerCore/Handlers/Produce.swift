@@ -4,6 +4,7 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 extension API {
     /// Requires WRITE on the topics, and on the transactional id if there is one.

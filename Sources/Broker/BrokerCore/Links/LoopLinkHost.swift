@@ -1,12 +1,14 @@
 import BrokerMetrics
 import ClusterController
 import ClusterLinks
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
 import NodeStatus
+import PartitionCells
 
 /// Gives links the services of an event loop.
 final class LoopLinkHost: LinkHost {

@@ -2,6 +2,7 @@ import ClusterController
 import ClusterLinks
 import KafkaWire
 import NodeStatus
+import PartitionCells
 
 /// Runs the `LinkAgent` of each link that belongs to one event loop (ADR 66). A loop creates it
 /// with the first link or dry run.

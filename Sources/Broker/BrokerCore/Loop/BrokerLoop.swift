@@ -1,10 +1,12 @@
 import BrokerMetrics
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 public import KafkaSecurity
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The core of one event loop. It routes events to its parts and requests to their handlers
 /// (`API`), which use it through `RequestServices`.

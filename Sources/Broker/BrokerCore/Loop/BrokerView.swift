@@ -1,4 +1,5 @@
 import ClusterController
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
@@ -6,6 +7,8 @@ import KafkaSecurity
 import KafkaText
 import KafkaWire
 import LogStorage
+import PartitionCells
+import TieredStorage
 
 /// An immutable snapshot of the cluster and this node, published as a whole to every event loop.
 ///

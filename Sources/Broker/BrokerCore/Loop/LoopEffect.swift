@@ -1,10 +1,13 @@
 import BrokerMetrics
+import ClusterPeers
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 public import KafkaSecurity
 import KafkaWire
 import LogStorage
+import PartitionCells
+import TieredStorage
 
 /// An action that an event loop's core requests from its shell.
 ///

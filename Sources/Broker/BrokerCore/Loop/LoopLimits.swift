@@ -1,3 +1,5 @@
+import PartitionCells
+
 /// The limits of one event loop.
 public struct LoopLimits: Sendable {
     /// How many event loops the node has.

@@ -5,6 +5,7 @@ import KafkaRecords
 import KafkaReplication
 public import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
 
 /// The lag of a group that this node coordinates.

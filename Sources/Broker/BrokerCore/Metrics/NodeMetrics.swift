@@ -1,5 +1,7 @@
 public import BrokerMetrics
+import ClusterPeers
 import KafkaWire
+import TieredStorage
 
 /// All metrics of a node, assembled on request from the reports of its event loops and controller,
 /// and from the current state of its partitions and groups.
@@ -58,25 +60,15 @@ public struct NodeMetrics: Sendable {
             + tieringFamilies() + spaceFamilies() + retainedFamilies() + linkFamilies()
     }
 
+    private func tieringFamilies() -> [MetricFamily] {
+        guard let metrics = view.tieringMetrics else { return [] }
+        return TieringFamilies(metrics, image: view.image, now: now, cells: view.topic(named:))
+            .all()
+    }
+
     /// Returns a Prometheus label's name: `confluent` in Confluent's naming scheme, which uses
     /// lower case, and otherwise `kafka`, the name in Kafka's MBean.
     func label(_ kafka: StaticString, _ confluent: StaticString) -> StaticString {
         scheme == .confluent ? confluent : kafka
-    }
-}
-
-extension MetricFamily {
-    /// A gauge without labels, of `kafka.DOMAIN:type=TYPE,name=NAME`.
-    static func gauge(
-        _ domain: String, _ type: String, _ name: String, _ help: String, _ value: Int
-    ) -> MetricFamily {
-        MetricFamily(MetricName(domain, type, name), .gauge, help, value)
-    }
-
-    /// A counter without labels, for the Kafka meter `kafka.DOMAIN:type=TYPE,name=NAME`.
-    static func counter(
-        _ domain: String, _ type: String, _ name: String, _ help: String, _ value: Int
-    ) -> MetricFamily {
-        MetricFamily(MetricName(domain, type, name), .counter, help, value)
     }
 }

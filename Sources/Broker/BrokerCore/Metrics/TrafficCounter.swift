@@ -2,6 +2,7 @@ import BrokerMetrics
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Counts an event loop's produce and fetch traffic, both in total and per partition (under the
 /// partition's lock).

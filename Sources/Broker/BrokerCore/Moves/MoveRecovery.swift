@@ -2,6 +2,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Resumes at startup the moves between log directories that the previous process left unfinished.
 final class MoveRecovery {

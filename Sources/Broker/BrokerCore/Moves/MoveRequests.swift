@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The result of a request to move a replica.
 struct MoveResult {

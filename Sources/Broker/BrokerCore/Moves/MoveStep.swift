@@ -2,6 +2,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The next step of moving one replica to another log directory, run on an I/O thread.
 ///
@@ -30,7 +31,7 @@ struct MoveStep {
 
     /// Runs the next step of a move between log directories. Returns the number of bytes copied, or
     /// `nil` if the move has completed, failed or ended, or waits for a resume from the store.
-    func run(_ outcome: inout NodeMaintenance.Outcome) -> Int? {
+    func run(_ outcome: inout MaintenanceOutcome) -> Int? {
         // After a crash, a copy of a partial log would pass for a complete one (ADR 62). A resume
         // that starts after this check restarts the log, which supersedes the copy.
         let isResuming = move.cell.locked {
@@ -126,7 +127,7 @@ struct MoveStep {
 
     /// Makes the original independent of its directory's journal, which it does not use while it is
     /// being moved.
-    private func flushOriginal(_ outcome: inout NodeMaintenance.Outcome) throws(Stop) {
+    private func flushOriginal(_ outcome: inout MaintenanceOutcome) throws(Stop) {
         guard view.settings.durability == .flushed else { return }
         do throws(FileError) { outcome.wakes += try move.cell.flush(.flushed) } catch {
             throw .failed(.original(.io(error)))
@@ -165,7 +166,7 @@ struct MoveStep {
     /// Makes the copy in the target directory the partition's log and renames the original for
     /// deletion. Returns 0 if the copy is not ready and the move continues, or `nil` once it is
     /// done.
-    private func replace(_ outcome: inout NodeMaintenance.Outcome) throws(Stop) -> Int? {
+    private func replace(_ outcome: inout MaintenanceOutcome) throws(Stop) -> Int? {
         let aside = "\(move.source)/\(moves.newName(partition, .delete))"
         let isStartKnown = moves.locked { move.state.logStartOffset } == move.log.logStartOffset
         // A running flush would not find the original's directory after the rename.
@@ -193,7 +194,7 @@ struct MoveStep {
         return nil
     }
 
-    private func finish(_ aside: String, _ outcome: inout NodeMaintenance.Outcome) {
+    private func finish(_ aside: String, _ outcome: inout MaintenanceOutcome) {
         do throws(FileError) {
             try environment.fileSystem.syncDirectory(move.source)
         } catch {
@@ -217,7 +218,7 @@ struct MoveStep {
 
     // MARK: Failures
 
-    private func handle(_ stop: Stop, _ outcome: inout NodeMaintenance.Outcome) -> Int? {
+    private func handle(_ stop: Stop, _ outcome: inout MaintenanceOutcome) -> Int? {
         switch stop {
         case .ended: endQuietly(&outcome)
         case .target(let error): targetFailed(error, &outcome)
@@ -240,13 +241,13 @@ struct MoveStep {
 
     /// Ends the move without cleanup: the replica is no longer served, or the thread that ended the
     /// move has already cleaned up.
-    private func endQuietly(_ outcome: inout NodeMaintenance.Outcome) {
+    private func endQuietly(_ outcome: inout MaintenanceOutcome) {
         let replica = move.cell.enter()
         defer { move.cell.leave() }
         outcome.wakes += moves.end(move, replica, durability: view.settings.durability)
     }
 
-    private func targetFailed(_ error: FileError, _ outcome: inout NodeMaintenance.Outcome) {
+    private func targetFailed(_ error: FileError, _ outcome: inout MaintenanceOutcome) {
         let isEnded = move.cell.locked { _ in move.isEnded }
         // Ignore the error if another thread has ended the move: it arose because that thread
         // renamed the copy's directory.
@@ -256,7 +257,7 @@ struct MoveStep {
         cancel("\(error)", &outcome)
     }
 
-    private func cancel(_ reason: String, _ outcome: inout NodeMaintenance.Outcome) {
+    private func cancel(_ reason: String, _ outcome: inout MaintenanceOutcome) {
         environment.report(
             .log(.replicaNotMoved(partition, from: move.source, to: move.target, reason: reason)))
         do throws(FileError) {

@@ -1,6 +1,7 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// An in-progress move of one replica to another log directory.
 final class ReplicaMove: @unchecked Sendable {

@@ -3,6 +3,7 @@ import KafkaConfig
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Advances replica moves between log directories, one bounded round at a time.
 ///
@@ -27,8 +28,8 @@ public final class ReplicaMover: @unchecked Sendable {
     public func hasWork(_ view: BrokerView) -> Bool { view.directories.moves.hasWork }
 
     /// Advances every move until all are waiting or the round's byte limit is reached.
-    public func round(_ view: BrokerView, now: ClockReading) -> NodeMaintenance.Outcome {
-        var outcome = NodeMaintenance.Outcome()
+    public func round(_ view: BrokerView, now: ClockReading) -> MaintenanceOutcome {
+        var outcome = MaintenanceOutcome()
         let moves = view.directories.moves
         throttle.begin(
             rate: view.controller.brokerConfigs.number(.replicaAlterLogDirsIOMaxBytesPerSecond),

@@ -1,6 +1,7 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// A node's replica moves between log directories (KIP-113), and the preferred directories of
 /// replicas that do not exist yet.

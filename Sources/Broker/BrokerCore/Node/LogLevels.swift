@@ -1,4 +1,5 @@
 public import BrokerMetrics
+import PartitionCells
 
 /// The minimum levels at which a node's events are logged. The logger reads them, and operators
 /// change them (`configs --entity-type broker-loggers`).

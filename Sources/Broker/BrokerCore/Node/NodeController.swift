@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import ClusterPeers
 public import KafkaConfig
 import KafkaProtocol
 import KafkaRecords
@@ -7,6 +8,8 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
+import TieredStorage
 
 /// The core of the controller thread. It routes events between the parts that take part in the
 /// metadata quorum, make decisions while this node is the active controller and, on a broker,
@@ -200,7 +203,7 @@ public final class NodeController {
     }
 
     /// Stops all work after a fatal error, and passes the reason to the shell.
-    func failNode(_ reason: String) { failures.failNode(reason) }
+    package func failNode(_ reason: String) { failures.failNode(reason) }
 
     // MARK: Requests
 
@@ -279,18 +282,18 @@ public final class NodeController {
     public func reloadCoordinator(_ cell: PartitionCell) { coordinators.update(cell) }
 
     /// Appends records if this node is the active controller and the configs are still `expected`.
-    func commit(_ records: [MetadataRecord], ifStill expected: StoreConfigs) {
+    package func commit(_ records: [MetadataRecord], ifStill expected: StoreConfigs) {
         if history.commit(records, ifStill: expected) { runUntilIdle() }
     }
 
     /// Assigns a replica its role again, because its `ResumeMarker` has changed.
-    func resumeAdvanced(_ cell: PartitionCell) {
+    package func resumeAdvanced(_ cell: PartitionCell) {
         partitions.resumeAdvanced(cell)
         runUntilIdle()
     }
 
     /// Binds a read-only topic to its source, if this node is still the active controller.
-    func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int) {
+    package func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int) {
         guard let active = role.writable else { return }
         if topic.bind(to: id, partitions: partitions, on: active, channel) { runUntilIdle() }
     }

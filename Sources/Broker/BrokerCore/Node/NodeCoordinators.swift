@@ -5,6 +5,7 @@ import KafkaRecords
 import KafkaReplication
 import KafkaText
 import KafkaWire
+import PartitionCells
 
 /// This node's coordinator shards: one for each local partition of the coordinator topics, active
 /// while this node is its leader.

@@ -6,6 +6,8 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
+import TieredStorage
 
 /// A node's startup options.
 public struct NodeOptions: Sendable {

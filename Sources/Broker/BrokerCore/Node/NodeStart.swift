@@ -5,6 +5,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import TieredStorage
 
 /// Starts a node: directories, metadata log, registration, partitions; in this order.
 ///

@@ -2,6 +2,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
 
 /// The disk work of a clean shutdown.
 struct NodeStop {
@@ -36,7 +37,7 @@ struct NodeStop {
         context.directories.releaseLocks()
     }
 
-    private func recordFailures(of outcome: NodeMaintenance.Outcome, in failed: inout Set<String>) {
+    private func recordFailures(of outcome: MaintenanceOutcome, in failed: inout Set<String>) {
         for (directory, error) in outcome.failures {
             context.report(.directory(.notClosed(directory, reason: "\(error)")))
             failed.insert(directory)

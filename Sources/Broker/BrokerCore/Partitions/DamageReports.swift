@@ -2,6 +2,7 @@ import BrokerMetrics
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Logs and counts the damage that a node finds in its replicas, and the data that it sets aside.
 /// It queues damaged replicas for `ReplicaRepairs`, and holds their status.

@@ -1,3 +1,5 @@
+import PartitionCells
+
 /// Coalesces the small batches of produce requests received in one wakeup into one write per
 /// partition (ADR 23).
 struct JoinedWrites {

@@ -3,6 +3,7 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// A produce request and its response under construction.
 ///

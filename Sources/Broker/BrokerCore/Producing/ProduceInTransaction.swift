@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaRecords
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The results of a produce request's transaction checks at append time, keyed by the partition's
 /// index in the request.

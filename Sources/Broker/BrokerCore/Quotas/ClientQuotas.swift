@@ -2,6 +2,7 @@ import ClusterController
 import KafkaText
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The kinds of client quota. The raw values are their config keys.
 enum ClientQuotaKind: String, Sendable {

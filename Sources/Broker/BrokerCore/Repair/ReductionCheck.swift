@@ -2,6 +2,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import NodeStatus
+import PartitionCells
 
 /// Verifies a replica that will remain after a reassignment has removed the others, and then
 /// compares it with them.

@@ -3,6 +3,7 @@ import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// Verifies the replicas for which reassignments wait, one at a time, and reports the intact ones
 /// to the controller until the metadata shows the result (ADR 71). Used only on the event loop of

@@ -4,6 +4,7 @@ import KafkaConfig
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Repairs one segment: alternates between `RepairWork` and reads from the sources. Used only on
 /// the event loop of `ReplicaRepairs`.

@@ -1,9 +1,12 @@
 import ClusterController
+import ClusterPeers
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
+import TieredStorage
 
 /// A copy of a partition from which a repair reads committed records.
 enum RepairSource: Hashable, CustomStringConvertible {

@@ -1,6 +1,7 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The disk work of one segment's repair. It plans again whenever the log has changed under it.
 final class RepairWork: @unchecked Sendable {

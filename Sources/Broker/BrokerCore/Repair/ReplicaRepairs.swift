@@ -2,6 +2,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Runs a `RepairJob` for each damaged segment of the node, on its first event loop (ADR 55).
 /// Without damage, it has no timer.

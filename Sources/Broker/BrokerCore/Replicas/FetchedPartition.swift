@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// A fetcher's state for one of its partitions.
 struct FetchedPartition {

@@ -1,4 +1,5 @@
 import KafkaWire
+import PartitionCells
 
 /// Identifies a fetcher, which is one connection to one leader.
 struct FetcherID: Hashable, Comparable, Sendable {

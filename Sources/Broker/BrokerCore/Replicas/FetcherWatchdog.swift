@@ -1,4 +1,5 @@
 import KafkaWire
+import PartitionCells
 
 /// Keeps a replica fetcher working while a disk is slow, and shows its leader that it is alive
 /// while it has nothing to request (ADR 58).

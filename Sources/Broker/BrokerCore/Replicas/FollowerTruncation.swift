@@ -3,6 +3,7 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Truncates a follower's log on an I/O thread, unless its role has changed in the meantime.
 /// Records that may be committed are set aside instead of deleted (ADR 51).

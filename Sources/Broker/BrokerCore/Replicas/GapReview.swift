@@ -2,6 +2,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Decides whether a follower may continue its log across a gap that compaction has left in its
 /// leader's, and otherwise empties the log, so that it is copied again (ADR 69).

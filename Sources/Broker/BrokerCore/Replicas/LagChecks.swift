@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// Checks the followers' lag (`replica.lag.time.max.ms`) for one event loop's share of the
 /// partitions that this node leads (ADR 48).

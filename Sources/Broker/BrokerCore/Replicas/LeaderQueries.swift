@@ -1,3 +1,4 @@
+import ClusterPeers
 import KafkaProtocol
 import KafkaWire
 

@@ -1,6 +1,7 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Stores the log start offsets that a fetcher's partitions have adopted from their leader, which
 /// confirms a DeleteRecords request only once they are durable. Replication does not wait for that.

@@ -2,7 +2,9 @@ import BrokerMetrics
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
+import TieredStorage
 
 /// One attempt to restart a follower's log after records that are in the remote store (KIP-405,
 /// KIP-1023). Used only on its fetcher's event loop.
@@ -184,15 +186,5 @@ final class ReplicaRebuild {
             loop.view.tieringMetrics?.count(.buildAuxStateErrors, topic: cell.topicPartition.topic)
         }
         then(reason, now)
-    }
-}
-
-extension LogRestart {
-    /// Returns the state of a read-only partition that serves these offsets, all in epoch 0.
-    static func readOnly(_ offsets: Range<Offset>) -> LogRestart {
-        LogRestart(
-            offset: offsets.upperBound, logStartOffset: offsets.lowerBound,
-            epochs: [EpochStart(epoch: LeaderEpoch(0), startOffset: offsets.lowerBound)],
-            producerSnapshot: nil)
     }
 }

@@ -1,3 +1,5 @@
+import PartitionCells
+
 /// The token buckets for throttled replication: bytes sent to followers and bytes fetched from
 /// leaders.
 struct ReplicationQuotas: Sendable {

@@ -2,8 +2,10 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
 import SharePartitions
+import TieredStorage
 
 /// Builds the batch for a group's dead-letter topic. It reads the source records, so it runs on an
 /// I/O thread.

@@ -7,7 +7,9 @@ import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
+import PartitionCells
 import SharePartitions
+import TieredStorage
 
 /// The reason why dead letters were not written, with the remedy.
 struct DeadLetterFailure: Error {

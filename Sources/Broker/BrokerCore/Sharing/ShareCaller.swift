@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaSecurity
 import KafkaWire
+import PartitionCells
 import SharePartitions
 
 /// The sender of a ShareFetch or ShareAcknowledge request, once it is authorized for its group.

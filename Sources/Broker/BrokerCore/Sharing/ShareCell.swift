@@ -1,6 +1,7 @@
 import KafkaCoordinators
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 import SharePartitions
 
 /// The `ShareLeader` of one share-partition, protected by a lock (ADR 39).

@@ -1,6 +1,8 @@
 import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
+import TieredStorage
 
 /// The remote records that one share-partition has received last. It reads ahead of the records
 /// that it delivers, and delivers older ones again, so it needs more than one block.

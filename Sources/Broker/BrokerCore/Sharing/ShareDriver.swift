@@ -3,6 +3,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import SharePartitions
+import TieredStorage
 
 /// Runs the events of a `ShareCell` on one event loop, and performs their effects.
 ///

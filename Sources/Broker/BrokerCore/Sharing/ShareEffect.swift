@@ -3,6 +3,7 @@ import KafkaReplication
 import LogStorage
 import RemoteLog
 import SharePartitions
+import TieredStorage
 
 /// An action that a `ShareLeader` requests. Each case names the event that receives its result.
 enum ShareEffect {

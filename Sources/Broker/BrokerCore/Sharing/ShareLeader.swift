@@ -4,7 +4,9 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import NodeStatus
+import PartitionCells
 import SharePartitions
+import TieredStorage
 
 /// The state machine of one share-partition that this node leads (ADR 39).
 ///

@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 import SharePartitions
 
 /// One attempt of a fetch to acquire records of one share-partition.

@@ -4,7 +4,9 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import SharePartitions
+import TieredStorage
 
 /// The stored state of a share-partition, with a start offset.
 struct LoadedShareState {

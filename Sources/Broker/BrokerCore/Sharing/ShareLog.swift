@@ -3,8 +3,10 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 import RemoteLog
 import SharePartitions
+import TieredStorage
 
 /// The records of one partition in a ShareFetch response.
 enum ShareRecords {

@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaText
+import PartitionCells
 import SharePartitions
 
 /// The share sessions and the loaded share-partitions of a node, shared by its event loops.

@@ -2,6 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// The delays that one broker observes, in ms (ADR 72).
 ///

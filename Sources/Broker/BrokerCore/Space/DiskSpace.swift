@@ -1,6 +1,7 @@
 import BrokerMetrics
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Decides which writes fit on the node's disks (ADR 60). Safe to use from any thread, also with a
 /// partition's lock held.

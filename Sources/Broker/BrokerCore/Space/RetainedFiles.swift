@@ -1,6 +1,7 @@
 import BrokerMetrics
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Measures the strays and set-aside directories of a node, which no retention deletes. Safe to use
 /// from any thread, also with a partition's lock held.

@@ -1,6 +1,7 @@
 import BrokerMetrics
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 extension BrokerLoop {
     /// Returns whether `bytes` may be appended to a partition, and counts them if so. Most calls

@@ -1,5 +1,6 @@
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// Tracks for how long the process has been unable to open files (ADR 29). Any thread may use it.
 /// All times are monotonic ms.

@@ -2,6 +2,7 @@ import ClusterController
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// When this broker last received a Fetch request from each other broker, and how long each takes
 /// to confirm records. Any thread may use it. All times are monotonic ms.

@@ -2,6 +2,7 @@ import BrokerMetrics
 import KafkaConfig
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// The running syncs that requests may be waiting for, and the state of their log directories.
 ///

@@ -3,6 +3,7 @@ import ClusterController
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
+import PartitionCells
 
 /// Sends a broker's withdrawals and impaired directories to the active controller, from an event
 /// loop. The requests are idempotent, and are repeated until the metadata shows their result.

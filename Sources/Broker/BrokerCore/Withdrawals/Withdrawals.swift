@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaReplication
 import KafkaWire
+import PartitionCells
 
 /// The reasons for which this broker's replicas should neither lead nor be in sync (ADR 58).
 ///

@@ -1,6 +1,7 @@
 import BrokerMetrics
 import ClusterController
 import KafkaWire
+import PartitionCells
 
 /// This broker's replicas that the metadata shows as withdrawn, and that must stay so. Used only on
 /// the controller thread.

@@ -1,5 +1,6 @@
 import BrokerCore
 import BrokerMetrics
+import ClusterPeers
 import KafkaWire
 import NIOConcurrencyHelpers
 

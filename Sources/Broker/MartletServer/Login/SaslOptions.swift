@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterPeers
 import KafkaConfig
 import KafkaCredentials
 import KafkaSecurity

@@ -1,6 +1,7 @@
 import BrokerCore
 import CFileCalls
 import NIOCore
+import PartitionCells
 import Synchronization
 
 /// Defines the node's maintenance tasks, and starts the thread that runs them.
@@ -167,13 +168,13 @@ final class Maintenance: Sendable {
 
     private func every(
         _ task: MaintenanceTasks, _ interval: TimeAmount,
-        _ work: @escaping @Sendable (NodeMaintenance) -> NodeMaintenance.Outcome
+        _ work: @escaping @Sendable (NodeMaintenance) -> MaintenanceOutcome
     ) -> Job {
         Job(task: task, delay: interval, period: interval) { [self] in once(work) }
     }
 
     private func once(
-        _ work: @escaping @Sendable (NodeMaintenance) -> NodeMaintenance.Outcome
+        _ work: @escaping @Sendable (NodeMaintenance) -> MaintenanceOutcome
     ) -> MaintenanceThread.Step {
         .blocking { [self] in
             shell.carryOut(work(current))

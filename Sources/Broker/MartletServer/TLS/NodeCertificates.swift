@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterPeers
 import NIOSSL
 
 /// The keys and certificates of all TLS listeners, including those of other nodes that this node

@@ -1,6 +1,8 @@
 import BrokerCore
+import PartitionCells
 import RemoteLog
 import StoreBackends
+import TieredStorage
 
 /// A node's open remote stores.
 struct NodeStores: Sendable {

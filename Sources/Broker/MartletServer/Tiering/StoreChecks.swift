@@ -3,6 +3,7 @@ import KafkaConfig
 import LogStorage
 import RemoteLog
 import StoreBackends
+import TieredStorage
 
 /// Verifies that a node may use its remote stores, before it changes a file in its log directories.
 ///
@@ -46,7 +47,7 @@ struct StoreChecks {
     /// Runs a check, which passes the reason that the node must not start, or `nil`.
     private func check(
         _ store: any RemoteStore, mustRespond: Bool = false,
-        _ run: (StoreClient, @escaping StoreClient.Then<NodeError?>) -> Void
+        _ run: (StoreClient, @escaping StoreClient.Then<String?>) -> Void
     ) throws(NodeError) {
         let configured = options.staticConfigs.numberIfSet(.martletRemoteS3TimeoutMs)
         let timeoutMs = min(configured ?? Self.defaultTimeoutMs, Int64(Int32.max))
@@ -55,7 +56,7 @@ struct StoreChecks {
             mustRespond
             ? BlockingStore(RetryingStore(store))
             : BlockingStore(RetryingStore(store, maxAttempts: 3), timeoutMs: timeoutMs)
-        let conflict: NodeError?
+        let conflict: String?
         do throws(StoreError) { conflict = try blocking.run(run) } catch {
             let mayPass = error.kind == .rejected && store.location.hasPrefix("s3:") && hasUsedStore
             guard error.kind == .unavailable || mayPass, !mustRespond else {
@@ -64,7 +65,7 @@ struct StoreChecks {
             return environment.report(
                 .store(.unreachableAtStart(store.location, reason: error.description)))
         }
-        if let conflict { throw conflict }
+        if let conflict { throw NodeError(conflict) }
         environment.report(.store(.opened(store.location)))
     }
 

@@ -3,6 +3,7 @@ import Foundation
 import KafkaWire
 import NIOConcurrencyHelpers
 import RemoteLog
+import TieredStorage
 
 /// Runs the node's `NodeTiering` and its timers serially on one thread. It passes requests to the
 /// stores and background jobs to the I/O threads, and never waits for either.
@@ -38,7 +39,7 @@ final class TieringThread: @unchecked Sendable {
     func start(_ environment: NodeEnvironment) {
         Thread.detachNewThread { [self] in
             Thread.current.name = "tiering"
-            if let tiering = makeCore(environment) { run(tiering) }
+            if let tiering = makeCore(environment) { run(tiering, environment) }
             ended.lock()
             ended.unlock(withValue: true)
         }
@@ -77,12 +78,12 @@ final class TieringThread: @unchecked Sendable {
         condition.unlock()
         return view.map {
             NodeTiering(
-                view: $0, environment: environment, seed: .random(in: 0 ... .max), now: clock.now)
+                host: NodeTierHost($0, environment), seed: .random(in: 0 ... .max), now: clock.now)
         }
     }
 
-    private func run(_ tiering: NodeTiering) {
-        while let round = nextRound(until: tiering.nextDeadline) {
+    private func run(_ tiering: NodeTiering, _ environment: NodeEnvironment) {
+        while let round = nextRound(until: tiering.nextDeadline, environment) {
             for work in round {
                 work(tiering, clock.now)
                 perform(tiering.takeEffects())
@@ -114,7 +115,7 @@ final class TieringThread: @unchecked Sendable {
 
     /// Waits for work. Returns an empty array at `deadline` (monotonic ms), and `nil` when the
     /// thread must stop.
-    private func nextRound(until deadline: Int64?) -> [Work]? {
+    private func nextRound(until deadline: Int64?, _ environment: NodeEnvironment) -> [Work]? {
         condition.lock()
         defer { condition.unlock() }
         while !stopping, queue.isEmpty, latestView == nil {
@@ -123,7 +124,9 @@ final class TieringThread: @unchecked Sendable {
         }
         if stopping { return nil }
         var round = exchange(&queue, with: [])
-        if let view = latestView.take() { round.insert({ $0.published(view, now: $1) }, at: 0) }
+        if let view = latestView.take() {
+            round.insert({ $0.published(NodeTierHost(view, environment), now: $1) }, at: 0)
+        }
         return round
     }
 }

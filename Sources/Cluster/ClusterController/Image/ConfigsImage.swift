@@ -69,3 +69,16 @@ public struct ConfigsImage: Equatable, Sendable {
         }
     }
 }
+
+extension ConfigSet {
+    /// Returns these configs of `resource` after the config records among `records`.
+    package func applying(_ records: [MetadataRecord], of resource: ConfigResource) -> ConfigSet {
+        var configs = self
+        for case .configRecord(let record) in records
+        where record.resourceType == resource.type.rawValue && record.resourceName == resource.name
+        {
+            configs[record.name] = record.value
+        }
+        return configs
+    }
+}

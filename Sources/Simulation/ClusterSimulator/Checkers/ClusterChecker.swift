@@ -3,6 +3,7 @@ import ClusterController
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Inspects the nodes' internal state. Their views of each other must be consistent at all times,
 /// and their replicas must be identical after healing.

@@ -5,6 +5,7 @@ import KafkaRecords
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Determines whether a `--healing` world has three intact, equal and complete replicas, and
 /// collects the nodes' reports.

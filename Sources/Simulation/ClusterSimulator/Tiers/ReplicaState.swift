@@ -2,6 +2,7 @@ import BrokerCore
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// A replica's offsets and epochs at one instant.
 struct ReplicaState: CustomStringConvertible {

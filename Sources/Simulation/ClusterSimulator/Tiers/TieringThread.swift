@@ -1,11 +1,13 @@
 import BrokerCore
 import RemoteLog
+import TieredStorage
 
 /// The tiering thread of a process. Runs the production `NodeTiering` against the world's store.
 final class TieringThread {
     private unowned let node: SimulatedNode
     private unowned let process: NodeProcess
     private unowned let store: SimulatedStore
+    private let environment: NodeEnvironment
     private let core: NodeTiering
     private let timer = NodeTimer()
     /// The scheduled time of the last task that was posted to this thread.
@@ -24,8 +26,9 @@ final class TieringThread {
         self.node = node
         self.process = process
         self.store = store
+        self.environment = environment
         core = NodeTiering(
-            view: process.view, environment: environment, seed: store.draws.next(), now: node.now)
+            host: NodeTierHost(process.view, environment), seed: store.draws.next(), now: node.now)
         published(process.view)
     }
 
@@ -37,7 +40,7 @@ final class TieringThread {
         post { [self] in
             guard let view = nextView else { return }
             nextView = nil
-            core.published(view, now: node.now)
+            core.published(NodeTierHost(view, environment), now: node.now)
         }
     }
 

@@ -2,6 +2,7 @@ import BrokerCore
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Moves leadership to another replica and back before either has seen the other's writes. Both
 /// must truncate their divergent records, in as many steps as needed (KIP-101, KIP-279).

@@ -5,6 +5,7 @@ import KafkaWire
 import LogStorage
 import MetadataQuorum
 import RemoteLog
+import TieredStorage
 
 /// Formatting, restoring and wiping of a node's log directories.
 extension SimulatedNode {

@@ -1,4 +1,5 @@
 import BrokerCore
+import ClusterPeers
 import KafkaWire
 
 /// The connections from one owner in a process (an event loop or the controller) to other nodes.

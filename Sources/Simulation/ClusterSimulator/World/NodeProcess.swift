@@ -7,6 +7,8 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
+import TieredStorage
 
 /// One process of a node. Runs the production cores, with scheduler events in place of threads.
 final class NodeProcess {
@@ -460,7 +462,7 @@ final class NodeProcess {
     private func clean(pauseUs: Int64) {
         after(us: 1...pauseUs) { [self] in
             whenNotFlushing { [self] in
-                var outcome = NodeMaintenance.Outcome()
+                var outcome = MaintenanceOutcome()
                 var stepsLeft = world.draw(1...50)
                 world.onCleaning?(node)
                 let isAlive = node.cleaning {
@@ -494,15 +496,15 @@ final class NodeProcess {
 
     /// Runs work that flushes logs itself, deferring it until the current flush round has finished.
     private func betweenFlushes(
-        _ work: @escaping () -> NodeMaintenance.Outcome
-    ) -> NodeMaintenance.Outcome {
+        _ work: @escaping () -> MaintenanceOutcome
+    ) -> MaintenanceOutcome {
         guard flusher.isFlushing else { return work() }
         whenNotFlushing { [self] in carryOut(work()) }
         return .init()
     }
 
     private func every(
-        ms: Int64, _ round: @escaping (NodeMaintenance) -> NodeMaintenance.Outcome
+        ms: Int64, _ round: @escaping (NodeMaintenance) -> MaintenanceOutcome
     ) {
         after(us: ms * 500...ms * 1500) { [self] in
             if !node.stall.isHung {
@@ -512,7 +514,7 @@ final class NodeProcess {
         }
     }
 
-    private func carryOut(_ outcome: NodeMaintenance.Outcome) {
+    private func carryOut(_ outcome: MaintenanceOutcome) {
         wake(outcome.wakes, except: nil)
         for cell in outcome.flushes { flusher.request(cell, .required) }
         onController { controller in

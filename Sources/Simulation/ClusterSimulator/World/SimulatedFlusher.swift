@@ -2,6 +2,7 @@ import BrokerCore
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The flush and checkpoint threads of one process, for all of its log directories.
 ///

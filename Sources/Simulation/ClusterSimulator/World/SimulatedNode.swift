@@ -1,6 +1,8 @@
 import BrokerCore
 import KafkaWire
 import LogStorage
+import PartitionCells
+import TieredStorage
 
 /// A no-op lock for the single-threaded simulation.
 private final class NoLock: PartitionLock {

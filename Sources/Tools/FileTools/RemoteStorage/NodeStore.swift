@@ -5,6 +5,7 @@ import KafkaText
 import RemoteLog
 import StorageCommand
 import StoreBackends
+import TieredStorage
 import ToolSupport
 
 /// A node's configuration, read as `martlet server` reads it, and the store that it names.

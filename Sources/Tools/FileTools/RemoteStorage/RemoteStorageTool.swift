@@ -1,5 +1,6 @@
 import BrokerCore
 import StorageCommand
+import TieredStorage
 import ToolSupport
 
 /// `martlet remote-storage`.

@@ -7,6 +7,7 @@ import LogStorage
 import MetadataQuorum
 import PosixFiles
 import RemoteLog
+import TieredStorage
 import ToolSupport
 
 /// `martlet remote-storage claim`.

@@ -2,6 +2,7 @@ import BrokerCore
 import KafkaText
 import KafkaWire
 import RemoteLog
+import TieredStorage
 import ToolSupport
 
 /// `martlet remote-storage describe` and `verify`.

@@ -4,6 +4,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Tests the registration of a broker id whose session a new active controller has inherited.
 @Suite struct ClusterRestartTests {

@@ -7,6 +7,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 extension ReplicatedTopic {
     fileprivate static let batchBytes = 71
@@ -36,7 +37,7 @@ extension ReplicatedTopic {
 
     /// Reports the segment of `offset`, as the scrubber does.
     fileprivate func report(_ offset: Int64, on node: Int32) throws {
-        var outcome = NodeMaintenance.Outcome()
+        var outcome = MaintenanceOutcome()
         outcome.wakes = try #require(cluster[node].view.damage)
             .suspect(log(node), at: Offset(offset), reason: "a flipped bit", rewrites: false)
         cluster[node].carryOut(outcome)

@@ -4,6 +4,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// A sole controller, and connections that act as its unfenced brokers, with ids from 10 on.
 final class ScriptedBrokers {

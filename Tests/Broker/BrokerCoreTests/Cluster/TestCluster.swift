@@ -5,6 +5,7 @@ import MetadataQuorum
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Several complete nodes that share one thread and one clock. Requests pass between them as
 /// encoded bytes, without delay.

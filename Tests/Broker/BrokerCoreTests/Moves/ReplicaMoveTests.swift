@@ -6,6 +6,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Tests moving replicas between log directories (KIP-113).
 @Suite struct ReplicaMoveTests {

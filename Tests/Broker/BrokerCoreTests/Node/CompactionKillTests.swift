@@ -4,6 +4,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Kills the process during a cleaner round over several logs whose checkpoints predate the round.
 @Suite struct CompactionKillTests {
@@ -49,7 +50,7 @@ import Testing
         let node = try makeNode()
         let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
         #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
-        var outcome = NodeMaintenance.Outcome()
+        var outcome = MaintenanceOutcome()
         // The logs grow while the first one is compacted.
         for _ in 0..<4 { #expect(cleaner.step(&outcome)) }
         try write(60..<120, on: node)

@@ -4,6 +4,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Other threads keep references to a topic for a while after its deletion. By then its directory
 /// has been renamed or belongs to a new topic.
@@ -71,7 +72,7 @@ import Testing
             _ = try client.call(TestClient.produceRequest(batch, to: "words"), version: 12)
         }
         let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
-        var outcome = NodeMaintenance.Outcome()
+        var outcome = MaintenanceOutcome()
         #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
         for _ in 0..<steps { _ = cleaner.step(&outcome) }
         try delete(recreated: recreated)

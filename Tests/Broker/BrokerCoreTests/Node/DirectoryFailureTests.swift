@@ -4,6 +4,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Tests log directories that fail at startup or while the node runs.
 @Suite struct DirectoryFailureTests {
@@ -319,7 +320,7 @@ import Testing
         let node = try TestNode(directories: ["/a", "/b", "/c"])
         try node.connect().createTopic("words", partitions: 3)
         node.controller.fail(directory: "/b", reason: "test")
-        node.carryOut(NodeMaintenance.Outcome())
+        node.carryOut(MaintenanceOutcome())
         let kept = try #require(
             node.view.topic(named: "words")?.partitions.compactMap { $0 }
                 .first { $0.logDirectory == "/a" })

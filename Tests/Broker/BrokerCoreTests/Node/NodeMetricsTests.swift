@@ -4,6 +4,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Checks a node's metrics against the activity of its clients.
 @Suite struct NodeMetricsTests {

@@ -6,6 +6,7 @@ import MetadataQuorum
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// A node with the topics `a` and `b`, whose scrubber runs in virtual time.
 private final class ScrubbedNode {
@@ -185,7 +186,7 @@ private final class ScrubbedNode {
         var bytes = try #require(try files.readFile(ScrubbedNode.segment, limit: 1 << 20))
         bytes[400_000] ^= 1
         try files.replaceFile(ScrubbedNode.segment, with: bytes)
-        var outcome = NodeMaintenance.Outcome()
+        var outcome = MaintenanceOutcome()
         outcome.wakes = cell.locked { replica in
             replica.log.closeIdleFiles()
             return test.node.view.damage?.suspect(

@@ -8,6 +8,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// A node's handling of a log whose first segments are only in the remote store.
 @Suite struct TieredLogTests {

@@ -8,6 +8,7 @@ import MetadataQuorum
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// State that Apache Kafka can store and Martlet does not serve is preserved or stops the start.
 @Suite struct UnservedStateTests {

@@ -5,6 +5,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Tests nodes that start with a wrong time index for a segment that ends with a late record.
 @Suite struct WrongIndexTests {
@@ -109,8 +110,8 @@ import Testing
         let cell = try #require(node.view.topic(named: "t")?[0])
         let later = node.clock.now.wallMs + 2 * Self.weekMs
         node.maintain {
-            var outcome = NodeMaintenance.Outcome()
-            outcome.verifiedBytes = NodeMaintenance.Outcome.maxVerifiedBytes - left
+            var outcome = MaintenanceOutcome()
+            outcome.verifiedBytes = MaintenanceOutcome.maxVerifiedBytes - left
             $0.applyRetention(to: cell, now: later, &outcome)
             #expect(outcome.isRetentionUnfinished)
             return outcome

@@ -5,6 +5,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Tests forwarding client requests to the active controller on another node (KIP-590).
 @Suite struct ForwardingTests {

@@ -3,6 +3,7 @@ import KafkaSecurity
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Tests how a node authenticates to another node, one event at a time.
 @Suite struct PeerAuthenticationTests {

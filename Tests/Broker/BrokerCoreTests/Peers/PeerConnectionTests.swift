@@ -4,6 +4,7 @@ import NodeStatus
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Tests a connection to another node, one event at a time.
 @Suite struct PeerConnectionTests {

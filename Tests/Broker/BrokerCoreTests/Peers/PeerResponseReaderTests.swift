@@ -2,6 +2,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Tests that responses are the same whether their bytes are copied or received in place.
 @Suite struct PeerResponseReaderTests {

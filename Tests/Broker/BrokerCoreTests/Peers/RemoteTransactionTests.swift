@@ -4,6 +4,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 extension TestNode {
     /// Publishes a view to the event loops in which another broker, at other:9092, leads

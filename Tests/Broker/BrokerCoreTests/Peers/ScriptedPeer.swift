@@ -3,6 +3,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// A small, non-empty Metadata response.
 enum ControllerlessMetadata {

@@ -3,6 +3,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Tests the rate limiter for throttled replicas and client quotas.
 @Suite struct RateBucketTests {

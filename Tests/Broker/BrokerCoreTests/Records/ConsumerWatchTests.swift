@@ -6,6 +6,7 @@ import Testing
 
 @testable import BrokerCore
 @testable import KafkaReplication
+@testable import PartitionCells
 
 /// A consumer with a fetch session. Its requests list only partitions whose position has changed.
 private final class SessionReader {

@@ -4,6 +4,8 @@ import KafkaWire
 import LogStorage
 import Testing
 
+@testable import PartitionCells
+
 /// Tests when partitions are flushed, in virtual time.
 @Suite struct FlushScheduleTests {
     private final class NoLock: PartitionLock {

@@ -5,6 +5,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Tests the rounds and checkpoints of a log directory with three partitions.
 @Suite struct GroupCommitTests {

@@ -4,6 +4,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// Tests that no thread blocks on the disk while it holds the lock of a log with many segments,
 /// none of which is in memory after a restart.

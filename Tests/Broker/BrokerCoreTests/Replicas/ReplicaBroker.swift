@@ -6,6 +6,7 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// A broker's replicas and event loop, without a controller or sockets. The enclosing cluster
 /// carries out its requests for I/O.

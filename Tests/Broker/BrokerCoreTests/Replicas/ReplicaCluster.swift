@@ -7,6 +7,8 @@ import Testing
 
 @testable import BrokerCore
 @testable import ClusterController
+@testable import ClusterPeers
+@testable import PartitionCells
 
 /// The replicas of several brokers, connected in memory. Requests travel as bytes, and each step
 /// runs one of the possible next events, chosen by the seed.

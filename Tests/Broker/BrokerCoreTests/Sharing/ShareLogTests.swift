@@ -5,6 +5,8 @@ import LogStorage
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
+@testable import PartitionCells
 
 /// Share fetches from logs that are cold or compacted, and their metrics.
 @Suite struct ShareLogTests {
@@ -31,7 +33,7 @@ import Testing
         let member = queue.member()
         #expect(try member.fetch(1) == "0-0 #1" && member.acknowledge(0...0, 2) == "")
         let cleaner = NodeCleaner(environment: node.controller.environment, seed: 1)
-        var outcome = NodeMaintenance.Outcome()
+        var outcome = MaintenanceOutcome()
         #expect(cleaner.begin(node.view, now: node.clock.now.wallMs))
         while cleaner.step(&outcome) {}
         node.carryOut(outcome)

@@ -9,6 +9,9 @@ import RemoteLog
 import Synchronization
 
 @testable import BrokerCore
+@testable import ClusterPeers
+@testable import PartitionCells
+@testable import TieredStorage
 
 /// A clock that advances only when a test advances it.
 final class VirtualClock: Sendable {
@@ -138,8 +141,8 @@ final class TestNode {
         if let stores {
             stores.abandonHeld()
             tiering = NodeTiering(
-                view: view, environment: controller.environment, seed: seed, now: clock.now)
-            tiering?.published(view, now: clock.now)
+                host: NodeTierHost(view, controller.environment), seed: seed, now: clock.now)
+            tiering?.published(NodeTierHost(view, controller.environment), now: clock.now)
         }
         carryOut(controller.takeEffects())
         settle()
@@ -332,7 +335,7 @@ final class TestNode {
     }
 
     /// Runs a round of maintenance.
-    func maintain(_ round: (NodeMaintenance) -> NodeMaintenance.Outcome) {
+    func maintain(_ round: (NodeMaintenance) -> MaintenanceOutcome) {
         carryOut(round(NodeMaintenance(view: view, environment: controller.environment)))
     }
 
@@ -342,12 +345,12 @@ final class TestNode {
         carryOut(controller.takeEffects())
     }
 
-    func carryOut(_ outcome: NodeMaintenance.Outcome) {
+    func carryOut(_ outcome: MaintenanceOutcome) {
         apply(outcome)
         settle()
     }
 
-    private func apply(_ outcome: NodeMaintenance.Outcome) {
+    private func apply(_ outcome: MaintenanceOutcome) {
         wake(outcome.wakes)
         for (directory, error) in outcome.failures {
             controller.fail(directory: directory, reason: error.description)
@@ -461,7 +464,7 @@ final class TestNode {
         if let view = effects.view {
             self.view = view
             for loop in loops { loop.published(view) }
-            tiering?.published(view, now: clock.now)
+            tiering?.published(NodeTierHost(view, controller.environment), now: clock.now)
         }
         wake(effects.wakes)
         for (ticket, result) in effects.completions { complete(ticket, result) }

@@ -5,6 +5,8 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
+@testable import TieredStorage
 
 extension NodeMaintenance {
     /// Applies retention as if the clocks had run steadily until `wallMs`.

@@ -6,6 +6,8 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
+@testable import TieredStorage
 
 /// A single node with a store and the tiered topic `t`, in which each record fills a segment.
 final class UploadingNode {

@@ -6,6 +6,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import TieredStorage
 
 /// Tests nodes that start from an older copy of their disks (ADR 52).
 @Suite struct OlderDiskTests {

@@ -8,6 +8,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import TieredStorage
 
 /// Tests the recovery points of a single node.
 @Suite struct RecoveryPointTests {

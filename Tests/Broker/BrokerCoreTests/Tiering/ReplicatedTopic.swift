@@ -7,6 +7,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import PartitionCells
 
 /// The topic `t` on a `TestCluster` whose nodes have remote stores. Node 1 is the controller.
 struct ReplicatedTopic {

@@ -7,6 +7,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import TieredStorage
 
 /// Tests that only the store's owner writes to it, and what the active controller writes there.
 @Suite struct StoreOwnershipTests {
@@ -32,12 +33,12 @@ import Testing
     /// Returns the reason that a node with these options would not start on `disk`.
     private func startFailure(_ options: NodeOptions, on disk: MemoryFileSystem) throws -> String? {
         let scheduler = StoreScheduler(monotonicMs: 0, wallMs: 0)
-        var result: Result<NodeError?, StoreError>?
+        var result: Result<String?, StoreError>?
         StoreOwnerCheck.run(options, disk, location: "/store", client: scheduler.client()) {
             result = $0
         }
         stores.own?.drain(scheduler)
-        return try #require(result).get()?.description
+        return try #require(result).get()
     }
 
     @Test func claimsEmptyStoreAndKeepsItAcrossRestarts() throws {

@@ -2,6 +2,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import TieredStorage
 
 /// Tests the limit on the store operations of followers and read-only topics.
 @Suite struct StoreQueueTests {

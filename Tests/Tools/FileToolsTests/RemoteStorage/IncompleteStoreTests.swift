@@ -4,6 +4,8 @@ import KafkaWire
 import RemoteLog
 import Testing
 
+@testable import TieredStorage
+
 /// Tests the verdict on a store that lacks objects, and the restore of what exists.
 @Suite struct IncompleteStoreTests {
     private let cluster: LostCluster

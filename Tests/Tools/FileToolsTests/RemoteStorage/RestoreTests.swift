@@ -12,6 +12,7 @@ import ToolSupport
 
 @testable import BrokerCore
 @testable import FileTools
+@testable import TieredStorage
 
 /// Tests `martlet remote-storage restore` by opening the directories that it writes.
 @Suite struct RestoreTests {

@@ -4,6 +4,7 @@ import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 extension API {
     static let deleteRecords = API(DeleteRecordsRequest.self, needs: .named((.delete, .topic))) {

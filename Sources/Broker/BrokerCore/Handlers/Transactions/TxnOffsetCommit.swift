@@ -2,6 +2,7 @@ import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 extension API {
     static let txnOffsetCommit = API(

@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Takes this node's partitions from startup to shutdown. It runs the file operations that
 /// `PartitionStartup`, `PartitionReconciler` and `ReplicaRemovals` plan, and returns each result to

@@ -2,6 +2,7 @@ import ClusterController
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
 
 /// One operation on a partition's files.
 enum LogOperation: Sendable {

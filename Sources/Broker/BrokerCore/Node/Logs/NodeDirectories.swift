@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The node's log directories, shared by the controller and the I/O threads, behind a lock.
 public final class NodeDirectories: DirectoryAccess, @unchecked Sendable {

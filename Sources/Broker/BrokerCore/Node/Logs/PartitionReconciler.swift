@@ -5,6 +5,8 @@ import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
+import PartitionCells
+import TieredStorage
 
 /// Reconciles this node's replicas with the committed metadata: sets their roles and configs, and
 /// queues the creation and removal of their logs.

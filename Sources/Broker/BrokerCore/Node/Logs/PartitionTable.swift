@@ -5,6 +5,8 @@ import KafkaReplication
 import KafkaText
 import KafkaWire
 import LogStorage
+import PartitionCells
+import TieredStorage
 
 /// The partitions that this node holds, and their roles according to the image.
 ///
@@ -174,13 +176,4 @@ struct OpenedPartition {
     /// The log directory that holds it.
     let directory: String
     var resumeMarker: ResumeMarker?
-}
-
-extension PartitionAssignment {
-    init(_ image: PartitionImage) {
-        self.init(
-            leader: BrokerID(image.leader), leaderEpoch: LeaderEpoch(image.leaderEpoch),
-            partitionEpoch: image.partitionEpoch, replicas: image.replicas.map { BrokerID($0) },
-            isr: image.isr.map { BrokerID($0) })
-    }
 }

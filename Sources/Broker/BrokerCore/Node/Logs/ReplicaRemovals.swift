@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Why a replica leaves this node, which determines what happens to its files.
 enum RemovalCause: Sendable {

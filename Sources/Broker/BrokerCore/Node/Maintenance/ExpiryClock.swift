@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// The time by which a node deletes expired data. It is never ahead of the wall clock, and does not
 /// follow a wall clock that is ahead on this node alone (ADR 51).

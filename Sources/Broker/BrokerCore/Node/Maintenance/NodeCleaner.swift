@@ -3,6 +3,7 @@ import KafkaConfig
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// Compacts the node's logs, or its share of them, the dirtiest first, one at a time.
 ///
@@ -97,9 +98,9 @@ public final class NodeCleaner: @unchecked Sendable {
     ///
     /// - Parameter expiryMs: the result of `BrokerView.compactionTime`; by default `now`.
     public func round(_ view: BrokerView, now: Int64, expiryMs: Int64? = nil)
-        -> NodeMaintenance.Outcome
+        -> MaintenanceOutcome
     {
-        var outcome = NodeMaintenance.Outcome()
+        var outcome = MaintenanceOutcome()
         guard begin(view, now: now, expiryMs: expiryMs) else { return outcome }
         while step(&outcome) {}
         return outcome
@@ -160,7 +161,7 @@ public final class NodeCleaner: @unchecked Sendable {
 
     /// Does a bounded amount of the current log cleaner run. Returns `false` once the run has
     /// ended.
-    public func step(_ outcome: inout NodeMaintenance.Outcome) -> Bool {
+    public func step(_ outcome: inout MaintenanceOutcome) -> Bool {
         guard let round = current, let directory = round.directories.first else {
             current = nil
             return false
@@ -188,7 +189,7 @@ public final class NodeCleaner: @unchecked Sendable {
 
     private func cleanNext(
         of cells: [PartitionCell], in directory: String, _ round: Round,
-        _ outcome: inout NodeMaintenance.Outcome
+        _ outcome: inout MaintenanceOutcome
     ) throws(FileError) {
         try lowerCheckpoints(ofTruncated: cells, in: directory, round.view.directories)
         guard round.count < Self.logsPerRound,
@@ -239,7 +240,7 @@ public final class NodeCleaner: @unchecked Sendable {
 
     private func go(
         on cleaning: Cleaning, in directory: String, _ round: Round,
-        _ outcome: inout NodeMaintenance.Outcome
+        _ outcome: inout MaintenanceOutcome
     ) throws(FileError) {
         let partition = cleaning.cell.topicPartition
         do throws(CleanerError) {
@@ -264,7 +265,7 @@ public final class NodeCleaner: @unchecked Sendable {
     /// Runs one step of a cleaning. Once it is done, returns the offset at which the log's next
     /// cleaning starts.
     private func step(
-        _ cleaning: Cleaning, _ round: Round, _ outcome: inout NodeMaintenance.Outcome
+        _ cleaning: Cleaning, _ round: Round, _ outcome: inout MaintenanceOutcome
     ) throws(CleanerError) -> Offset? {
         if cleaning.isSuperseded { throw .superseded }
         switch try cleaning.work.step() {
@@ -299,7 +300,7 @@ public final class NodeCleaner: @unchecked Sendable {
 
     private func failed(
         _ cleaning: Cleaning, _ error: CleanerError, _ view: BrokerView,
-        _ outcome: inout NodeMaintenance.Outcome
+        _ outcome: inout MaintenanceOutcome
     ) {
         let cell = cleaning.cell
         var error = error

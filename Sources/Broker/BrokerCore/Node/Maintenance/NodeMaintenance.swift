@@ -1,6 +1,7 @@
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import PartitionCells
 
 /// A node's periodic tasks: checkpoints, retention, producer expiry and file deletion.
 ///
@@ -15,39 +16,16 @@ public struct NodeMaintenance: Sendable {
         self.environment = environment
     }
 
-    /// The follow-up work that a maintenance, compaction or replica move task returns to its
-    /// caller.
-    public struct Outcome: Sendable {
-        /// Directories that failed, with the reason.
-        public var failures: [(directory: String, error: FileError)] = []
-        /// Delayed requests to wake.
-        public var wakes: [WaitTicket] = []
-        /// Files to remove, each after the delay of its topic.
-        public var deletions: [(path: String, delayMs: Int64)] = []
-        /// ISR changes to propose to the controller.
-        public var proposals: [IsrProposal] = []
-        /// Directories to delete recursively, each after its delay.
-        public var directories: [(path: String, delayMs: Int64)] = []
-        /// Partitions whose logs must be synced, because requests may be waiting for that.
-        public var flushes: [PartitionCell] = []
-        /// Replicas that have moved to another log directory.
-        public var moved: [PartitionCell] = []
-        /// Whether the caller must call `NodeController.spaceChecked`, after `removeLater`.
-        public var affectsSpace = false
-        /// The size of the segments that retention has read to verify their timestamps.
-        var verifiedBytes = 0
-
-        public init() {}
-    }
-
     /// Writes one of the checkpoints of every directory: high watermarks
     /// (`replica.high.watermark.checkpoint.interval.ms`), recovery points, below which recovery
     /// need not look (`log.flush.offset.checkpoint.interval.ms`), or log start offsets.
     ///
     /// - Parameter isFinal: whether the node is stopping. Otherwise a checkpoint that finds no
     ///   space is left to the next round, because the previous one is still valid.
-    public func checkpoint(_ kind: OffsetCheckpoint.Kind, isFinal: Bool = false) -> Outcome {
-        var outcome = kind == .logStartOffset ? flushManifests() : Outcome()
+    public func checkpoint(_ kind: OffsetCheckpoint.Kind, isFinal: Bool = false)
+        -> MaintenanceOutcome
+    {
+        var outcome = kind == .logStartOffset ? flushManifests() : MaintenanceOutcome()
         for status in view.directories.statuses() where status.error == .none {
             do throws(FileError) {
                 try view.directories.checkpoint(kind, of: status.path)
@@ -65,24 +43,25 @@ public struct NodeMaintenance: Sendable {
 
     /// Deletes the segments that are past retention (`log.retention.check.interval.ms`) and expires
     /// idle producers (`producer.id.expiration.ms`).
-    public func applyRetention(now: ClockReading) -> Outcome {
+    public func applyRetention(now: ClockReading) -> MaintenanceOutcome {
         applyRetention(to: view.allCells, now: now)
     }
 
     /// Updates which directories are full, and applies retention to those. It is due within a
     /// second after an append, and every second while a directory is full.
-    public func checkSpace(now: ClockReading) -> Outcome {
+    public func checkSpace(now: ClockReading) -> MaintenanceOutcome {
         let hasChanged = view.directories.space.check(now: now, environment)
         let full = view.directories.space.fullDirectories
-        guard hasChanged || !full.isEmpty else { return Outcome() }
+        guard hasChanged || !full.isEmpty else { return MaintenanceOutcome() }
         let cells = view.allCells.filter { full.contains($0.logDirectory) }
         var outcome = applyRetention(to: cells, now: now)
         outcome.affectsSpace = true
         return outcome
     }
 
-    private func applyRetention(to cells: [PartitionCell], now: ClockReading) -> Outcome {
-        var outcome = Outcome()
+    private func applyRetention(to cells: [PartitionCell], now: ClockReading) -> MaintenanceOutcome
+    {
+        var outcome = MaintenanceOutcome()
         let own = view.expiryClock?.time(now, affectsPeers: false) ?? now.wallMs
         let shared = view.expiryClock?.time(now, affectsPeers: true) ?? own
         for cell in cells {
@@ -95,7 +74,9 @@ public struct NodeMaintenance: Sendable {
     /// Applies retention to one partition: for a tiered one, local retention. Blocks on the disk.
     ///
     /// - Parameter now: the time of `ExpiryClock`.
-    package func applyRetention(to cell: PartitionCell, now: Int64, _ outcome: inout Outcome) {
+    package func applyRetention(
+        to cell: PartitionCell, now: Int64, _ outcome: inout MaintenanceOutcome
+    ) {
         do throws(LogError) {
             try rollDeletedSegmentIfFull(cell)
             if !environment.stores.isEmpty { try prepareLocalRetention(cell, now, &outcome) }
@@ -124,7 +105,7 @@ public struct NodeMaintenance: Sendable {
     /// Returns whether tiering is waiting for a flush of the log.
     @discardableResult
     private func deleteSegments(
-        of cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
+        of cell: PartitionCell, _ now: Int64, _ outcome: inout MaintenanceOutcome
     ) throws(LogError) -> Bool {
         // Each lookup also loads the timestamps that the plans below need into their caches,
         // without holding the partition's lock during disk reads.
@@ -157,7 +138,7 @@ public struct NodeMaintenance: Sendable {
 
     /// Advances the log start offset past expired segments, and returns the reason for each.
     private func expire(
-        _ cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
+        _ cell: PartitionCell, _ now: Int64, _ outcome: inout MaintenanceOutcome
     ) throws(LogError) -> [RetentionPlan.Reason] {
         let replica = cell.enter()
         defer { cell.leave() }
@@ -187,7 +168,7 @@ public struct NodeMaintenance: Sendable {
 
     /// Makes the state durable that recovery needs once local retention has deleted segments.
     private func prepareLocalRetention(
-        _ cell: PartitionCell, _ now: Int64, _ outcome: inout Outcome
+        _ cell: PartitionCell, _ now: Int64, _ outcome: inout MaintenanceOutcome
     ) throws(LogError) {
         guard cell.locked({ $0.log.keepsRemoteHead || $0.log.needsFlushForTiering }) else { return }
         try flushForTiering(cell, &outcome)
@@ -222,7 +203,9 @@ public struct NodeMaintenance: Sendable {
         return source.offset
     }
 
-    private func flushForTiering(_ cell: PartitionCell, _ outcome: inout Outcome) throws(LogError) {
+    private func flushForTiering(_ cell: PartitionCell, _ outcome: inout MaintenanceOutcome)
+        throws(LogError)
+    {
         do throws(FileError) {
             outcome.wakes += try cell.flush(view.settings.durability) {
                 $0.currentEpoch != nil && $0.log.needsFlushForTiering
@@ -239,7 +222,7 @@ public struct NodeMaintenance: Sendable {
 
     /// Syncs every log. With `replicated` durability, this writes the data that the operating
     /// system has not flushed by itself.
-    public func flushAll() -> Outcome { flush { _ in true } }
+    public func flushAll() -> MaintenanceOutcome { flush { _ in true } }
 
     /// Whether closed segments may be unsynced and need a periodic flush, which is the case with
     /// `replicated` durability. With `flushed` durability, appends schedule their own syncs.
@@ -248,17 +231,17 @@ public struct NodeMaintenance: Sendable {
     /// Syncs the logs whose last closed segment is not on disk yet. With `replicated` durability no
     /// request waits for that sync, and without it recovery would have to read everything ever
     /// written.
-    public func flushClosedSegments() -> Outcome {
-        guard leavesSegmentsUnsynced else { return Outcome() }
+    public func flushClosedSegments() -> MaintenanceOutcome {
+        guard leavesSegmentsUnsynced else { return MaintenanceOutcome() }
         return flush { $0.log.flushedOffset < $0.log.activeSegmentBaseOffset }
     }
 
-    private func flushManifests() -> Outcome {
+    private func flushManifests() -> MaintenanceOutcome {
         flush { $0.log.needsFlushForManifest && $0.log.failure == nil }
     }
 
-    private func flush(where isWanted: (PartitionReplica) -> Bool) -> Outcome {
-        var outcome = Outcome()
+    private func flush(where isWanted: (PartitionReplica) -> Bool) -> MaintenanceOutcome {
+        var outcome = MaintenanceOutcome()
         for cell in onlineCells where cell.locked(isWanted) {
             do throws(FileError) {
                 outcome.wakes += try cell.flush(view.settings.durability, where: isWanted)

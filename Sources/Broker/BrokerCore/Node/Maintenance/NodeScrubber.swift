@@ -6,6 +6,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
 
 /// Decides when a node verifies its logs, limits the rate, and stores the position (ADR 56). At
 /// the end of a pass, it starts the comparison of the replicas (ADR 73).
@@ -64,8 +65,8 @@ package final class NodeScrubber {
     /// Does one unit of work, which reads about 64 KiB. Blocks on the disk.
     package func step(
         _ view: BrokerView, now: ClockReading, onController: ControllerAccess
-    ) -> NodeMaintenance.Outcome {
-        var outcome = NodeMaintenance.Outcome()
+    ) -> MaintenanceOutcome {
+        var outcome = MaintenanceOutcome()
         guard let progress = view.scrub else { return outcome }
         if request(view) == status.request, let current = topicPass ?? pass {
             let before = current.counts

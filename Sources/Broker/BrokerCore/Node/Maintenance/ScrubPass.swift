@@ -3,6 +3,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import PartitionCells
 
 /// One traversal of a node's logs in order of name. It verifies each log up to the end that it had
 /// when the pass reached it, and hands the findings to the repair or to the quorum.

@@ -2,6 +2,7 @@ import BrokerMetrics
 import KafkaText
 import KafkaWire
 import NodeStatus
+import PartitionCells
 import ReplicaComparison
 
 /// The state of a node's scrubber, for metrics and tools. Any thread may use it.

@@ -150,16 +150,3 @@ final class CommittedMetadata {
             file: controller.settings.staticConfigs)
     }
 }
-
-extension ConfigSet {
-    /// Returns these configs of `resource` after the config records among `records`.
-    func applying(_ records: [MetadataRecord], of resource: ConfigResource) -> ConfigSet {
-        var configs = self
-        for case .configRecord(let record) in records
-        where record.resourceType == resource.type.rawValue && record.resourceName == resource.name
-        {
-            configs[record.name] = record.value
-        }
-        return configs
-    }
-}

@@ -1,4 +1,5 @@
 import BrokerMetrics
+import ClusterPeers
 import DequeModule
 import KafkaProtocol
 import KafkaReplication

@@ -4,6 +4,7 @@ import KafkaProtocol
 import KafkaWire
 import LogStorage
 import MetadataQuorum
+import TieredStorage
 
 /// The parts of the metadata on disk that a node needs before it changes any file.
 struct StoredMetadata {

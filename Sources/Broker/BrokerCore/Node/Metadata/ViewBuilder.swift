@@ -1,10 +1,12 @@
 import BrokerMetrics
 import ClusterController
+import ClusterPeers
 import KafkaConfig
 import KafkaCoordinators
 import KafkaSecurity
 import KafkaWire
 import MetadataQuorum
+import TieredStorage
 
 /// Builds the views for the event loops, and keeps the state that successive views share.
 final class ViewBuilder {

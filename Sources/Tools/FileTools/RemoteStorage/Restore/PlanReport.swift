@@ -1,6 +1,7 @@
 import BrokerCore
 import KafkaWire
 import RemoteLog
+import TieredStorage
 import ToolSupport
 
 extension StoredPlan {

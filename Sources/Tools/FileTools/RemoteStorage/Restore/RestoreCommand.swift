@@ -8,6 +8,7 @@ import LogStorage
 import PosixFiles
 import RemoteLog
 import StorageCommand
+import TieredStorage
 import ToolSupport
 
 /// `martlet remote-storage restore` (ADR 46).

@@ -1,0 +1,193 @@
+import KafkaReplication
+import KafkaWire
+import LogStorage
+
+/// Makes the partitions of one log directory durable: small appends together through the journal,
+/// others by a flush of their own. Also schedules the journal's checkpoints (ADR 54).
+///
+/// Used only by the directory's flush thread. Times are monotonic, in ns.
+package final class GroupCommit {
+    /// The work that the caller must do.
+    package struct Effects {
+        package var wakes: [WaitTicket] = []
+        /// Partitions to flush on the caller's thread.
+        package var inline: [PartitionCell] = []
+        /// Partitions to flush at once on other threads, so that the journal does not wait.
+        package var concurrent: [PartitionCell] = []
+        /// Partitions to flush in the background. No request waits for them.
+        package var background: [PartitionCell] = []
+        /// Partitions whose writeback should start in the background. The caller may skip them.
+        package var writeback: [PartitionCell] = []
+    }
+
+    /// For this long after a commit, another is expected.
+    private static let busyNs: Int64 = 1_000_000_000
+    private static let maxPauseNs: Int64 = 20_000_000
+    /// Two steps of writeback are at least this far apart, in journaled bytes and in time.
+    private static let writebackStep = (bytes: 256 << 10, ns: Int64(20_000_000))
+
+    /// The log directory.
+    package let directory: String
+    private let journal: Journal?
+    private let fileSystem: any FileSystem
+    private let checkpointNs: Int64
+    private var staged: [(cell: PartitionCell, ticket: JournalTicket)] = []
+    /// The partitions that the next checkpoint must flush, and when the first was added.
+    private var dirty: [PartitionCell] = []
+    private var dirtyIDs: Set<ObjectIdentifier> = []
+    private var dirtySince: Int64 = 0
+    private var lastCommit: Int64?
+    /// The partitions of the running checkpoint.
+    private var checkpointing: [PartitionCell]?
+    private var fullPause: Int64 = 0
+    /// When the next step of writeback is due, and its first index in `dirty`.
+    private var nextWriteback = (bytes: writebackStep.bytes, time: Int64.min, index: 0)
+
+    package init(
+        directory: String, durability: Durability, pace: FlushPace, fileSystem: any FileSystem,
+        seed: UInt64
+    ) {
+        self.directory = directory
+        self.fileSystem = fileSystem
+        checkpointNs = pace.checkpointMs * 1_000_000
+        journal =
+            durability == .flushed && pace.journalBytes >= Journal.minBytes
+            ? Journal(
+                in: directory, maxBytes: pace.journalBytes, fileSystem: fileSystem, seed: seed)
+            : nil
+    }
+
+    // MARK: Rounds
+
+    /// Removes partitions from `round` until it is empty or the journal's next frame is full.
+    /// `commit` must follow.
+    package func stage(_ round: inout ArraySlice<PartitionCell>, now: Int64) -> Effects {
+        guard let journal else { return Effects(inline: Array(exchange(&round, with: []))) }
+        var effects = Effects()
+        let isAlone = round.count == 1
+        staging: while let cell = round.first {
+            let replica = cell.enter()
+            defer { cell.leave() }
+            let isHere = cell.logDirectory == directory
+            switch isHere ? replica.stage(in: journal, isAlone: isAlone) : .ineligible {
+            case .staged(let ticket): staged.append((cell, ticket))
+            case .frameIsFull: break staging
+            case .ineligible where !isAlone: effects.concurrent.append(cell)
+            case .ineligible, .bypassed: effects.inline.append(cell)
+            }
+            round.removeFirst()
+        }
+        if !staged.isEmpty || lastCommit.map({ now - $0 < Self.busyNs }) == true {
+            effects.concurrent += exchange(&effects.inline, with: [])
+        }
+        return effects
+    }
+
+    /// Whether `commit` has anything to sync.
+    package var hasStaged: Bool { !staged.isEmpty }
+
+    /// Writes and syncs the staged batches. Blocks.
+    ///
+    /// - Throws: if the journal has failed. The caller takes the directory offline.
+    package func commit(now: Int64) throws(FileError) -> Effects {
+        guard let journal, !staged.isEmpty else { return Effects() }
+        defer { staged.removeAll(keepingCapacity: true) }
+        // Flushing inline slows the producers to the speed of the segments' syncs.
+        guard try journal.commit() else { return Effects(inline: staged.map(\.cell)) }
+        lastCommit = now
+        if dirty.isEmpty { dirtySince = now }
+        var effects = Effects()
+        for (cell, ticket) in staged {
+            if dirtyIDs.insert(ObjectIdentifier(cell)).inserted { dirty.append(cell) }
+            if ticket.wantsFlush { effects.background.append(cell) }
+            effects.wakes += cell.locked { $0.complete(ticket) }
+        }
+        effects.writeback = dueWriteback(committedBytes: journal.committedBytes, now: now)
+        return effects
+    }
+
+    /// Selects up to four journaled partitions in rotation. The kernel would otherwise write the
+    /// segments of all at once, and the journal's syncs would wait behind them.
+    private func dueWriteback(committedBytes: Int, now: Int64) -> [PartitionCell] {
+        guard committedBytes >= nextWriteback.bytes, now >= nextWriteback.time else { return [] }
+        let step = Self.writebackStep
+        let first = nextWriteback.index % dirty.count
+        let cells = dirty[first...].prefix(min(1 + dirty.count / 128, 4))
+        nextWriteback = (committedBytes + step.bytes, now + step.ns, cells.endIndex)
+        return Array(cells)
+    }
+
+    /// Ends the last round.
+    ///
+    /// - Throws: if the shutdown must keep the journal. The caller takes the directory offline.
+    package func stop() throws(FileError) {
+        try Journal.checkRemovable(journal, in: directory, fileSystem)
+    }
+
+    /// The partitions to flush before a failure takes the directory offline. If another file has
+    /// replaced the journal, their newest records exist only in the page cache.
+    package var unprotected: [PartitionCell] {
+        journal?.isReplaced == true ? (checkpointing ?? []) + dirty : []
+    }
+
+    // MARK: Checkpoints
+
+    /// When `beginCheckpoint` has work; `nil` if it has none.
+    package var nextDue: Int64? {
+        guard let journal, let lastCommit, checkpointing == nil, !journal.hasFailed else {
+            return nil
+        }
+        if dirty.isEmpty { return lastCommit + 2 * checkpointNs }
+        return journal.needsCheckpoint(of: dirty.count) ? 0 : dirtySince + checkpointNs
+    }
+
+    /// How long the running checkpoint should pause between two partitions, which leaves the disk
+    /// to the journal. The pauses last a third of the time in which the journal filled, and get
+    /// shorter as its free space does.
+    package var checkpointPause: Int64 {
+        Int64(Double(fullPause) * max(0, min(1, 3 - 4 * (journal?.usage ?? 0))))
+    }
+
+    /// Starts a checkpoint if one is due, or removes a journal that is idle. The caller passes each
+    /// returned partition to `PartitionCell.checkpoint`, and calls `completeCheckpoint` only if all
+    /// succeed. Nothing may be staged.
+    package func beginCheckpoint(now: Int64) throws(FileError) -> [PartitionCell]? {
+        guard let journal, let due = nextDue, due <= now else { return nil }
+        guard !dirty.isEmpty else {
+            lastCommit = now  // Schedules another attempt if this one fails.
+            try journal.close()
+            lastCommit = nil
+            return nil
+        }
+        let cells = exchange(&dirty, with: [])
+        checkpointing = cells
+        dirtyIDs = []
+        try journal.beginCheckpoint()
+        fullPause = min((now - dirtySince) / Int64(3 * cells.count), Self.maxPauseNs)
+        return PlantedBug.skippedCheckpoint.isPlanted ? [] : cells
+    }
+
+    /// Frees the space in the journal that the running checkpoint covers.
+    package func completeCheckpoint() {
+        checkpointing = nil
+        journal?.completeCheckpoint()
+    }
+}
+
+extension PartitionCell {
+    /// Syncs the segments for which the journal of `directory` has entries. Blocks. Returns the
+    /// requests to wake.
+    package func checkpoint(in directory: String) throws(FileError) -> [WaitTicket] {
+        // A log is flushed before it leaves a directory.
+        let wakes = try flush(.flushed) { _ in logDirectory == directory }
+        try releaseJournalEntriesIfRetired(syncing: true)
+        return wakes
+    }
+
+    /// Flushes skip a retired log, but its directory may be kept as a stray.
+    package func releaseJournalEntriesIfRetired(syncing: Bool) throws(FileError) {
+        let log = enter().log
+        defer { leave() }
+        if log.isRetired { try log.releaseJournalEntries(syncing: syncing) }
+    }
+}

@@ -1,0 +1,500 @@
+import BrokerMetrics
+import ClusterController
+import KafkaWire
+import LogStorage
+import PartitionCells
+import RemoteLog
+
+/// Keeps a partition's objects in the store up to date during one leader epoch (ADR 44).
+///
+/// It runs one step at a time, chosen from the latest survey. It only reads the store until there
+/// is something to change, and then claims the partition.
+final class PartitionUploader {
+    /// The work on the catalog, in the order in which a new leader first needs it. Segments are
+    /// uploaded beside these steps, once the partition is claimed and has a catalog.
+    private enum Step {
+        /// List the store and read the newest catalog.
+        case loadCatalog
+        /// Check without a claim whether a sweep would find anything.
+        case findOrphans
+        /// Fence earlier writers, and read the catalog that they left.
+        case claim
+        /// Write the next catalog, with the finished uploads and without the expired segments.
+        case commit
+        /// Delete the objects that no catalog names.
+        case sweep
+    }
+
+    private enum Phase {
+        case idle
+        /// A step waits for a slot or for the store.
+        case busy
+        case stopped
+    }
+
+    /// How long the abandoned segments of a backup are kept, in ms: 7 days.
+    private static let abandonedBackupMs: Int64 = 604_800_000
+
+    let epoch: LeaderEpoch
+    /// Whether the next survey should roll the active segment, whatever its age.
+    private(set) var needsRoll = false
+    private let cell: PartitionCell
+    private let known: CatalogTracker
+    private let services: UploadServices
+    /// Requests a new survey.
+    private let wake: () -> Void
+    private var survey: LeaderLogState
+    /// The log end offset when this leader started.
+    private let firstEnd: Offset
+    private var uploads: UploadPlanner?
+    private var writer: CatalogWriter?
+    private var sweeps: SweepSchedule
+    private var gauges: UploadGauges
+    private var retry = RetryState()
+    /// Whether `known` reflects a listing that began in this epoch.
+    private var isCatalogLoaded = false
+    /// Whether the store has objects that a sweep will delete.
+    private var hasOrphans = false
+    /// The orphaned segments that the last sweep kept, because the log lacks their records.
+    private var keptSegments: [String] = []
+    /// Whether `writer` has found or confirmed a catalog. Uploads wait for that, so that segments
+    /// without a catalog always mean that it was lost.
+    private var hasCatalog = false
+    private var phase = Phase.idle
+    /// When the pending replacement of the backup was first planned, in monotonic ms.
+    private var replacingSinceMs: Int64?
+    /// The unfinished `UploadRepair` of this epoch, as of the last survey.
+    private var repair: UploadRepair?
+
+    init(
+        _ cell: PartitionCell, _ survey: LeaderLogState, _ known: CatalogTracker,
+        _ deletionLag: DelayedDeletions.Lag, _ services: UploadServices, wake: @escaping () -> Void
+    ) {
+        self.cell = cell
+        self.survey = survey
+        self.known = known
+        self.services = services
+        self.wake = wake
+        epoch = survey.epoch
+        firstEnd = survey.lineage.endOffset
+        sweeps = SweepSchedule(
+            firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
+        gauges = UploadGauges(deletionLag)
+        uploads = UploadPlanner(cell, survey, services) { [weak self] hasFailed in
+            if hasFailed { self?.sweeps.restart(now: services.nowMs) }
+            wake()
+        }
+    }
+
+    /// The monotonic times at which a retry or a sweep becomes due.
+    var deadlines: [Int64] { [retry.nextMs, uploads?.retry.nextMs ?? .min, sweeps.nextMs] }
+
+    /// The newest confirmed catalog, if all of its records belong to this leader's log.
+    var confirmedCatalog: Catalog? {
+        guard isCatalogLoaded, let found = known.found, found.isConfirmed, known.adopted == nil,
+            let catalog = found.catalog, !known.isUndone(catalog), !known.isWithheld
+        else { return nil }
+        let draft = known.draft(catalog, for: cell.locked { $0.log.lineage })
+        let isOutdated = survey.isBackup && draft.segments.contains { $0.fingerprint == nil }
+        return draft.cut == nil && draft.gap == nil && !isOutdated ? catalog : nil
+    }
+
+    /// The reason why the uploads or the catalogs keep failing; `nil` if they do not.
+    var persistentFailure: String? { retry.persistentFailure ?? uploads?.retry.persistentFailure }
+
+    /// Starts the uploads and the step that a new survey calls for.
+    func advance(_ survey: LeaderLogState) {
+        self.survey = survey
+        let generation = services.ownership.generation
+        if phase == .idle, let writer, writer.isFenced || generation ?? 0 > writer.id.generation {
+            forgetStore()
+        }
+        updateRepair()
+        let plan = plan()
+        let step = step(for: plan)
+        var state = gauges.update(survey, base, nowMs: services.context.scheduler.wallMs)
+        state.problem = problem(isIdle: step == nil, plan)
+        services.context.metrics.set(
+            survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
+        needsRoll = mayWrite && (plan?.needsRoll == true || survey.closedEnd < requiredEnd)
+        if let writer, writer.latest != nil, !writer.isFenced, hasCatalog, let plan, mayWrite {
+            // No commit can clear the failures before the claim yet. Uploads count their own.
+            if step == nil, awaitsUploads(plan) { retry = RetryState() }
+            if !plan.draft.isChanged { uploads?.accept(plan) }
+            uploads?.start(plan, for: writer, isBackup: survey.isBackup)
+        }
+        pauseCleaner(while: uploads?.isReplacing == true)
+        guard phase == .idle, services.nowMs >= retry.nextMs, step != nil else { return }
+        phase = .busy
+        services.catalogTasks.run { [self] release in
+            guard phase == .busy else { return release() }
+            perform { [self] result in
+                if phase == .busy { finish(result) }
+                release()
+            }
+        }
+    }
+
+    /// Ends the leader's work. Requests in flight are harmless.
+    func stop() {
+        phase = .stopped
+        pauseCleaner(while: false)
+        uploads?.cancelAll()
+        services.context.metrics.set(nil, of: cell.topicPartition)
+    }
+
+    /// Takes over a new request, and completes one for which the catalog has nothing to replace.
+    /// Only this writer's own catalog shows that, because an unmounted store looks empty too.
+    private func updateRepair() {
+        guard phase == .idle else { return }
+        repair = cell.locked { _ in cell.uploadRepair }.flatMap {
+            $0.epoch == epoch && !$0.isDone ? $0 : nil
+        }
+        if writer?.isConfirmed == true, let base, let start = repairStart,
+            base.endOffset <= start || base.segments.isEmpty
+        {
+            finishRepair()
+        }
+    }
+
+    /// The first offset whose remote copy must be replaced. Only local records can be, and a backup
+    /// is replaced as a whole.
+    private var repairStart: Offset? {
+        repair.map { max(survey.isBackup ? .zero : $0.start, survey.lineage.localStartOffset) }
+    }
+
+    private func finishRepair() {
+        guard let done = repair.take() else { return }
+        cell.locked { _ in if cell.uploadRepair == done { cell.uploadRepair?.isDone = true } }
+    }
+
+    /// Each pass of the cleaner restarts a replacement, so a slow one might never finish. The
+    /// cleaner does not wait for a store that fails.
+    private func pauseCleaner(while isReplacing: Bool) {
+        guard isReplacing || replacingSinceMs != nil else { return }
+        let since = replacingSinceMs ?? services.nowMs
+        replacingSinceMs = isReplacing ? since : nil
+        let isHealthy = mayWrite && retry.failures == 0 && uploads?.retry.failures == 0
+        let pauses = isReplacing && isHealthy && services.nowMs - since < PointRound.maxUploadMs
+        cell.locked { _ in cell.holds.isUploadingCleaned = pauses }
+    }
+
+    // MARK: Deciding
+
+    /// The catalog from which the next one is derived; `nil` while it is unknown.
+    private var base: Catalog? {
+        writer?.latest ?? (isCatalogLoaded ? known.adopted ?? known.found?.catalog : nil)
+    }
+
+    /// The view must have the leader epoch, so that the mark before the claim covers it.
+    private var mayWrite: Bool {
+        guard let generation = services.ownership.generation,
+            let image = services.context.host.image.topics[cell.topicID]?[
+                cell.topicPartition.partition]
+        else { return false }
+        return (writer?.id.generation ?? generation) == generation
+            && image.leaderEpoch >= epoch.rawValue
+    }
+
+    /// The offset that the first catalog after a rollback must reach. It sets aside all records
+    /// that this replica has locally, although the followers may have deleted some of them.
+    /// Likewise, a repair must not shorten the catalog.
+    private var requiredEnd: Offset {
+        if repair != nil, survey.copies, let base {
+            return min(base.endOffset, survey.lineage.endOffset)
+        }
+        guard let base, known.isUndone(base), survey.copies else { return .zero }
+        return min(base.endOffset, firstEnd)
+    }
+
+    private func problem(isIdle: Bool, _ plan: UploadPlanner.Plan?) -> String? {
+        if let problem = services.ownership.problem { return problem }
+        if !isIdle, let problem = retry.problem { return problem }
+        return plan?.pending.isEmpty == false ? uploads?.retry.problem : nil
+    }
+
+    private func plan() -> UploadPlanner.Plan? {
+        guard let base else { return nil }
+        var draft = known.draft(base, for: survey.lineage)
+        if survey.config.tiering == nil { draft.removeAll() }
+        if let repairStart, survey.copies {
+            draft.abandonSegments(from: repairStart, nowMs: services.context.scheduler.wallMs)
+        }
+        draft.dropAbandoned(while: isExpired)
+        return uploads?.plan(draft, survey)
+    }
+
+    /// Returns whether a segment that left the log at `sinceMs` is no longer kept.
+    private func isExpired(_ segment: RemoteSegment, sinceMs: Int64) -> Bool {
+        let config = survey.config
+        let now = services.context.expiryMs(of: cell)
+        let retentionMs = config.delete && config.retentionMs >= 0 ? config.retentionMs : .max
+        return now.saturatingDifference(segment.maxTimestamp) > retentionMs
+            || survey.isBackup && now.saturatingDifference(sinceMs) > Self.abandonedBackupMs
+    }
+
+    private func step(for plan: UploadPlanner.Plan?) -> Step? {
+        let isSweepDue = services.nowMs >= sweeps.nextMs && mayWrite
+        guard let plan else {
+            let hasSegments = survey.hasRemoteHead || !survey.closed.isEmpty
+            let isNeeded = hasSegments && survey.config.tiering != nil || known.isUnconfirmed
+            return isNeeded || isSweepDue || repair != nil ? .loadCatalog : nil
+        }
+        // Turning tiering off and on again resets the replica's knowledge.
+        let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
+        if isReset { return .loadCatalog }
+        guard mayWrite else { return nil }
+        if plan.draft.flaw != nil || plan.draft.discarded != nil && writer?.latest != nil {
+            return .commit
+        }
+        // A catalog drops the segments below the log start offset, so no in-sync replica may
+        // become leader with a lower one.
+        let isSettled =
+            survey.isStartSettled
+            || plan.draft.logStartOffset <= base?.logStartOffset ?? .zero
+                && known.found?.catalog != nil
+        if let writer, writer.latest != nil {
+            if awaitsUploads(plan) { return nil }
+            if !writer.isConfirmed || changesCatalog(plan) { return isSettled ? .commit : nil }
+            return isSweepDue ? .sweep : nil
+        }
+        if writer != nil || needsClaim(plan) { return isSettled ? .claim : nil }
+        return isSweepDue ? .findOrphans : nil
+    }
+
+    /// Returns whether the next catalog must wait for uploads. A backup that is only cut would lack
+    /// the values that its last records have superseded.
+    private func awaitsUploads(_ plan: UploadPlanner.Plan) -> Bool {
+        plan.draft.endOffset < requiredEnd || plan.draft.cut != nil && plan.awaitsReplacement
+    }
+
+    private func needsClaim(_ plan: UploadPlanner.Plan) -> Bool {
+        if repair != nil { return true }
+        if hasOrphans || !plan.pending.isEmpty || plan.draft.discarded != nil { return true }
+        guard let found = known.found, let catalog = found.catalog else {
+            // A claim without a catalog means that an earlier leader did not finish its first.
+            return !plan.draft.segments.isEmpty || !plan.draft.abandoned.isEmpty
+                || known.found?.listing.entries.isEmpty == false
+        }
+        if catalog.acceptsLoss || known.isUndone(catalog) { return true }
+        // Other nodes cannot confirm the catalog if a later leader has only claimed it.
+        let isConfirmable = found.isConfirmed && !found.listing.fences(catalog.version.writer)
+        return !isConfirmable || known.adopted != nil || changesCatalog(plan)
+    }
+
+    private func changesCatalog(_ plan: UploadPlanner.Plan) -> Bool {
+        // The start of a log that is no longer tiered is of no use to a restore.
+        let isUnused = base?.segments.isEmpty == true && base?.abandoned.isEmpty == true
+        return plan.draft.isChanged && !(isUnused && survey.config.tiering == nil)
+    }
+
+    // MARK: Steps
+
+    private func perform(then: @escaping StoreClient.Then<Void>) {
+        let plan = plan()
+        guard let step = step(for: plan) else { return then(.success(())) }
+        switch step {
+        case .loadCatalog: loadCatalog(then: then)
+        case .findOrphans: findOrphans(then: then)
+        case .claim:
+            services.ownership.confirm { [self] result in
+                guard phase == .busy else {
+                    return then(.failure(StoreError(.unavailable, "the leader has resigned")))
+                }
+                result.continuing(then) { claim(then: then) }
+            }
+        case .sweep: sweep(then: then)
+        case .commit: if let plan { commit(plan, then: then) }
+        }
+    }
+
+    private func finish(_ result: Result<Void, StoreError>) {
+        phase = .idle
+        switch result {
+        case .success: if writer?.isConfirmed == true { retry = RetryState() }
+        case .failure(let error):
+            retry.failed(error, cell.topicPartition, services)
+            // The failed request may still leave an object behind.
+            if writer != nil { sweeps.restart(now: services.nowMs) }
+            if writer?.isFenced == true || error.kind == .notFound { forgetStore() }
+        }
+        wake()
+    }
+
+    private func forgetStore() {
+        uploads?.cancelAll()
+        if writer != nil { sweeps.restart(now: services.nowMs) }
+        writer = nil
+        isCatalogLoaded = false
+    }
+
+    private func loadCatalog(then: @escaping StoreClient.Then<Void>) {
+        known.load { [self] error in
+            if let error { return then(.failure(error)) }
+            isCatalogLoaded = true
+            then(.success(()))
+        }
+    }
+
+    private func findOrphans(then: @escaping StoreClient.Then<Void>) {
+        loadCatalog { [self] result in
+            result.continuing(then) { _ in
+                guard let catalog = base, let listing = known.found?.listing else {
+                    return then(result)
+                }
+                known.loader.orphans(of: catalog) { [self] result in
+                    then(
+                        result.map { keys in
+                            hasOrphans = !(keys + listing.keys(supersededBy: catalog)).isEmpty
+                            if !hasOrphans { sweeps.swept(now: services.nowMs) }
+                            retry = RetryState()
+                        })
+                }
+            }
+        }
+    }
+
+    private func claim(then: @escaping StoreClient.Then<Void>) {
+        if writer == nil {
+            guard let id = services.newWriterID(epoch: epoch) else {
+                return then(.failure(StoreError(.unavailable, "the broker is not registered")))
+            }
+            if let error = known.found?.listing.fencing(id) {
+                forgetStore()
+                return then(.failure(error))
+            }
+            let claim = Claim(
+                topic: cell.topicPartition.topic, topicID: cell.topicID,
+                metadataOffset: services.context.host.imageOffset)
+            writer = CatalogWriter(known.loader, id: id, claim: claim)
+        }
+        let regression = known.regressionCheck()
+        writer?.open(known: known.found?.catalog) { [self] result in
+            result.continuing(then) { stored in
+                services.pins.partitionClaimed()
+                if let error = regression(stored) { return then(.failure(error)) }
+                hasCatalog = stored != nil
+                if hasCatalog { startWriter(from: stored, then: then) } else { startFirst(then) }
+            }
+        }
+    }
+
+    /// Starts a partition that has no catalog, if the rest of the store is still there.
+    private func startFirst(_ then: @escaping StoreClient.Then<Void>) {
+        known.loader.checkNoCatalogIsLost(topic: cell.topicPartition.topic) { [self] result in
+            result.continuing(then) {
+                services.ownership.confirm { [self] result in
+                    result.continuing(then) { startWriter(from: nil, then: then) }
+                }
+            }
+        }
+    }
+
+    private func startWriter(from stored: Catalog?, then: @escaping StoreClient.Then<Void>) {
+        known.adopt(after: stored) { [self] result in
+            then(
+                result.map { adopted in
+                    if let catalog = adopted ?? stored { writer?.start(from: catalog) }
+                })
+        }
+    }
+
+    private func commit(_ plan: UploadPlanner.Plan, then: @escaping StoreClient.Then<Void>) {
+        let draft = plan.draft
+        let name = cell.topicPartition
+        // Local retention may have followed a later leader's catalog. The draft then lacks offsets
+        // that are in the store, and must not raise the log start offset past them.
+        if let writer, let error = known.found?.listing.fencing(writer.id) {
+            forgetStore()
+            return then(.failure(error))
+        }
+        if let gap = draft.gap {
+            forgetStore()
+            return then(.failure(known.gapError(gap)))
+        }
+        if let flaw = draft.flaw { return then(.failure(flaw)) }
+        if let lost = draft.discarded {
+            // The catalog follows once the followers have the new start.
+            services.report(.startRaised(name, lost))
+            services.context.effects.outcome.wakes += cell.raiseLogStart(
+                to: lost.upperBound, inEpoch: epoch)
+            return then(.success(()))
+        }
+        if let cut = draft.cut { services.report(.abandoned(name, cut)) }
+        if survey.config.tiering == nil, base?.segments.isEmpty == false {
+            services.report(.removed(name))
+        }
+        uploads?.accept(plan)
+        let isRepaired = survey.copies
+        let abandoned = Set((base?.abandoned ?? []).flatMap(\.segments).map(\.key))
+        writer?.commit(draft, isBackup: survey.isBackup) { [self] result in
+            then(
+                result.map { commit in
+                    hasCatalog = true
+                    if isRepaired { finishRepair() }
+                    known.accept(commit.found, uploaded: plan.uploadedKeys)
+                    services.ownership.catalogChanged()
+                    delete(after: commit, abandoned: abandoned)
+                })
+        }
+    }
+
+    /// Deletes objects that the writer's confirmed catalog does not name.
+    private func delete(_ segments: [RemoteSegment], and keys: [String]) {
+        guard let version = writer?.latest?.version else { return }
+        let objects = PinnedCatalogs.Obsolete(
+            segments: segments, keys: keys, lag: gauges.deletionLag,
+            evidence: .init(loader: known.loader, version: version), tracker: known)
+        services.pins.delete(objects, overridesPins: survey.config.tiering == nil)
+    }
+
+    private func delete(after commit: CatalogWriter.Commit, abandoned: Set<String>) {
+        // A damaged catalog must not direct a deletion to another partition.
+        let name = cell.topicPartition
+        let prefix = known.loader.layout.segmentsPrefix(topic: name.topic)
+        let dropped = commit.dropped.filter { $0.key.hasPrefix(prefix) }
+        let expired = dropped.filter { abandoned.contains($0.key) }
+        if let first = expired.first, survey.config.tiering != nil {
+            services.report(.abandonedExpired(name, count: expired.count, firstKey: first.key))
+        }
+        delete(dropped, and: commit.superseded)
+    }
+
+    private func sweep(then: @escaping StoreClient.Then<Void>) {
+        writer?.sweep { [self] result in
+            result.continuing(then) { keys in
+                let own = uploads?.objectKeys ?? []
+                let orphans = keys.filter { !own.contains($0) }
+                let candidates = survey.config.tiering == nil ? [] : orphans
+                UncatalogedSegments(survey.lineage, isBackup: survey.isBackup, isExpired: isExpired)
+                    .find(among: candidates, in: services.store) { [self] result in
+                        then(result.map { finishSweep(orphans, keeping: $0) })
+                    }
+            }
+        }
+    }
+
+    private func finishSweep(_ orphans: [String], keeping segments: [String]) {
+        let kept = Set(segments)
+        if let first = segments.first, !kept.isSubset(of: keptSegments) {
+            services.report(.uncataloged(cell.topicPartition, count: kept.count, firstKey: first))
+        }
+        keptSegments = segments
+        hasOrphans = false
+        let unused = orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) }
+        let obsolete = unused.filter { !awaitsUpload($0) }
+        delete([], and: obsolete)
+        sweeps.swept(now: services.nowMs)
+        if obsolete.count < unused.count { sweeps.restart(now: services.nowMs) }
+    }
+
+    /// Returns whether an orphan starts at a record that this leader has yet to upload. A catalog
+    /// that the store has lost may name it, so that followers have deleted their copies.
+    private func awaitsUpload(_ key: String) -> Bool {
+        if PlantedBug.tierUnconfirmedCatalog.isPlanted { return false }
+        guard survey.copies, let offset = BucketLayout.baseOffset(ofObject: key), let base else {
+            return false
+        }
+        return offset >= base.endOffset && offset < survey.lineage.endOffset
+    }
+}
