@@ -121,8 +121,8 @@ let swiftTargets: [Target] = [
     core(
         "Cluster/ClusterPeers",
         [
-            "KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire",
-            "NodeStatus",
+            "DequeModule", "KafkaConnection", "KafkaProtocol", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "NodeStatus",
         ]),
     core(
         "Cluster/KafkaCoordinators",
@@ -152,7 +152,7 @@ let swiftTargets: [Target] = [
             "HeapModule", "KafkaConfig", "KafkaConnection", "KafkaCoordinators", "KafkaProtocol",
             "KafkaRecords", "KafkaReplication", "KafkaSecurity", "KafkaText", "KafkaWire",
             "LogStorage", "MetadataQuorum", "NodeStatus", "PartitionCells", "RemoteLog",
-            "ReplicaComparison", "SharePartitions", "TieredStorage",
+            "ReplicaComparison", "ShareLeaders", "SharePartitions", "TieredStorage",
         ]),
     core("Broker/BrokerMetrics", ["Histogram", "KafkaWire"]),
     core(
@@ -160,6 +160,13 @@ let swiftTargets: [Target] = [
         [
             "BrokerMetrics", "ClusterController", "KafkaConfig", "KafkaProtocol", "KafkaRecords",
             "KafkaReplication", "KafkaWire", "LogStorage", "RemoteLog",
+        ]),
+    core(
+        "Broker/ShareLeaders",
+        [
+            "BrokerMetrics", "KafkaConfig", "KafkaCoordinators", "KafkaProtocol", "KafkaRecords",
+            "KafkaReplication", "KafkaText", "KafkaWire", "LogStorage", "NodeStatus",
+            "PartitionCells", "RemoteLog", "SharePartitions", "TieredStorage",
         ]),
     core(
         "Broker/TieredStorage",

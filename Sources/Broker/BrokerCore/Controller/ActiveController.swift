@@ -1,5 +1,6 @@
 import BrokerMetrics
 import ClusterController
+import ClusterPeers
 import DequeModule
 import KafkaConfig
 import KafkaProtocol

@@ -1,4 +1,5 @@
 import ClusterController
+import ClusterPeers
 import KafkaProtocol
 import KafkaWire
 import PartitionCells

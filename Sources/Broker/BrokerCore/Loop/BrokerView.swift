@@ -8,6 +8,7 @@ import KafkaText
 import KafkaWire
 import LogStorage
 import PartitionCells
+import ShareLeaders
 import TieredStorage
 
 /// An immutable snapshot of the cluster and this node, published as a whole to every event loop.

@@ -60,7 +60,7 @@ public struct NodeMetrics: Sendable {
             + tieringFamilies() + spaceFamilies() + retainedFamilies() + linkFamilies()
     }
 
-    private func tieringFamilies() -> [MetricFamily] {
+    func tieringFamilies() -> [MetricFamily] {
         guard let metrics = view.tieringMetrics else { return [] }
         return TieringFamilies(metrics, image: view.image, now: now, cells: view.topic(named:))
             .all()

@@ -1,6 +1,7 @@
 import KafkaProtocol
 import KafkaWire
 import NodeStatus
+import ShareLeaders
 import SharePartitions
 
 /// An operator's `RecordCommand` on the partition's leader. It needs no session, and loads the

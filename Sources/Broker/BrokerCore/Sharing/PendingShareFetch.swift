@@ -2,6 +2,7 @@ import KafkaProtocol
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import ShareLeaders
 import SharePartitions
 
 /// A ShareFetch request from the end of its acknowledgements to its response.

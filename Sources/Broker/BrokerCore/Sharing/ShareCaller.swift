@@ -5,6 +5,7 @@ import KafkaReplication
 import KafkaSecurity
 import KafkaWire
 import PartitionCells
+import ShareLeaders
 import SharePartitions
 
 /// The sender of a ShareFetch or ShareAcknowledge request, once it is authorized for its group.

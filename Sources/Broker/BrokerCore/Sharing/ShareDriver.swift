@@ -2,6 +2,7 @@ import KafkaCoordinators
 import KafkaReplication
 import KafkaWire
 import LogStorage
+import ShareLeaders
 import SharePartitions
 import TieredStorage
 

@@ -5,15 +5,9 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import PartitionCells
+import ShareLeaders
 import SharePartitions
 import TieredStorage
-
-/// The stored state of a share-partition, with a start offset.
-struct LoadedShareState {
-    let stateEpoch: Int32
-    let startOffset: Int64
-    var ranges: [StoredRange] = []
-}
 
 /// Loads a share-partition from the share coordinator.
 ///
@@ -35,7 +29,7 @@ struct ShareLoad {
             switch result {
             case .failure(let error): fail(error, now)
             case .success(let state) where state.startOffset >= 0:
-                finish(Self.parse(state), now)
+                finish(LoadedShareState.parse(state), now)
             case .success(let state):
                 loop.whenReadable(
                     [cell.partition], .required, maxWaitMs: ReadableWait.maxWaitMs, now: now
@@ -46,25 +40,6 @@ struct ShareLoad {
                 }
             }
         }
-    }
-
-    private static func parse(_ state: ShareState) -> Result<LoadedShareState, ShareError> {
-        var loaded = LoadedShareState(
-            stateEpoch: state.stateEpoch, startOffset: min(state.startOffset, .max - 1))
-        for batch in state.batches {
-            guard let kind = StoredRange.State(rawValue: batch.deliveryState),
-                batch.firstOffset >= 0, batch.firstOffset <= batch.lastOffset,
-                batch.lastOffset < .max - 1
-            else {
-                let message =
-                    "The stored range \(batch.firstOffset) to \(batch.lastOffset) with state "
-                    + "\(batch.deliveryState) is invalid. Reset the group's offsets."
-                return .failure(ShareError(.unknownServerError, message))
-            }
-            let offsets = batch.firstOffset..<batch.lastOffset + 1
-            loaded.ranges.append(StoredRange(offsets, kind, deliveryCount: batch.deliveryCount))
-        }
-        return .success(loaded)
     }
 
     private func chooseStart(stateEpoch: Int32, _ now: ClockReading) {
@@ -156,36 +131,5 @@ struct ShareLoad {
         let message = "Cannot load the share-partition: \(error.message ?? error.code.message)"
         let failure = ShareError(fencedBy: error) ?? ShareError(.notLeaderOrFollower, message)
         finish(.failure(failure), now)
-    }
-}
-
-extension ShareError {
-    /// Creates the client's error for a coordinator error after which the share-partition in memory
-    /// is invalid. Returns `nil` for other errors.
-    init?(fencedBy error: ShareStateError) {
-        switch error.code {
-        case .fencedLeaderEpoch, .fencedStateEpoch: self.init(.notLeaderOrFollower, error.message)
-        case .unknownTopicOrPartition, .groupIDNotFound, .invalidRequest:
-            self.init(
-                .unknownTopicOrPartition,
-                "The share group has no state for this partition. Join the group with a "
-                    + "subscription to the topic, and fetch only assigned partitions.")
-        default: return nil
-        }
-    }
-}
-
-extension ShareStateWrite {
-    /// Creates the coordinator's form of a share-partition's write.
-    init(_ write: StateWrite, stateEpoch: Int32, _ leaderEpoch: LeaderEpoch) {
-        self.init(
-            stateEpoch: stateEpoch, leaderEpoch: leaderEpoch.rawValue,
-            startOffset: write.startOffset,
-            deliveryCompleteCount: Int32(clamping: write.finishedCount),
-            batches: write.ranges.map {
-                ShareStateBatch(
-                    firstOffset: $0.offsets.lowerBound, lastOffset: $0.offsets.upperBound - 1,
-                    deliveryState: $0.state.rawValue, deliveryCount: $0.deliveryCount)
-            })
     }
 }

@@ -4,6 +4,7 @@ import KafkaWire
 import Testing
 
 @testable import BrokerCore
+@testable import ClusterPeers
 
 /// Tests the active controller's handling of heartbeats and fencing under load (ADR 49).
 @Suite struct BrokerLivenessTests {

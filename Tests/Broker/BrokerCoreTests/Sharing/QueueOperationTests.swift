@@ -5,6 +5,7 @@ import NodeStatus
 import Testing
 
 @testable import BrokerCore
+@testable import ShareLeaders
 
 /// Waits that outlast the members, and the commands for single records.
 @Suite struct QueueOperationTests {

@@ -5,6 +5,7 @@ import NodeStatus
 import Testing
 
 @testable import BrokerCore
+@testable import ShareLeaders
 
 /// Waiting, timers and the log. `test_share_protocol.py` compares responses with Kafka's.
 @Suite struct ShareFetchTests {

@@ -10,8 +10,8 @@ import Testing
 
 extension NodeMaintenance {
     /// Applies retention as if the clocks had run steadily until `wallMs`.
-    func applyRetention(now wallMs: Int64) -> Outcome {
-        var outcome = Outcome()
+    func applyRetention(now wallMs: Int64) -> MaintenanceOutcome {
+        var outcome = MaintenanceOutcome()
         for cell in view.allCells { applyRetention(to: cell, now: wallMs, &outcome) }
         return outcome
     }

@@ -419,7 +419,9 @@ extension UploadingNode {
 
     /// Sends a step as the coordinator does, and returns its error.
     fileprivate func step(_ kind: PointStep.Kind, _ argument: Int64? = nil) throws -> String? {
-        let digest = PointScope(node.view, includesDelayed: false).digest
+        let digest = PointScope(
+            NodeTierHost(node.view, node.controller.environment), includesDelayed: false
+        ).digest
         let step = PointStep(kind: kind, coordinator: 1, round: 7, argument: argument ?? digest)
         return try node.connect().describeBroker(step.keys).errorMessage
     }

@@ -4,6 +4,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import ShareLeaders
 
 /// ListOffsets and share groups on partitions whose first records are only in the store.
 @Suite struct RemoteLookupTests {

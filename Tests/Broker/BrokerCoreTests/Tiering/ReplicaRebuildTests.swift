@@ -7,6 +7,7 @@ import RemoteLog
 import Testing
 
 @testable import BrokerCore
+@testable import TieredStorage
 
 /// Tests followers of tiered partitions. Segments are rolled by hand, so their offsets are exact.
 @Suite struct ReplicaRebuildTests {

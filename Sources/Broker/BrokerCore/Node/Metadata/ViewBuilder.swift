@@ -6,6 +6,7 @@ import KafkaCoordinators
 import KafkaSecurity
 import KafkaWire
 import MetadataQuorum
+import ShareLeaders
 import TieredStorage
 
 /// Builds the views for the event loops, and keeps the state that successive views share.

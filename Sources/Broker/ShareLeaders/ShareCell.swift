@@ -8,17 +8,17 @@ import SharePartitions
 ///
 /// Any event loop runs an event under the lock, and performs the returned effects after releasing
 /// it (`ShareDriver`). The lock is taken before the partition's.
-final class ShareCell: @unchecked Sendable {
+package final class ShareCell: @unchecked Sendable {
     // Sendable: `leader` is accessed only with `lock` held.
-    let key: SharePartitionKey
-    let partition: PartitionCell
+    package let key: SharePartitionKey
+    package let partition: PartitionCell
     /// The leader epoch with which the state is read and written.
-    let leaderEpoch: LeaderEpoch
+    package let leaderEpoch: LeaderEpoch
     private unowned let registry: ShareRegistry
     private let lock: any PartitionLock
     private let leader: ShareLeader
 
-    init(
+    package init(
         _ key: SharePartitionKey, _ partition: PartitionCell, leaderEpoch: LeaderEpoch,
         registry: ShareRegistry, hashSeed: UInt64, now: ClockReading
     ) {
@@ -37,7 +37,7 @@ final class ShareCell: @unchecked Sendable {
     /// Runs one event. Returns its value, and the effects that the caller must perform in order.
     ///
     /// - Parameter settings: returns the group's configs in the metadata at `imageOffset`.
-    func run<Value>(
+    package func run<Value>(
         imageOffset: Offset, settings: () -> ShareSettings, now: ClockReading,
         _ event: (ShareLeader) -> Value
     ) -> (value: Value, effects: [ShareEffect]) {
@@ -52,10 +52,12 @@ final class ShareCell: @unchecked Sendable {
     }
 
     /// Records the ticket of the requested watch. Returns whether the watch is still needed.
-    func watchStarted(_ ticket: WaitTicket) -> Bool {
+    package func watchStarted(_ ticket: WaitTicket) -> Bool {
         lock.locked { leader.watchStarted(ticket) }
     }
 
     /// Returns the current state for metrics and tools, or `nil` unless it is loaded and valid.
-    func report(now: ClockReading) -> ShareReport? { lock.locked { leader.report(now: now) } }
+    package func report(now: ClockReading) -> ShareReport? {
+        lock.locked { leader.report(now: now) }
+    }
 }

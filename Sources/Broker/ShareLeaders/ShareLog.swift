@@ -9,13 +9,13 @@ import SharePartitions
 import TieredStorage
 
 /// The records of one partition in a ShareFetch response.
-enum ShareRecords {
+package enum ShareRecords {
     /// Stored batches, which are sent without copying.
     case slice(FileSlice)
     /// Batches that were rebuilt or collected from different parts of the log.
     case bytes([UInt8])
 
-    var byteCount: Int {
+    package var byteCount: Int {
         switch self {
         case .slice(let slice): slice.count
         case .bytes(let bytes): bytes.count

@@ -6,13 +6,13 @@ import TieredStorage
 
 /// The remote records that one share-partition has received last. It reads ahead of the records
 /// that it delivers, and delivers older ones again, so it needs more than one block.
-struct ShareDownloads {
+package struct ShareDownloads {
     /// The maximum number of blocks.
     static let maxCount = 3
     /// The time in ms after which a download is requested again.
-    static let timeoutMs: Int64 = 5000
+    package static let timeoutMs: Int64 = 5000
     /// The time in ms by which a failure is delayed, because share consumers retry immediately.
-    static let failureDelayMs: Int64 = 100
+    package static let failureDelayMs: Int64 = 100
 
     /// Newest first.
     private var downloads: [DownloadedRecords] = []

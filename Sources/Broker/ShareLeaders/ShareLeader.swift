@@ -13,9 +13,9 @@ import TieredStorage
 /// It reads the log for the `SharePartition`, and decides when to write the state, write dead
 /// letters, set a timer or wake a fetch. It requests such work as `ShareEffect`s, and receives each
 /// result as another event. `ShareCell` runs every event between `begin` and `end`.
-final class ShareLeader {
+package final class ShareLeader {
     /// A request that waits for a state write, and receives its error.
-    typealias Acknowledger = Callback<ShareError?>
+    package typealias Acknowledger = Callback<ShareError?>
 
     private enum Phase {
         case loading
@@ -72,10 +72,10 @@ final class ShareLeader {
     }
 
     /// Whether the stored state is still awaited.
-    var isLoading: Bool { if case .loading = phase { true } else { false } }
+    package var isLoading: Bool { if case .loading = phase { true } else { false } }
 
     /// Whether the share-partition has been unloaded, which is final.
-    var isUnloaded: Bool { if case .unloaded = phase { true } else { false } }
+    package var isUnloaded: Bool { if case .unloaded = phase { true } else { false } }
 
     private var revision: Int { core.revision + logRevision }
 
@@ -89,7 +89,7 @@ final class ShareLeader {
     // MARK: Fetches
 
     /// Acquires records for a fetch or, if there are none, registers the fetch to be woken.
-    func acquire(_ attempt: ShareAttempt, now: ClockReading) -> ShareOutcome {
+    package func acquire(_ attempt: ShareAttempt, now: ClockReading) -> ShareOutcome {
         let outcome: ShareOutcome
         switch phase {
         case .unloaded(let error): return error.map(ShareOutcome.failed) ?? .unloaded
@@ -106,7 +106,7 @@ final class ShareLeader {
     }
 
     /// Removes a fetch that no longer waits.
-    func stopWaiting(_ ticket: WaitTicket) { waiters.remove(ticket) }
+    package func stopWaiting(_ ticket: WaitTicket) { waiters.remove(ticket) }
 
     private func read(_ attempt: ShareAttempt, _ now: ClockReading) -> ShareOutcome {
         guard core.mayAcquire(below: position.end) else { return .none(isBusy: position.isSyncing) }
@@ -185,13 +185,13 @@ final class ShareLeader {
     }
 
     /// Lets the waiting fetches read again after a prefetch.
-    func prefetched() {
+    package func prefetched() {
         schedule.isPrefetching = false
         logRevision += 1
     }
 
     /// Stores the outcome of a download, which is `nil` after a timeout.
-    func downloaded(_ outcome: RemoteOutcome?, at offset: Offset) {
+    package func downloaded(_ outcome: RemoteOutcome?, at offset: Offset) {
         schedule.isDownloading = false
         if let outcome, isLoaded { log.downloads.add(outcome, at: offset) }
         logRevision += 1
@@ -205,13 +205,13 @@ final class ShareLeader {
     }
 
     /// Records that the watch has been woken.
-    func watchEnded() { schedule.watch = .idle }
+    package func watchEnded() { schedule.watch = .idle }
 
     // MARK: Members
 
     /// Adds a member. The group's offsets may have been reset while it had none, so the first
     /// member waits for a check of the stored state.
-    func join(_ member: ShareMemberID) {
+    package func join(_ member: ShareMemberID) {
         guard case .active = phase else { return }
         core.join(member)
         verifyIfOutdated()
@@ -227,14 +227,14 @@ final class ShareLeader {
     /// Removes a member and, if `releasing`, releases its records. Returns whether it released any,
     /// which the next write then stores.
     @discardableResult
-    func leave(_ member: ShareMemberID, releasing: Bool, now: ClockReading) -> Bool {
+    package func leave(_ member: ShareMemberID, releasing: Bool, now: ClockReading) -> Bool {
         let hasReleased = isLoaded && core.leave(member, releasing: releasing, now: now)
         if core.memberCount == 0 { stored.mayBeOutdated = true }
         return hasReleased
     }
 
     /// Applies acknowledgements. Returns whether they are final only after the next write.
-    func acknowledge(
+    package func acknowledge(
         _ acknowledgements: Acknowledgements, from member: ShareMemberID, now: ClockReading
     ) throws(ShareError) -> Bool {
         guard isLoaded else { throw .locksLost }
@@ -242,11 +242,13 @@ final class ShareLeader {
     }
 
     /// Registers a request for the result of the next write, in the event that made its change.
-    func awaitWrite(_ acknowledger: Acknowledger) { acknowledgers.queued.append(acknowledger) }
+    package func awaitWrite(_ acknowledger: Acknowledger) {
+        acknowledgers.queued.append(acknowledger)
+    }
 
     /// Applies an operator's command. Returns whether it is final only after the next write, or
     /// `nil` if it must be repeated because the stored state is being read.
-    func perform(_ command: RecordCommand, at offset: Int64) throws(ShareError) -> Bool? {
+    package func perform(_ command: RecordCommand, at offset: Int64) throws(ShareError) -> Bool? {
         verifyIfOutdated()
         if case .unloaded(let error?) = phase { throw error }
         guard case .active = phase else { return nil }
@@ -257,7 +259,7 @@ final class ShareLeader {
     // MARK: The stored state
 
     /// Activates the share-partition, or unloads it if its state could not be loaded.
-    func loaded(
+    package func loaded(
         _ result: Result<LoadedShareState, ShareError>, settings: ShareSettings, now: ClockReading
     ) {
         guard isLoading else { return }
@@ -276,7 +278,9 @@ final class ShareLeader {
     }
 
     /// Unloads the share-partition if its stored state has been reset or deleted since `known`.
-    func stateRead(_ result: ShareStateResult, expecting known: StoredPosition, isAwaited: Bool) {
+    package func stateRead(
+        _ result: ShareStateResult, expecting known: StoredPosition, isAwaited: Bool
+    ) {
         guard isLoaded else { return }
         guard case .success(let state) = result, state.stateEpoch == known.stateEpoch,
             (known.startOffset...core.startOffset).contains(state.startOffset)
@@ -285,7 +289,9 @@ final class ShareLeader {
     }
 
     /// Applies the result of a state write, and completes the requests that waited for it.
-    func stateWritten(_ write: ShareStateWrite, _ error: ShareStateError?, now: ClockReading) {
+    package func stateWritten(
+        _ write: ShareStateWrite, _ error: ShareStateError?, now: ClockReading
+    ) {
         guard isLoaded else { return }
         if let fence = error.flatMap(ShareError.init(fencedBy:)) { return unload(fence) }
         if error == nil { stored.startOffset = min(write.startOffset, core.startOffset) }
@@ -296,7 +302,9 @@ final class ShareLeader {
 
     /// Applies the result of a `DeadLetterWrite`: the letters that were written, or the reason why
     /// none were.
-    func deadLettersWritten(_ result: Result<[DeadLetter], DeadLetterFailure>, now: ClockReading) {
+    package func deadLettersWritten(
+        _ result: Result<[DeadLetter], DeadLetterFailure>, now: ClockReading
+    ) {
         guard isLoaded else { return }
         if case .success(let letters) = result { core.archive(letters, areWritten: true) }
         guard let reason = deadLetters.finish(result, nowMs: now.monotonicMs) else { return }
@@ -379,7 +387,7 @@ final class ShareLeader {
             return core.archive(core.deadLetters(limit: 10_000), areWritten: false)
         }
         guard deadLetters.start(nowMs: now.monotonicMs) else { return }
-        let letters = core.deadLetters(limit: DeadLetterWrite.maxRecords)
+        let letters = core.deadLetters(limit: DeadLetterProgress.maxRecords)
         effects.append(
             .writeDeadLetters(letters, topic: topic, copies: core.settings.copiesDeadLetters))
     }
@@ -405,7 +413,7 @@ final class ShareLeader {
     // MARK: Timers and reports
 
     /// Retries an interrupted read and, at `checkIntervalMs`, releases whatever is not needed.
-    func timerFired(now: ClockReading) {
+    package func timerFired(now: ClockReading) {
         guard isLoaded else { return }
         if schedule.fired(nowMs: now.monotonicMs) { logRevision += 1 }
         guard schedule.nextCheckMs <= now.monotonicMs else { return }

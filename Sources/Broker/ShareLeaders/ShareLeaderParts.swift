@@ -5,7 +5,7 @@ import PartitionCells
 import SharePartitions
 
 /// One attempt of a fetch to acquire records of one share-partition.
-struct ShareAttempt {
+package struct ShareAttempt {
     var request: AcquireRequest
     /// The bytes that remain for this partition in the response.
     var maxBytes: Int
@@ -15,11 +15,23 @@ struct ShareAttempt {
     var onlyMeasures: Bool
     /// The fetch's ticket, and whether it is to be woken if it acquires nothing.
     var ticket: WaitTicket
-    var waits: Bool
+    package var waits: Bool
+
+    package init(
+        request: AcquireRequest, maxBytes: Int, mayExceedMaxBytes: Bool, onlyMeasures: Bool,
+        ticket: WaitTicket, waits: Bool
+    ) {
+        self.request = request
+        self.maxBytes = maxBytes
+        self.mayExceedMaxBytes = mayExceedMaxBytes
+        self.onlyMeasures = onlyMeasures
+        self.ticket = ticket
+        self.waits = waits
+    }
 }
 
 /// The result of a `ShareAttempt`.
-enum ShareOutcome {
+package enum ShareOutcome {
     case acquired(ShareRecords, Selection)
     case available(bytes: Int)
     /// No record can be acquired. If `isBusy`, a load, prefetch or sync is about to change that.
@@ -31,7 +43,7 @@ enum ShareOutcome {
     case failed(ShareError)
 
     /// Whether the fetch still waits for this share-partition.
-    var keepsWaiting: Bool {
+    package var keepsWaiting: Bool {
         switch self {
         case .available, .none: true
         case .acquired, .notMember, .unloaded, .failed: false
@@ -40,7 +52,7 @@ enum ShareOutcome {
 }
 
 /// The state of a partition's log as a share-partition last saw it.
-struct ShareLogBounds {
+package struct ShareLogBounds {
     private var epoch: LeaderEpoch
     private var highWatermark = Offset.zero
     /// The log start offset.
@@ -69,13 +81,13 @@ struct ShareLogBounds {
     }
 
     /// Returns whether the role and the high watermark are unchanged.
-    func isCurrent(in replica: PartitionReplica) -> Bool {
+    package func isCurrent(in replica: PartitionReplica) -> Bool {
         replica.leaderEpoch == epoch && replica.highWatermark == highWatermark
     }
 }
 
 /// The values by which a share-partition recognizes its own stored state.
-struct StoredPosition {
+package struct StoredPosition {
     var stateEpoch: Int32 = 0
     /// The last start offset that was read or committed.
     var startOffset: Int64 = 0
@@ -120,7 +132,7 @@ struct ShareSchedule {
 
 extension ShareError {
     /// The error for acknowledgements of records that an earlier leader or load has delivered.
-    static let locksLost = ShareError(
+    package static let locksLost = ShareError(
         .invalidRecordState,
         "The member holds no records of this partition. Its leader may have changed, in which "
             + "case the records are delivered again.")

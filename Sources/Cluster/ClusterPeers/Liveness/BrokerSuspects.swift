@@ -1,4 +1,3 @@
-import ClusterPeers
 import DequeModule
 
 /// The brokers whose processes may have died, and the schedule of their liveness probes (ADR 11).
@@ -6,9 +5,9 @@ import DequeModule
 /// A heartbeat or a response to a probe clears a suspect. A refused probe proves its death if a
 /// *witness*, a broker that is not suspected, does not refuse one too. Otherwise the cause of the
 /// suspicion decides once the grace period has ended. All times are monotonic ms.
-struct BrokerSuspects {
+package struct BrokerSuspects {
     /// The reason for a suspicion.
-    enum Cause {
+    package enum Cause {
         /// The heartbeat connection broke. The broker is fenced after the grace period.
         case disconnected
         /// Another process with the broker's addresses and log directories tried to register. The
@@ -23,7 +22,7 @@ struct BrokerSuspects {
     }
 
     /// The strength of the evidence for a verdict.
-    enum Evidence {
+    package enum Evidence {
         /// A new process is waiting to register in the broker's place.
         case successor
         /// The broker refuses connections, and a witness does not.
@@ -35,12 +34,12 @@ struct BrokerSuspects {
     }
 
     /// A broker to fence.
-    struct Verdict {
-        let broker: Int32
-        let epoch: Int64
+    package struct Verdict {
+        package let broker: Int32
+        package let epoch: Int64
         /// The reason, for the operator.
-        let reason: String
-        let evidence: Evidence
+        package let reason: String
+        package let evidence: Evidence
     }
 
     private struct Suspect {
@@ -66,14 +65,14 @@ struct BrokerSuspects {
     }
 
     /// `martlet.fast.failover.ms`; with 0, no broker is suspected.
-    let graceMs: Int64
+    package let graceMs: Int64
     private var suspects: [Int32: Suspect] = [:]
     /// The probes to send, those that are due first.
     private var probes = Deque<(broker: Int32, epoch: Int64, due: Int64)>()
     /// When to call `takeVerdicts`. The suspect that was due then may have been cleared since.
-    private(set) var nextVerdict = Int64.max
+    package private(set) var nextVerdict = Int64.max
     /// The former suspects that are left to their sessions despite a verdict.
-    private(set) var deferred: [Int32: Verdict] = [:]
+    package private(set) var deferred: [Int32: Verdict] = [:]
     /// When brokers that have not made contact since were fenced.
     private var fencedAt: [Int32: Int64] = [:]
 
@@ -92,16 +91,16 @@ struct BrokerSuspects {
     /// The longest backoff after an inconclusive probe.
     static let probePauseMs: Int64 = 25
 
-    init(graceMs: Int64) { self.graceMs = graceMs }
+    package init(graceMs: Int64) { self.graceMs = graceMs }
 
     /// The suspects, including the deferred ones.
-    var brokers: Set<Int32> { Set(suspects.keys).union(deferred.keys) }
-    var nextProbe: Int64 {
+    package var brokers: Set<Int32> { Set(suspects.keys).union(deferred.keys) }
+    package var nextProbe: Int64 {
         min(probes.first?.due ?? .max, witness.sent == nil ? nextWitnessProbe : .max)
     }
 
     /// Suspects a broker and schedules a probe. Only a successor replaces an earlier cause.
-    mutating func add(_ broker: Int32, epoch: Int64, _ cause: Cause, now: Int64) {
+    package mutating func add(_ broker: Int32, epoch: Int64, _ cause: Cause, now: Int64) {
         let isStronger = cause.hasSuccessor && suspects[broker]?.cause.hasSuccessor == false
         guard graceMs > 0, !contains(broker, epoch) || isStronger else { return }
         if suspects.isEmpty { refusingWitnesses = [] }
@@ -113,34 +112,34 @@ struct BrokerSuspects {
     }
 
     /// Clears a broker that is alive or no longer registered.
-    mutating func remove(_ broker: Int32) {
+    package mutating func remove(_ broker: Int32) {
         suspects[broker] = nil
         deferred[broker] = nil
         fencedAt[broker] = nil
     }
 
     /// Clears a broker that has been fenced.
-    mutating func recordFencing(of broker: Int32, now: Int64) {
+    package mutating func recordFencing(of broker: Int32, now: Int64) {
         remove(broker)
         refusingWitnesses.remove(broker)
         fencedAt[broker] = now
     }
 
     /// Leaves the broker of a verdict to its session.
-    mutating func postpone(_ verdict: Verdict) { deferred[verdict.broker] = verdict }
+    package mutating func postpone(_ verdict: Verdict) { deferred[verdict.broker] = verdict }
 
     /// The brokers that appear to have failed and are not fenced.
-    var failing: Set<Int32> {
+    package var failing: Set<Int32> {
         Set(suspects.filter { $0.value.reason != nil }.keys).union(deferred.keys)
     }
 
     /// Returns the number of brokers that were fenced after `start` and have not returned.
-    func fencedCount(since start: Int64) -> Int { fencedAt.values.count { $0 > start } }
+    package func fencedCount(since start: Int64) -> Int { fencedAt.values.count { $0 > start } }
 
     // MARK: Probes
 
     /// Removes and returns a suspect's probe that is due. Pass its outcome to `probed`.
-    mutating func takeProbe(now: Int64) -> (broker: Int32, epoch: Int64)? {
+    package mutating func takeProbe(now: Int64) -> (broker: Int32, epoch: Int64)? {
         while let probe = probes.first, probe.due <= now {
             probes.removeFirst()
             if contains(probe.broker, probe.epoch) { return (probe.broker, probe.epoch) }
@@ -149,7 +148,8 @@ struct BrokerSuspects {
     }
 
     /// Records the outcome of a suspect's probe.
-    mutating func probed(_ broker: Int32, epoch: Int64, _ outcome: PeerOutcome, now: Int64) {
+    package mutating func probed(_ broker: Int32, epoch: Int64, _ outcome: PeerOutcome, now: Int64)
+    {
         guard let suspect = suspects[broker], suspect.epoch == epoch else { return }
         switch outcome {
         case .answered: remove(broker)
@@ -168,7 +168,7 @@ struct BrokerSuspects {
     /// Returns the next witness if its probe is due. Pass the outcome to `witnessProbed`.
     ///
     /// - Parameter candidates: returns the brokers that appear to be alive, in id order.
-    mutating func takeWitness(now: Int64, among candidates: () -> [Int32]) -> Int32? {
+    package mutating func takeWitness(now: Int64, among candidates: () -> [Int32]) -> Int32? {
         guard witness.sent == nil, nextWitnessProbe <= now else { return nil }
         nextWitnessProbe = .max
         guard suspects.values.contains(where: needsWitness) else { return nil }
@@ -183,7 +183,7 @@ struct BrokerSuspects {
     }
 
     /// Records the outcome of the witness's probe.
-    mutating func witnessProbed(_ outcome: PeerOutcome, now: Int64) {
+    package mutating func witnessProbed(_ outcome: PeerOutcome, now: Int64) {
         guard let sent = witness.sent else { return }
         witness.sent = nil
         nextWitnessProbe = min(nextWitnessProbe, now + Self.probePauseMs)
@@ -206,7 +206,7 @@ struct BrokerSuspects {
 
     /// Removes the suspects that are dead or whose grace period has ended, and returns those that
     /// appear to have failed, in id order. The controller's own `stalls` extend the grace period.
-    mutating func takeVerdicts(now: Int64, _ stalls: LoopStalls) -> [Verdict] {
+    package mutating func takeVerdicts(now: Int64, _ stalls: LoopStalls) -> [Verdict] {
         guard nextVerdict <= now else { return [] }
         nextVerdict = .max
         let isContradicted = !refusingWitnesses.isSubset(of: brokers)

@@ -6,7 +6,7 @@ import SharePartitions
 import TieredStorage
 
 /// An action that a `ShareLeader` requests. Each case names the event that receives its result.
-enum ShareEffect {
+package enum ShareEffect {
     /// Wake waiting fetches, on any loop.
     case wake([WaitTicket])
     /// Pass the result of a state write to the requests that waited for it, on any loop.

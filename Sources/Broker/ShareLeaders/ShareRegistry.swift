@@ -6,7 +6,7 @@ import SharePartitions
 /// The share sessions and the loaded share-partitions of a node, shared by its event loops.
 ///
 /// Its lock is taken after a `ShareCell`'s, and no other lock is taken while it is held.
-final class ShareRegistry: @unchecked Sendable {
+package final class ShareRegistry: @unchecked Sendable {
     // Sendable: all mutable state is accessed only with `lock` held.
     /// `martlet.share.memory.max`, in bytes.
     let maxMemoryBytes: Int
@@ -17,7 +17,7 @@ final class ShareRegistry: @unchecked Sendable {
     private var cells: [UTF8Key: [TopicIDPartition: ShareCell]] = [:]
     private var memoryBytes = 0
 
-    init(_ configs: some ConfigValues, makeLock: @escaping () -> any PartitionLock) {
+    package init(_ configs: some ConfigValues, makeLock: @escaping () -> any PartitionLock) {
         maxMemoryBytes = Int(configs.number(.martletShareMemoryMax))
         self.makeLock = makeLock
         lock = makeLock()
@@ -25,7 +25,7 @@ final class ShareRegistry: @unchecked Sendable {
     }
 
     /// Runs `body` with the sessions. It must be brief and take no lock.
-    func withSessions<R, Failure>(
+    package func withSessions<R, Failure>(
         _ body: (inout ShareSessions) throws(Failure) -> R
     ) throws(Failure) -> R {
         lock.enter()
@@ -34,13 +34,13 @@ final class ShareRegistry: @unchecked Sendable {
     }
 
     /// Returns a group's share-partition, if it is loaded or loading.
-    func cell(_ group: String, _ id: TopicIDPartition) -> ShareCell? {
+    package func cell(_ group: String, _ id: TopicIDPartition) -> ShareCell? {
         lock.locked { cells[UTF8Key(group)]?[id] }
     }
 
     /// Adds `cell` unless another loop has just added the same share-partition. Returns the one
     /// that is registered.
-    func insert(_ cell: ShareCell) -> ShareCell {
+    package func insert(_ cell: ShareCell) -> ShareCell {
         lock.locked {
             let group = UTF8Key(cell.key.groupID)
             if let existing = cells[group]?[cell.id] { return existing }
@@ -60,7 +60,7 @@ final class ShareRegistry: @unchecked Sendable {
     }
 
     /// Returns the share-partitions of a group, or of all groups, in a deterministic order.
-    func cells(of group: String?) -> [ShareCell] {
+    package func cells(of group: String?) -> [ShareCell] {
         let found: [ShareCell] = lock.locked {
             guard let group else { return cells.values.flatMap(\.values) }
             return cells[UTF8Key(group)].map { Array($0.values) } ?? []

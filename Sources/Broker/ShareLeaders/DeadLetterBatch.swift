@@ -9,7 +9,7 @@ import TieredStorage
 
 /// Builds the batch for a group's dead-letter topic. It reads the source records, so it runs on an
 /// I/O thread.
-struct DeadLetterBatch: Sendable {
+package struct DeadLetterBatch: Sendable {
     let group: String
     let source: PartitionCell
     /// `errors.deadletterqueue.copy.record.enable`
@@ -21,13 +21,25 @@ struct DeadLetterBatch: Sendable {
     /// The timestamp of the dead letters, in ms since 1970.
     let timestamp: Int64
     /// The records of the first letter, if they are only in the remote store.
-    var download: DownloadedRecords?
+    package var download: DownloadedRecords?
+
+    package init(
+        group: String, source: PartitionCell, copies: Bool, needsKeys: Bool, maxBytes: Int,
+        timestamp: Int64
+    ) {
+        self.group = group
+        self.source = source
+        self.copies = copies
+        self.needsKeys = needsKeys
+        self.maxBytes = maxBytes
+        self.timestamp = timestamp
+    }
 
     /// Returns a batch with the first of `letters` and as many further ones as fit.
     ///
     /// A key and value that cannot be decoded or are too large are omitted, with the reason in a
     /// header. The other headers still identify the record in its source partition.
-    func build(_ letters: [DeadLetter]) throws(LogError) -> [UInt8] {
+    package func build(_ letters: [DeadLetter]) throws(LogError) -> [UInt8] {
         var records: [Record] = []
         var size = RecordBatchHeader.byteCount
         var decoded: DecodedBatch?
