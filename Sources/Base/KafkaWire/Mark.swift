@@ -281,6 +281,69 @@
     case formerSelfRemoved = "former-self-removed"
     /// A controller adds itself to the voters automatically (KIP-1186).
     case controllerJoinsVoters = "controller-joins-voters"
+    // Tiered storage: the branches that delete, abandon or cut
+    /// Local retention deletes uploaded segments.
+    case tierLocalSegmentsDeleted = "tier-local-segments-deleted"
+    /// Total retention raises the log start offset.
+    case tierRecordsExpired = "tier-records-expired"
+    /// A leader raises its log start offset to that of the catalog.
+    case tierStartAdopted = "tier-start-adopted"
+    /// A leader raises its log start offset past records that the store has discarded.
+    case tierStartRaised = "tier-start-raised"
+    /// A read-only partition follows its source's log start offset.
+    case tierSourceStartRaised = "tier-source-start-raised"
+    /// An adopted log starts after a segment that Apache Kafka has half deleted.
+    case tierKafkaDeletionCompleted = "tier-kafka-deletion-completed"
+    /// A log drops its remote records, because tiering was turned off.
+    case tierRemoteHeadDropped = "tier-remote-head-dropped"
+    /// A follower replaces its log with one that starts after the uploaded segments.
+    case tierLogRebuilt = "tier-log-rebuilt"
+    /// A partly resumed log is emptied.
+    case tierResumeReset = "tier-resume-reset"
+    /// A catalog abandons segments that the leader's log lacks.
+    case tierSegmentsAbandoned = "tier-segments-abandoned"
+    /// The same happens to the backup of a compacted log.
+    case tierBackupCut = "tier-backup-cut"
+    /// A cut backup is abandoned whole, because its topic is no longer compacted.
+    case tierBackupAbandoned = "tier-backup-abandoned"
+    /// A catalog abandons the segments of a history that a rollback has undone.
+    case tierRollbackAbandoned = "tier-rollback-abandoned"
+    /// A catalog abandons segments that may stem from a replica that differed.
+    case tierRepairAbandoned = "tier-repair-abandoned"
+    /// A restore abandons the segments after a partition's restored end.
+    case tierRestoreCut = "tier-restore-cut"
+    /// A catalog replaces all segments of a backup.
+    case tierBackupReplaced = "tier-backup-replaced"
+    /// A catalog drops all segments, because tiering was turned off.
+    case tierSegmentsRemoved = "tier-segments-removed"
+    /// Segments that a catalog has dropped are deleted.
+    case tierSegmentsDropped = "tier-segments-dropped"
+    /// Abandoned segments are deleted.
+    case tierAbandonedExpired = "tier-abandoned-expired"
+    /// Earlier claims, catalogs and pages are deleted.
+    case tierCatalogsSuperseded = "tier-catalogs-superseded"
+    /// A sweep deletes objects that no catalog names.
+    case tierOrphansSwept = "tier-orphans-swept"
+    /// The objects of a failed or cancelled upload are deleted.
+    case tierUploadDiscarded = "tier-upload-discarded"
+    /// A deletion is dropped, because the store no longer lists its catalog.
+    case tierDeletionWithdrawn = "tier-deletion-withdrawn"
+    /// Objects are kept, because a recovery point that is not listed may pin them.
+    case tierInheritedKept = "tier-inherited-kept"
+    /// Objects are checked again, because a point that pinned them is gone.
+    case tierPinsReleased = "tier-pins-released"
+    /// Earlier recovery points are deleted.
+    case tierPointsPruned = "tier-points-pruned"
+    /// Probes and earlier marks of the history are deleted.
+    case tierMarksDeleted = "tier-marks-deleted"
+    /// Earlier metadata backups and records of deletions are deleted.
+    case tierMetadataExpired = "tier-metadata-expired"
+    /// The grace period of a deleted topic ends.
+    case tierGraceEnded = "tier-grace-ended"
+    /// The objects of a deleted topic are removed.
+    case tierTopicRemoved = "tier-topic-removed"
+    /// A deleted topic's segments that no restored topic uses are removed.
+    case tierSharedSegmentsSwept = "tier-shared-segments-swept"
     // Transactions
     /// An EndTxn request arrives for a transaction that is already completing.
     case endOfCompleting = "end-of-completing"

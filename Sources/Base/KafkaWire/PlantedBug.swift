@@ -179,6 +179,16 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case tierTrustedAbsence = "tier-trusted-absence"
     /// A node uses a store that is ahead of its own metadata.
     case tierIgnoredRollback = "tier-ignored-rollback"
+    /// A leader uploads segments before the partition has a catalog (ADR 44, rule 1).
+    case tierUploadBeforeCatalog = "tier-upload-before-catalog"
+    /// A catalog is derived from the last confirmed one, not the last one tried (rule 2).
+    case tierForgottenWrite = "tier-forgotten-write"
+    /// Local retention relies on an unconfirmed catalog (rule 3).
+    case tierHastyRetention = "tier-hasty-retention"
+    /// A catalog drops segments before the followers have the log start offset (rule 4).
+    case tierUnsettledStart = "tier-unsettled-start"
+    /// Segments are deleted when they are abandoned, although the catalog names them (rule 5).
+    case tierDeletedAbandoned = "tier-deleted-abandoned"
     // Damage on one node
     /// A read treats a damaged batch header or missing records as a gap left by compaction.
     case skippedDamage = "skipped-damage"

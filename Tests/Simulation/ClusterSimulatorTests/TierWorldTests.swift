@@ -38,5 +38,17 @@ import Testing
             #expect(failure.details.contains { $0.contains("local start") })
             #expect(Simulation.run(failure.options).violations == [])
         }
+
+        @Test(arguments: [
+            (1, PlantedBug.tierUploadBeforeCatalog), (2, .tierForgottenWrite),
+            (3, .tierHastyRetention), (4, .tierUnsettledStart), (5, .tierDeletedAbandoned),
+        ])
+        func plantedBugTripsItsRule(rule: Int, bug: PlantedBug) throws {
+            let violations = (UInt64(1)...500).lazy.compactMap {
+                Simulation.run(SimulationOptions(seed: $0, shape: .tiers), planted: bug).violations
+                    .first
+            }
+            #expect(try #require(violations.first).contains("rule \(rule) of ADR 44"))
+        }
     #endif
 }

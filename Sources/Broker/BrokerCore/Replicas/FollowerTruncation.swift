@@ -178,6 +178,7 @@ struct FollowerTruncation: Sendable {
         case .restart(let state, let wallMs):
             // Tiering may have been turned off while the state was downloaded.
             guard let mode = replica.log.config.tiering?.mode, mode != .backup else { break }
+            sometimes(.tierLogRebuilt)
             try replica.restart(state, now: wallMs)
         case .epoch, .end:
             // Local retention may have run since the truncation was prepared.

@@ -147,6 +147,7 @@ final class StoreHistory {
         }
         let keys = objects.probes + objects.marks.dropLast(2).map(\.key)
         if !keys.isEmpty {
+            sometimes(.tierMarksDeleted)
             client.delete(keys) { [context] result in
                 // The next poll repeats the deletion.
                 guard case .failure(let error) = result, error.kind != .unavailable else { return }

@@ -138,6 +138,7 @@ final class PinnedCatalogs {
             if entry.versions.isSubset(of: versions(for: entry.objects)) {
                 kept.append(entry)
             } else {
+                sometimes(.tierPinsReleased)
                 keptKeys.subtract(entry.objects.objectKeys)
                 unchecked.append(entry.objects)
             }

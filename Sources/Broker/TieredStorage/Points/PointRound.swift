@@ -250,6 +250,7 @@ final class PointRound {
         let all = objects.pointOrigins + objects.points + objects.pointPins
         let keys = all.filter { !kept.contains($0.pins) }.map(\.key)
         guard !keys.isEmpty else { return then(.success(())) }
+        sometimes(.tierPointsPruned)
         client.delete(keys) { [context] result in
             // The point is complete, and the next round repeats the deletion.
             if case .failure(let error) = result {

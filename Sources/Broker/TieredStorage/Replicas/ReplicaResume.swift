@@ -165,6 +165,7 @@ final class ReplicaResume {
     }
 
     private func reset(_ log: ResumingLog, then: @escaping Done) {
+        sometimes(.tierResumeReset)
         catalog = nil
         onDisk({ () throws(LogError) in try log.reset() }, then) { [context] in
             context.effects.outcome.wakes += $0

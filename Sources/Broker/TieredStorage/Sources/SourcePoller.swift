@@ -222,6 +222,7 @@ extension PartitionCell {
         let start = max(log.logStartOffset, offsets.lowerBound)
         let end = max(log.logEndOffset, offsets.upperBound)
         guard start > log.logStartOffset || end > log.logEndOffset else { return false }
+        sometimes(.tierSourceStartRaised, when: start > log.logStartOffset)
         try log.restart(.readOnly(start..<end), now: nowMs)
         // A follower that has led in an earlier epoch needs the end of that epoch.
         log.begin(epoch: epoch)

@@ -120,6 +120,7 @@ final class CatalogTracker {
             switch result {
             case .success(let catalog):
                 if catalog.logStartOffset <= start || scan.foundInterruptedDeletion(at: start) {
+                    sometimes(.tierKafkaDeletionCompleted, when: catalog.logStartOffset > start)
                     return then(.success(catalog))
                 }
                 let error = gapError(start..<catalog.logStartOffset)
@@ -233,7 +234,8 @@ final class CatalogTracker {
         unlisted = []
         guard let found, let catalog = adopted ?? found.catalog else { return }
         let isOwn = isOwnHistory(catalog)
-        let isLimited = isUnconfirmed || !isOwn && found.catalog != nil
+        let isConfirmed = found.isConfirmed || PlantedBug.tierHastyRetention.isPlanted
+        let isLimited = found.catalog != nil && !(isConfirmed && isOwn)
         let (whole, uploaded, truncations, epoch) = cell.locked {
             ($0.log.lineage, $0.log.uploadedEnd, $0.log.truncationCount, $0.leaderEpoch)
         }
@@ -243,8 +245,13 @@ final class CatalogTracker {
         if isLimited { lineage.endOffset = relied }
         let draft = self.draft(catalog, for: lineage)
         let aligned = draft.aligned
-        let isTrusted = found.isConfirmed && adopted == nil && isOwn
+        var isTrusted = isConfirmed && adopted == nil && isOwn
         let end = isTrusted ? listedEnd(of: aligned, above: relied) : aligned.endOffset
+        let advances = isTrusted && end > max(relied, aligned.logStartOffset)
+        if advances, let broken = BrokenRule.relying(on: found, upTo: end, whole) {
+            services.report(.failed(cell.topicPartition, reason: broken.description))
+            isTrusted = false
+        }
         isWithheld = !isOwn || !unlisted.isEmpty
         if isTrusted, !isWithheld, draft.gap == nil {
             verified = catalog
@@ -260,6 +267,7 @@ final class CatalogTracker {
             return log.keepsRemoteHead
         }
         guard isTiered, isOwn, let epoch, draft.discarded == nil else { return }
+        sometimes(.tierStartAdopted, when: draft.logStartOffset > whole.logStartOffset)
         services.context.effects.outcome.wakes += cell.raiseLogStart(
             to: draft.logStartOffset, inEpoch: epoch)
     }

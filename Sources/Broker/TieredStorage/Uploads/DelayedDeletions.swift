@@ -82,7 +82,9 @@ final class DelayedDeletions {
             case .success(true):
                 due.append(contentsOf: items)
                 send()
-            case .success(false): forget(items)
+            case .success(false):
+                sometimes(.tierDeletionWithdrawn)
+                forget(items)
             case .failure:
                 // The periodic check of the store's owner reports an outage.
                 count(.deleteErrors, items)

@@ -8,7 +8,14 @@ import RemoteLog
 /// Keeps a partition's objects in the store up to date during one leader epoch (ADR 44).
 ///
 /// It runs one step at a time, chosen from the latest survey. It only reads the store until there
-/// is something to change, and then claims the partition.
+/// is something to change, and then claims the partition. `Access` advances from `unread` to
+/// `writing`, and returns to `unread` when a later claim or a missing object shows that the store
+/// is not as this leader knew it. `Phase` independently tracks the step in flight.
+///
+/// Nothing is written without a claim, which fences a deposed leader's late requests. No segment is
+/// uploaded before a catalog exists, so segments without one always mean that it was lost. Nothing
+/// is deleted without a confirmed catalog, because a write that timed out may still take effect.
+/// `BrokenRule` checks these and the other rules of ADR 44 before each write and deletion.
 final class PartitionUploader {
     /// The work on the catalog, in the order in which a new leader first needs it. Segments are
     /// uploaded beside these steps, once the partition is claimed and has a catalog.
@@ -23,6 +30,22 @@ final class PartitionUploader {
         case commit
         /// Delete the objects that no catalog names.
         case sweep
+    }
+
+    /// What this leader knows about the partition's objects, and what it may do with them.
+    private enum Access {
+        /// No listing has begun in this epoch.
+        case unread
+        /// `known` has the newest catalog. The partition is not claimed.
+        case read
+        /// The claim may be in the store, and the catalog to continue from is not known yet.
+        case claiming(CatalogWriter)
+        /// The partition is claimed, and its first catalog is not confirmed yet.
+        case founding(CatalogWriter)
+        /// The partition is claimed and has a catalog, so segments may be uploaded.
+        case writing(CatalogWriter)
+        /// A rule was about to be broken. Nothing changes until the next leader epoch.
+        case halted(reason: String)
     }
 
     private enum Phase {
@@ -47,19 +70,10 @@ final class PartitionUploader {
     /// The log end offset when this leader started.
     private let firstEnd: Offset
     private var uploads: UploadPlanner?
-    private var writer: CatalogWriter?
+    private var access = Access.unread
     private var sweeps: SweepSchedule
     private var gauges: UploadGauges
     private var retry = RetryState()
-    /// Whether `known` reflects a listing that began in this epoch.
-    private var isCatalogLoaded = false
-    /// Whether the store has objects that a sweep will delete.
-    private var hasOrphans = false
-    /// The orphaned segments that the last sweep kept, because the log lacks their records.
-    private var keptSegments: [String] = []
-    /// Whether `writer` has found or confirmed a catalog. Uploads wait for that, so that segments
-    /// without a catalog always mean that it was lost.
-    private var hasCatalog = false
     private var phase = Phase.idle
     /// When the pending replacement of the backup was first planned, in monotonic ms.
     private var replacingSinceMs: Int64?
@@ -91,7 +105,7 @@ final class PartitionUploader {
 
     /// The newest confirmed catalog, if all of its records belong to this leader's log.
     var confirmedCatalog: Catalog? {
-        guard isCatalogLoaded, let found = known.found, found.isConfirmed, known.adopted == nil,
+        guard let found = listed, found.isConfirmed, known.adopted == nil,
             let catalog = found.catalog, !known.isUndone(catalog), !known.isWithheld
         else { return nil }
         let draft = known.draft(catalog, for: cell.locked { $0.log.lineage })
@@ -100,7 +114,35 @@ final class PartitionUploader {
     }
 
     /// The reason why the uploads or the catalogs keep failing; `nil` if they do not.
-    var persistentFailure: String? { retry.persistentFailure ?? uploads?.retry.persistentFailure }
+    var persistentFailure: String? {
+        haltReason ?? retry.persistentFailure ?? uploads?.retry.persistentFailure
+    }
+
+    private var writer: CatalogWriter? {
+        switch access {
+        case .unread, .read, .halted: nil
+        case .claiming(let writer), .founding(let writer), .writing(let writer): writer
+        }
+    }
+
+    /// The result of a listing that began in this epoch, or of a later commit.
+    private var listed: CatalogLoader.Found? {
+        switch access {
+        case .unread, .halted: nil
+        case .read, .claiming, .founding, .writing: known.found
+        }
+    }
+
+    /// The writer under whose claim segments may be uploaded.
+    private var uploadingWriter: CatalogWriter? {
+        switch access {
+        case .writing(let writer): writer.isFenced ? nil : writer
+        case .founding(let writer) where PlantedBug.tierUploadBeforeCatalog.isPlanted: writer
+        case .unread, .read, .claiming, .founding, .halted: nil
+        }
+    }
+
+    private var haltReason: String? { if case .halted(let reason) = access { reason } else { nil } }
 
     /// Starts the uploads and the step that a new survey calls for.
     func advance(_ survey: LeaderLogState) {
@@ -117,11 +159,13 @@ final class PartitionUploader {
         services.context.metrics.set(
             survey.config.tiering == nil ? nil : state, of: cell.topicPartition)
         needsRoll = mayWrite && (plan?.needsRoll == true || survey.closedEnd < requiredEnd)
-        if let writer, writer.latest != nil, !writer.isFenced, hasCatalog, let plan, mayWrite {
+        if let writer = uploadingWriter, let plan, mayWrite {
             // No commit can clear the failures before the claim yet. Uploads count their own.
             if step == nil, awaitsUploads(plan) { retry = RetryState() }
             if !plan.draft.isChanged { uploads?.accept(plan) }
-            uploads?.start(plan, for: writer, isBackup: survey.isBackup)
+            if plan.pending.isEmpty || obeys(.uploading(for: writer)) {
+                uploads?.start(plan, for: writer, isBackup: survey.isBackup)
+            }
         }
         pauseCleaner(while: uploads?.isReplacing == true)
         guard phase == .idle, services.nowMs >= retry.nextMs, step != nil else { return }
@@ -183,7 +227,12 @@ final class PartitionUploader {
 
     /// The catalog from which the next one is derived; `nil` while it is unknown.
     private var base: Catalog? {
-        writer?.latest ?? (isCatalogLoaded ? known.adopted ?? known.found?.catalog : nil)
+        if PlantedBug.tierForgottenWrite.isPlanted, writer?.latest != nil,
+            let confirmed = listed?.catalog
+        {
+            return confirmed
+        }
+        return writer?.latest ?? listed.flatMap { known.adopted ?? $0.catalog }
     }
 
     /// The view must have the leader epoch, so that the mark before the claim covers it.
@@ -208,7 +257,7 @@ final class PartitionUploader {
     }
 
     private func problem(isIdle: Bool, _ plan: UploadPlanner.Plan?) -> String? {
-        if let problem = services.ownership.problem { return problem }
+        if let problem = haltReason ?? services.ownership.problem { return problem }
         if !isIdle, let problem = retry.problem { return problem }
         return plan?.pending.isEmpty == false ? uploads?.retry.problem : nil
     }
@@ -234,6 +283,7 @@ final class PartitionUploader {
     }
 
     private func step(for plan: UploadPlanner.Plan?) -> Step? {
+        guard haltReason == nil else { return nil }
         let isSweepDue = services.nowMs >= sweeps.nextMs && mayWrite
         guard let plan else {
             let hasSegments = survey.hasRemoteHead || !survey.closed.isEmpty
@@ -244,22 +294,23 @@ final class PartitionUploader {
         let isReset = cell.locked { $0.log.config.tiering != nil && cell.remote == nil }
         if isReset { return .loadCatalog }
         guard mayWrite else { return nil }
-        if plan.draft.flaw != nil || plan.draft.discarded != nil && writer?.latest != nil {
-            return .commit
-        }
+        if plan.draft.flaw != nil { return .commit }
         // A catalog drops the segments below the log start offset, so no in-sync replica may
         // become leader with a lower one.
         let isSettled =
-            survey.isStartSettled
+            survey.isStartSettled || PlantedBug.tierUnsettledStart.isPlanted
             || plan.draft.logStartOffset <= base?.logStartOffset ?? .zero
                 && known.found?.catalog != nil
-        if let writer, writer.latest != nil {
+        switch access {
+        case .unread, .halted: return nil
+        case .read where !needsClaim(plan): return isSweepDue ? .findOrphans : nil
+        case .read, .claiming: return isSettled ? .claim : nil
+        case .founding(let writer), .writing(let writer):
+            if plan.draft.discarded != nil { return .commit }
             if awaitsUploads(plan) { return nil }
             if !writer.isConfirmed || changesCatalog(plan) { return isSettled ? .commit : nil }
             return isSweepDue ? .sweep : nil
         }
-        if writer != nil || needsClaim(plan) { return isSettled ? .claim : nil }
-        return isSweepDue ? .findOrphans : nil
     }
 
     /// Returns whether the next catalog must wait for uploads. A backup that is only cut would lack
@@ -270,7 +321,7 @@ final class PartitionUploader {
 
     private func needsClaim(_ plan: UploadPlanner.Plan) -> Bool {
         if repair != nil { return true }
-        if hasOrphans || !plan.pending.isEmpty || plan.draft.discarded != nil { return true }
+        if sweeps.hasOrphans || !plan.pending.isEmpty || plan.draft.discarded != nil { return true }
         guard let found = known.found, let catalog = found.catalog else {
             // A claim without a catalog means that an earlier leader did not finish its first.
             return !plan.draft.segments.isEmpty || !plan.draft.abandoned.isEmpty
@@ -324,14 +375,23 @@ final class PartitionUploader {
     private func forgetStore() {
         uploads?.cancelAll()
         if writer != nil { sweeps.restart(now: services.nowMs) }
-        writer = nil
-        isCatalogLoaded = false
+        if haltReason == nil { access = .unread }
+    }
+
+    /// Returns whether a check has found no broken rule. Otherwise halts the partition's work.
+    private func obeys(_ broken: BrokenRule?) -> Bool {
+        guard let broken else { return true }
+        guard haltReason == nil else { return false }
+        access = .halted(reason: broken.description)
+        uploads?.cancelAll()
+        services.report(.failed(cell.topicPartition, reason: broken.description))
+        return false
     }
 
     private func loadCatalog(then: @escaping StoreClient.Then<Void>) {
         known.load { [self] error in
             if let error { return then(.failure(error)) }
-            isCatalogLoaded = true
+            if case .unread = access { access = .read }
             then(.success(()))
         }
     }
@@ -345,8 +405,9 @@ final class PartitionUploader {
                 known.loader.orphans(of: catalog) { [self] result in
                     then(
                         result.map { keys in
-                            hasOrphans = !(keys + listing.keys(supersededBy: catalog)).isEmpty
-                            if !hasOrphans { sweeps.swept(now: services.nowMs) }
+                            sweeps.hasOrphans = !(keys + listing.keys(supersededBy: catalog))
+                                .isEmpty
+                            if !sweeps.hasOrphans { sweeps.swept(now: services.nowMs) }
                             retry = RetryState()
                         })
                 }
@@ -366,15 +427,14 @@ final class PartitionUploader {
             let claim = Claim(
                 topic: cell.topicPartition.topic, topicID: cell.topicID,
                 metadataOffset: services.context.host.imageOffset)
-            writer = CatalogWriter(known.loader, id: id, claim: claim)
+            access = .claiming(CatalogWriter(known.loader, id: id, claim: claim))
         }
         let regression = known.regressionCheck()
         writer?.open(known: known.found?.catalog) { [self] result in
             result.continuing(then) { stored in
                 services.pins.partitionClaimed()
                 if let error = regression(stored) { return then(.failure(error)) }
-                hasCatalog = stored != nil
-                if hasCatalog { startWriter(from: stored, then: then) } else { startFirst(then) }
+                if stored != nil { startWriter(from: stored, then: then) } else { startFirst(then) }
             }
         }
     }
@@ -394,7 +454,9 @@ final class PartitionUploader {
         known.adopt(after: stored) { [self] result in
             then(
                 result.map { adopted in
-                    if let catalog = adopted ?? stored { writer?.start(from: catalog) }
+                    guard let writer, let catalog = adopted ?? stored else { return }
+                    writer.start(from: catalog)
+                    access = stored == nil ? .founding(writer) : .writing(writer)
                 })
         }
     }
@@ -415,22 +477,24 @@ final class PartitionUploader {
         if let flaw = draft.flaw { return then(.failure(flaw)) }
         if let lost = draft.discarded {
             // The catalog follows once the followers have the new start.
+            sometimes(.tierStartRaised)
             services.report(.startRaised(name, lost))
             services.context.effects.outcome.wakes += cell.raiseLogStart(
                 to: lost.upperBound, inEpoch: epoch)
             return then(.success(()))
         }
-        if let cut = draft.cut { services.report(.abandoned(name, cut)) }
-        if survey.config.tiering == nil, base?.segments.isEmpty == false {
-            services.report(.removed(name))
+        guard let writer else { preconditionFailure("a catalog requires a claim") }
+        guard obeys(.writing(draft, by: writer, settledStart: survey.settledStart)) else {
+            return then(.success(()))
         }
+        reportChanges(of: plan)
         uploads?.accept(plan)
         let isRepaired = survey.copies
         let abandoned = Set((base?.abandoned ?? []).flatMap(\.segments).map(\.key))
-        writer?.commit(draft, isBackup: survey.isBackup) { [self] result in
+        writer.commit(draft, isBackup: survey.isBackup) { [self] result in
             then(
                 result.map { commit in
-                    hasCatalog = true
+                    if case .founding = access { access = .writing(writer) }
                     if isRepaired { finishRepair() }
                     known.accept(commit.found, uploaded: plan.uploadedKeys)
                     services.ownership.catalogChanged()
@@ -439,9 +503,27 @@ final class PartitionUploader {
         }
     }
 
+    private func reportChanges(of plan: UploadPlanner.Plan) {
+        if let cut = plan.draft.cut {
+            sometimes(base?.isBackup == true ? .tierBackupCut : .tierSegmentsAbandoned)
+            sometimes(.tierRollbackAbandoned, when: base.map(known.isUndone) == true)
+            services.report(.abandoned(cell.topicPartition, cut))
+        }
+        if survey.config.tiering == nil, base?.segments.isEmpty == false {
+            sometimes(.tierSegmentsRemoved)
+            services.report(.removed(cell.topicPartition))
+        }
+        sometimes(.tierBackupReplaced, when: plan.replacesBackup)
+        sometimes(.tierRepairAbandoned, when: repair != nil && survey.copies)
+    }
+
     /// Deletes objects that the writer's confirmed catalog does not name.
     private func delete(_ segments: [RemoteSegment], and keys: [String]) {
-        guard let version = writer?.latest?.version else { return }
+        guard let writer, let version = writer.latest?.version else { return }
+        let all = keys + segments.flatMap(\.objectKeys)
+        guard obeys(.deleting(all, by: writer, uploading: uploads?.uncatalogedKeys ?? [])) else {
+            return
+        }
         let objects = PinnedCatalogs.Obsolete(
             segments: segments, keys: keys, lag: gauges.deletionLag,
             evidence: .init(loader: known.loader, version: version), tracker: known)
@@ -455,8 +537,11 @@ final class PartitionUploader {
         let dropped = commit.dropped.filter { $0.key.hasPrefix(prefix) }
         let expired = dropped.filter { abandoned.contains($0.key) }
         if let first = expired.first, survey.config.tiering != nil {
+            sometimes(.tierAbandonedExpired)
             services.report(.abandonedExpired(name, count: expired.count, firstKey: first.key))
         }
+        sometimes(.tierSegmentsDropped, when: dropped.count > expired.count)
+        sometimes(.tierCatalogsSuperseded, when: !commit.superseded.isEmpty)
         delete(dropped, and: commit.superseded)
     }
 
@@ -476,13 +561,14 @@ final class PartitionUploader {
 
     private func finishSweep(_ orphans: [String], keeping segments: [String]) {
         let kept = Set(segments)
-        if let first = segments.first, !kept.isSubset(of: keptSegments) {
+        if let first = segments.first, !kept.isSubset(of: sweeps.keptSegments) {
             services.report(.uncataloged(cell.topicPartition, count: kept.count, firstKey: first))
         }
-        keptSegments = segments
-        hasOrphans = false
+        sweeps.keptSegments = segments
+        sweeps.hasOrphans = false
         let unused = orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) }
         let obsolete = unused.filter { !awaitsUpload($0) }
+        sometimes(.tierOrphansSwept, when: !obsolete.isEmpty)
         delete([], and: obsolete)
         sweeps.swept(now: services.nowMs)
         if obsolete.count < unused.count { sweeps.restart(now: services.nowMs) }

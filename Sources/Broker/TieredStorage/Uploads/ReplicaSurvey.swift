@@ -20,11 +20,13 @@ struct LeaderLogState: Sendable {
     let agedEnd: Offset
     let uploadedEnd: Offset?
     let cleaningCount: Int
-    /// Whether the log start offset is durable here, and every in-sync follower has adopted it.
-    let isStartSettled: Bool
+    /// The highest log start offset that is durable here, and that every in-sync follower has.
+    let settledStart: Offset
     /// The time in ms until the active segment must be rolled; `nil` if it need not be.
     let rollsInMs: Int64?
 
+    /// Whether no in-sync replica can become leader with a lower log start offset.
+    var isStartSettled: Bool { settledStart >= lineage.logStartOffset }
     /// The end of the segments to upload.
     var dueEnd: Offset { min(stableEnd, agedEnd) }
     /// The end of the closed segments.
@@ -109,6 +111,7 @@ struct ReplicaSurvey: Sendable {
             let (start, config) = cell.locked { ($0.log.logStartOffset, $0.log.config) }
             outcome.wakes += cell.raiseLogStart(to: end, inEpoch: epoch)
             if start < end, cell.locked({ $0.log.logStartOffset }) >= end {
+                sometimes(.tierRecordsExpired)
                 expiry = .expired(
                     cell.topicPartition, start..<end, retentionMs: config.retentionMs,
                     retentionBytes: config.retentionBytes)
@@ -211,7 +214,7 @@ struct ReplicaSurvey: Sendable {
             stableEnd: stable.last?.offsets.upperBound ?? start,
             agedEnd: try agedEnd(log, replicated),
             uploadedEnd: log.uploadedEnd, cleaningCount: log.cleaningCount,
-            isStartSettled: min(durableStart, adopted) >= start, rollsInMs: rollsInMs)
+            settledStart: min(durableStart, adopted), rollsInMs: rollsInMs)
     }
 
     /// Applies the copy lag (KIP-1241): a segment is due once either limit is reached.

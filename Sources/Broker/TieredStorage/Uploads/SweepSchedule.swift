@@ -10,6 +10,10 @@ struct SweepSchedule {
 
     /// When the next sweep is due, in monotonic ms.
     private(set) var nextMs: Int64
+    /// Whether the store has objects that the next sweep will delete.
+    var hasOrphans = false
+    /// The orphaned segments that the last sweep kept, because the log lacks their records.
+    var keptSegments: [String] = []
     private let firstDelayMs: Int64
     private var factor: Int64 = 1
 

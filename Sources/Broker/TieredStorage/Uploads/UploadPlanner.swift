@@ -22,6 +22,8 @@ final class UploadPlanner {
         /// The log's `cleaningCount`, if the draft replaces the whole backup.
         fileprivate var replacedAt: Int?
 
+        /// Whether the draft replaces the whole backup.
+        var replacesBackup: Bool { replacedAt != nil }
         /// The keys of the uploads that the draft adds.
         var uploadedKeys: [String] { included.compactMap(\.key) }
     }
@@ -55,6 +57,11 @@ final class UploadPlanner {
 
     /// The keys of the objects that are being uploaded or waiting for a catalog.
     var objectKeys: Set<String> { Set(uploads.values.flatMap(\.objectKeys)) }
+
+    /// The keys of those objects that no catalog has named yet.
+    var uncatalogedKeys: Set<String> {
+        Set(uploads.values.filter { !$0.isCataloged }.flatMap(\.objectKeys))
+    }
 
     /// Whether the whole backup is about to be replaced.
     var isReplacing: Bool { replacement != nil }
@@ -189,6 +196,7 @@ final class UploadPlanner {
 
     private func discard(_ upload: SegmentUpload) {
         guard !upload.isCataloged, !PlantedBug.tierUnsweptUpload.isPlanted else { return }
+        sometimes(.tierUploadDiscarded, when: upload.key != nil)
         services.deletions.delete(upload.objectKeys)
     }
 

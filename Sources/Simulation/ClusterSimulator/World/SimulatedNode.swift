@@ -278,6 +278,11 @@ final class SimulatedNode {
                 {
                     node.world.violation("\(node.name) reports damage: \(event.words.text)")
                 }
+                if case .upload(.failed(let partition, let reason)) = event,
+                    reason.hasPrefix(BrokenRule.prefix)
+                {
+                    node.world.violation("\(partition) on \(node.name): \(reason)")
+                }
                 node.world.onReport?(node.id, event)
                 node.world.trace.record(
                     node.world.scheduler.now, "\(node.name) logs: \(event.words.text)")

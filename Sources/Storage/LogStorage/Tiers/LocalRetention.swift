@@ -50,6 +50,7 @@ extension PartitionLog {
     {
         let plan = try verifiedPart(of: localRetentionPlan(now: now, highWatermark: highWatermark))
         for segment in segments.dropLast() { segment.closeFiles() }
+        sometimes(.tierLocalSegmentsDeleted, when: plan.count > 0)
         try updateRemoteHeadMarker(deleting: plan.count)
         let result = try deleteSegments(because: plan.reasons)
         // Roll an expired active segment so that it can be uploaded (KAFKA-15047). While earlier

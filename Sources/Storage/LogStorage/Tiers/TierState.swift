@@ -124,6 +124,7 @@ extension PartitionLog {
     /// Advances the log start offset to the first local segment, because the topic no longer uses
     /// tiered storage (KIP-950).
     package func dropRemoteHead() {
+        sometimes(.tierRemoteHeadDropped, when: hasRemoteHead)
         tier.forgetUploads()
         raiseStart(to: segments[0].baseOffset)
         updateUnsyncedStart()

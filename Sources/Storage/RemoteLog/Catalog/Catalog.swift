@@ -75,7 +75,12 @@ package final class Catalog: Sendable {
     /// Returns the keys that are not in `referencedKeys`, without the memory for that set.
     package func unreferencedKeys(among keys: [String]) -> [String] {
         let own = Set(pages.map(\.key) + [layout.catalogKey(version)])
-        let stems = Set(([segments] + abandoned.map(\.segments)).joined().lazy.map(\.key))
+        // Each commit checks the earlier catalog, which needs no search among the segments.
+        let hasSegments = keys.contains { key in
+            RemoteSegment.suffixes.contains(where: key.hasSuffix)
+        }
+        let named = hasSegments ? [segments] + abandoned.map(\.segments) : []
+        let stems = Set(named.joined().lazy.map(\.key))
         return keys.filter { key in
             guard let suffix = RemoteSegment.suffixes.first(where: { key.hasSuffix($0) }) else {
                 return !own.contains(key)

@@ -20,7 +20,8 @@ package struct CatalogDraft {
     /// The offset that an appended segment should have contained.
     private var skipped: Offset?
     private var discardedEnd: Offset
-    private let base: Catalog
+    /// The catalog that the draft is derived from.
+    package let base: Catalog
     private var lineage: Lineage
 
     /// The epochs of a branch that no log can revive.

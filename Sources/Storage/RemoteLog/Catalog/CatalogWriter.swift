@@ -22,12 +22,13 @@ package final class CatalogWriter {
     package private(set) var isConfirmed = false
     /// Whether the claim is no longer the greatest, so that the writer must be discarded.
     package private(set) var isFenced = false
+    /// The last catalog that this writer has found or confirmed.
+    package private(set) var anchor: CatalogVersion?
+
     private let loader: CatalogLoader
     private let claim: Claim
     private let pageSize: Int
     private var sequence: Int64 = 0
-    /// The last catalog that this writer has found or confirmed.
-    private var anchor: CatalogVersion?
     private var storedPages: [CatalogPage] = []
     private var dropped: [RemoteSegment] = []
 
@@ -215,7 +216,8 @@ extension Catalog {
     /// Returns one entry for each segment that this catalog names and `next` does not.
     fileprivate func segments(missingFrom next: Catalog) -> [RemoteSegment] {
         if abandoned == next.abandoned, next.segments.starts(with: segments) { return [] }
-        var seen = Set((next.segments + next.abandoned.flatMap(\.segments)).map(\.key))
+        let abandonedNext = PlantedBug.tierDeletedAbandoned.isPlanted ? [] : next.abandoned
+        var seen = Set((next.segments + abandonedNext.flatMap(\.segments)).map(\.key))
         return (segments + abandoned.flatMap(\.segments)).filter { seen.insert($0.key).inserted }
     }
 }

@@ -169,6 +169,7 @@ package final class BackupWriter {
                 result.continuing(done) { listing in
                     counts[item.0, default: 0] += listing.count
                     guard !listing.isEmpty else { return done(.success(())) }
+                    sometimes(.tierTopicRemoved)
                     client.delete(listing.map(\.key), then: done)
                 }
             }
@@ -178,6 +179,7 @@ package final class BackupWriter {
                     .filter { $0.objects > 0 }
                 let keys = expiredKeys(objects, topics)
                 guard !keys.isEmpty else { return then(.success(removals)) }
+                sometimes(.tierMetadataExpired)
                 client.delete(keys) { then($0.map { removals }) }
             }
         }

@@ -30,6 +30,7 @@ extension Catalog {
         if let first = later.first, first.used.lowerBound < end {
             later[0].used = end..<first.used.upperBound
         }
+        sometimes(.tierRestoreCut, when: !later.isEmpty)
         let branches = later.split { missing.contains($0.logKey) }.map {
             CatalogBranch(sinceMs: nowMs, epochs: newest.epochs, segments: Array($0))
         }

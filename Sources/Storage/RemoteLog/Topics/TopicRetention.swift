@@ -146,6 +146,7 @@ package final class TopicRetention {
                         return sweep(id, usedBy: users(id), topics, then: done)
                     }
                     if recorded.contains(id) { return done(.success(())) }
+                    sometimes(.tierGraceEnded)
                     client.recordDeletion(of: id, generation: generation, then: done)
                 } then: { [client] result in
                     result.continuing(then) {
@@ -211,6 +212,7 @@ package final class TopicRetention {
             }
         } then: { [client] result in
             result.continuing(then) {
+                sometimes(.tierSharedSegmentsSwept)
                 client.deleteIfAny(unused.values.joined().sorted(), then: then)
             }
         }
