@@ -169,6 +169,32 @@ def test_a_recovery_from_outdated_metadata_is_a_rollback(new_cluster, tmp_path, 
     tiered.check(cluster, TOPIC, range(240))
 
 
+def test_a_copy_of_a_stopped_node_waits_for_a_claim(new_server, tmp_path):
+    settings = tiered.in_directory(tmp_path / "store")
+    node = new_server(**settings)
+    copy = new_server("copy", **settings)
+    fill(node)
+    node.stop()
+    shutil.copytree(node.folder / "data", copy.folder / "data", dirs_exist_ok=True)
+    copy.start(60)
+    tiered.configure(copy, TOPIC, {"retention.ms": 1})
+    await_log(copy, "runs on a copy of the files")
+    copy.stop()
+    node.start(60)
+    tiered.write(node, TOPIC, range(60, 120))
+    await_tiered(node, 120)
+    tiered.check(node, TOPIC, range(120))
+
+    node.stop()
+    shutil.rmtree(copy.folder / "data")
+    shutil.copytree(node.folder / "data", copy.folder / "data")
+    claim(copy)
+    copy.start(60)
+    tiered.write(copy, TOPIC, range(120, 180))
+    await_tiered(copy, 180)
+    tiered.check(copy, TOPIC, range(180))
+
+
 def test_a_copy_of_a_running_node_leaves_its_store_alone(new_server, tmp_path):
     settings = tiered.in_directory(tmp_path / "store")
     node = new_server(**settings)

@@ -2,6 +2,7 @@ import BrokerCore
 import ClusterController
 import KafkaConfig
 import KafkaReplication
+import KafkaTLS
 import KafkaWire
 import ListeningSockets
 import LogStorage
@@ -115,6 +116,9 @@ public final class Server: Sendable {
         environment.audit = try observer(denials, configuration.auditLog, pool, log)
         let stores = try NodeStores(configuration.stores, options, environment)
         if let stores { environment.stores = stores.locations }
+        environment.site = FileStamp(options.metadataDirectory + "/meta.properties").flatMap {
+            options.site(inode: $0.inode)
+        }
         let controller = try NodeStart.start(
             options, settings: configuration.controllerSettings, environment: environment,
             seed: .random(in: 0 ... .max), clock: { Clock().now })

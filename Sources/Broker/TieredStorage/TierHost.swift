@@ -6,6 +6,7 @@ import KafkaReplication
 import KafkaWire
 import LogStorage
 import PartitionCells
+import RemoteLog
 
 /// The node on which tiered storage runs, as of one published view of the cluster.
 ///
@@ -24,6 +25,8 @@ package protocol TierHost: Sendable {
     var isActiveController: Bool { get }
     var durability: Durability { get }
     var stores: RemoteStores { get }
+    /// Where this controller runs; `nil` on other nodes, or if that is unknown.
+    var site: SiteMarker? { get }
     var fileSystem: any FileSystem { get }
     /// The metrics that the node serves; `nil` if it has no store.
     var metrics: TieringMetrics? { get }

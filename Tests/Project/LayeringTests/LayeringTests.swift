@@ -85,6 +85,19 @@ import Testing
         #expect(outside.map(\.name) == ["CommandBasics"])
     }
 
+    /// The core only adapts its features, so it uses neither the store nor a queue's state (ADR 77).
+    @Test func featuresStayOutOfTheBrokerCore() {
+        let core = SourceTree.sources.filter { $0.target == "BrokerCore" }
+        let lines = core.reduce(0) { $0 + $1.text.utf8.count { $0 == UInt8(ascii: "\n") } }
+        #expect(lines <= 32_000, "move a feature into its own target, behind a host protocol")
+        expectNone(
+            /\b(?:StoreClient|StoreScheduler|CatalogWriter|CatalogLoader|SharePartition)\b(?!\.Then)/,
+            in: core)
+        for feature in ["ClusterLinks", "ShareLeaders", "TieredStorage"] {
+            #expect(core.contains { $0.imports.contains(feature) }, "\(feature)")
+        }
+    }
+
     @Test func testsMirrorSources() {
         let sources = Set(targets.map(\.path))
         for path in sources where path.hasSuffix("Tests") && !path.hasPrefix("Tests/Project/") {

@@ -7,6 +7,7 @@ import KafkaWire
 import LogStorage
 import MetadataQuorum
 import PartitionCells
+import RemoteLog
 import TieredStorage
 
 /// A node's startup options.
@@ -116,6 +117,8 @@ public struct NodeEnvironment: Sendable {
     public var audit: (@Sendable (AuditEvent) -> Void)?
     /// The node's remote stores.
     package var stores = RemoteStores()
+    /// Where this controller runs, by which the store recognizes a copy of its files.
+    package var site: SiteMarker?
     /// The reasons to withdraw replicas, and the running syncs.
     let withdrawals: Withdrawals
     let retainedFiles: RetainedFiles

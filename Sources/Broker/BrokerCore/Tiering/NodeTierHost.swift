@@ -7,6 +7,7 @@ import KafkaWire
 import LogStorage
 import NodeStatus
 import PartitionCells
+import RemoteLog
 import TieredStorage
 
 /// Provides tiered storage with one view of this node.
@@ -28,6 +29,7 @@ package struct NodeTierHost: TierHost {
     package var isActiveController: Bool { view.activeController == .here }
     package var durability: Durability { view.settings.durability }
     package var stores: RemoteStores { environment.stores }
+    package var site: SiteMarker? { environment.site }
     package var fileSystem: any FileSystem { environment.fileSystem }
     package var metrics: TieringMetrics? { view.tieringMetrics }
     package var resuming: [TopicPartition: PartitionCell] { view.resuming }
@@ -105,7 +107,14 @@ extension BrokerLoop: TierLoop {
 
 extension NodeController: TierController {}
 
-extension NodeOptions: StartingNode {}
+extension NodeOptions: StartingNode {
+    /// Returns where a controller runs whose `meta.properties` has this inode; `nil` for a broker.
+    package func site(inode: UInt) -> SiteMarker? {
+        guard isController else { return nil }
+        let addresses = (listeners + [controllerListener]).map { "\($0.host):\($0.port)" }
+        return SiteMarker(node: nodeID.rawValue, files: inode, addresses: addresses)
+    }
+}
 
 extension BrokerView {
     /// Returns the status of the tiered and read-only partitions that this node leads, in order of

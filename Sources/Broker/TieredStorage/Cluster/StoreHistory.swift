@@ -74,11 +74,37 @@ final class StoreHistory {
             return begin(owner) { then($0.map { .undecided(ms: 0) }) }
         }
         guard config.closed == nil else {
+            if isActive, !objects.isClaimRequested,
+                context.host.site?.isCopy(of: objects.sites) == true
+            {
+                return then(.success(.conflict(.copied)))
+            }
             let mayBeRunning = !position.wasStopped && objects.isUsed(by: owner)
             return reopen(config, configs, probes: mayBeRunning, listedMs: listedMs, then: then)
         }
         let mark = config.mark(position.lastRecord, of: owner)
-        guard marks || isActive, seen.map({ $0 < mark }) ?? true else {
+        recordSite(among: objects) { [self] result in
+            result.continuing(then) { write(mark, isRequired: marks, objects, configs, then: then) }
+        }
+    }
+
+    /// Replaces this controller's marker if it is out of date. A store from before 0.3.0 gets none
+    /// until an operator claims it, because its cluster may rely on moving without a claim.
+    private func recordSite(among objects: ClusterObjects, then: @escaping StoreClient.Then<Void>) {
+        guard let site = context.host.site, !objects.sites.contains(site),
+            !objects.sites.isEmpty || objects.isClaimRequested
+        else { return then(.success(())) }
+        let earlier = objects.sites.filter { $0.node == site.node }.map(\.key)
+        client.put(site.key, [.bytes(ClusterObjects.marker)]) { [client] result in
+            result.continuing(then) { client.deleteIfAny(earlier, then: then) }
+        }
+    }
+
+    private func write(
+        _ mark: HistoryMark, isRequired: Bool, _ objects: ClusterObjects, _ configs: StoreConfigs,
+        then: @escaping StoreClient.Then<Verdict>
+    ) {
+        guard isRequired || isActive, seen.map({ $0 < mark }) ?? true else {
             return maintain(objects, configs, then: then)
         }
         written = mark
@@ -87,15 +113,28 @@ final class StoreHistory {
         }
     }
 
+    /// Writes the first objects of a new store: the proof that it has no recovery point, this
+    /// controller's site, and the first mark.
+    func found(_ owner: OwnerToken, then: @escaping StoreClient.Then<Void>) {
+        let origin = ClusterObjects.Point(
+            owner: owner, offset: 0, sequence: 0, takenMs: context.scheduler.wallMs)
+        let keys = [origin.key, context.host.site?.key].compactMap { $0 }
+        inParallel(keys, limit: keys.count) { [client] key, done in
+            client.put(key, [.bytes(ClusterObjects.marker)], then: done)
+        } then: { [self] result in
+            result.continuing(then) { begin(owner, then: then) }
+        }
+    }
+
     /// Writes the mark that precedes an owner's first term.
-    func begin(_ owner: OwnerToken, then: @escaping StoreClient.Then<Void>) {
+    private func begin(_ owner: OwnerToken, then: @escaping StoreClient.Then<Void>) {
         let key = HistoryConfig(owner).mark(0, of: owner).key
         client.put(key, [.bytes(ClusterObjects.marker)], then: then)
     }
 
     private func isComplete(_ objects: ClusterObjects, _ config: HistoryConfig) -> Bool {
         if PlantedBug.tierTrustedAbsence.isPlanted { return true }
-        if isActive, objects.probes.contains(ClusterObjects.claimProbeKey) { return true }
+        if isActive, objects.isClaimRequested { return true }
         // Version 0.2.0-dev and a restore leave a store with backups, but without marks.
         guard seen != nil else {
             return objects.hasHistory || config.term == 0 && !objects.backups.isEmpty

@@ -285,7 +285,7 @@ final class StoreOwnership {
             let owner = StoreOwner(token: pending, clusterID: context.host.clusterID)
             return client.put(owner) { then($0.map { 0 }) }
         }
-        if let pending, !objects.hasHistory { return history.begin(pending) { then($0.map { 0 }) } }
+        if let pending, !objects.hasHistory { return history.found(pending) { then($0.map { 0 }) } }
         let token = pending ?? OwnerToken(generation: 0, id: .random(using: &context.random))
         let next = OwnerConfig(token, isPending: pending == nil)
         var records = [next.record]

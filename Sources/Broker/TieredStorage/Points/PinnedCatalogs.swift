@@ -7,6 +7,9 @@ import RemoteLog
 /// A point is written only if its pins were stored while the leaders still held them in memory, and
 /// before any later leader's claim. A listing of the pins therefore stays valid until a round ends
 /// on this broker, or the broker claims a partition.
+///
+/// A store that is still being copied may lack the points of earlier leaders. Their objects are
+/// therefore kept until the store shows that no missing point can be the newest.
 final class PinnedCatalogs {
     /// The objects that one confirmed catalog has made obsolete.
     struct Obsolete {
@@ -16,9 +19,20 @@ final class PinnedCatalogs {
         let evidence: DelayedDeletions.Evidence
         /// Its catalog shares most pages with the pinned ones.
         weak var tracker: CatalogTracker?
+        /// Set if an earlier leader may have written the objects.
+        var inherited: Inheritance?
     }
 
-    private typealias Pins = [BucketLayout: CatalogVersion]
+    /// The catalog that a leader found when it claimed its partition.
+    struct Inheritance {
+        let version: CatalogVersion
+        let end: Offset
+        /// The leader's metadata offset at that time.
+        let metadataOffset: Offset
+    }
+
+    /// The partitions of a point that are pinned or empty.
+    private typealias Pins = [BucketLayout: RecoveryPoint.Partition]
 
     private static let parallelPartitions = 8
 
@@ -26,13 +40,18 @@ final class PinnedCatalogs {
     private let ownership: StoreOwnership
     private let deletions: DelayedDeletions
     /// The pins of the round in progress, and of the points in the store.
-    private var pending: Pins = [:]
+    private var pending: [BucketLayout: CatalogVersion] = [:]
     private var stored: [ClusterObjects.Point: Pins] = [:]
     private var isListed = false
+    /// Whether the last listing showed that the store has never had a point.
+    private var awaitsFirstPoint = false
     /// The objects that have yet to be compared with the pins.
     private var unchecked: [Obsolete] = []
     /// The objects that are kept, and the catalogs that were pinned when they were checked.
     private var kept: [(objects: Obsolete, versions: Set<CatalogVersion>)] = []
+    /// The inherited objects that a point which is not listed may pin.
+    private var unproven: [Obsolete] = []
+    /// The keys of the objects in `kept` and `unproven`.
     private var keptKeys: Set<String> = []
     private var isBusy = false
     private var failures = 0
@@ -69,11 +88,37 @@ final class PinnedCatalogs {
     }
 
     private func versions(for objects: Obsolete) -> Set<CatalogVersion> {
-        Set(([pending] + stored.values).compactMap { $0[objects.evidence.loader.layout] })
+        let layout = objects.evidence.loader.layout
+        let versions = [pending[layout]] + stored.values.map { $0[layout]?.pinned }
+        return Set(versions.compactMap { $0 })
+    }
+
+    /// Returns the pinned catalogs that were deleted on purpose, when tiering was turned off.
+    private func forfeitedVersions(for objects: Obsolete) -> Set<CatalogVersion> {
+        guard let catalog = objects.tracker?.found?.catalog,
+            catalog.discardedEnd > catalog.logStartOffset
+        else { return [] }
+        let parts = stored.values.compactMap { $0[catalog.layout] }
+        return Set(
+            parts.filter { $0.offsets.upperBound <= catalog.discardedEnd }.compactMap(\.pinned))
+    }
+
+    /// Returns whether a listed point replaces every point that can pin these objects.
+    private func isAccountedFor(_ objects: Obsolete) -> Bool {
+        guard let inherited = objects.inherited, !awaitsFirstPoint else { return true }
+        return stored.contains { entry, pins in
+            guard !entry.isPins else { return false }
+            guard let part = pins[objects.evidence.loader.layout] else {
+                return entry.owner == ownership.token
+                    && entry.offset >= inherited.metadataOffset.rawValue
+            }
+            return part.pinned.map { $0 >= inherited.version }
+                ?? (part.offsets.upperBound >= inherited.end)
+        }
     }
 
     private func advance() {
-        guard !isBusy, !unchecked.isEmpty || !isListed && !kept.isEmpty else { return }
+        guard !isBusy, !unchecked.isEmpty || !isListed && !keptKeys.isEmpty else { return }
         isBusy = true
         let done: StoreClient.Then<Void> = { [self] result in
             guard case .failure(let error) = result else {
@@ -103,6 +148,7 @@ final class PinnedCatalogs {
             result.continuing(then) { objects in
                 // An empty mount point or an old copy of the store lacks pins that still hold.
                 guard ownership.recognizes(objects) else { return then(.failure(ownership.pause)) }
+                awaitsFirstPoint = objects.pointOrigins.contains(where: \.isFirstOrigin)
                 let entries = objects.pointPins + objects.points
                 stored = stored.filter { entries.contains($0.key) }
                 inParallel(entries.filter { stored[$0] == nil }, limit: 1, load) {
@@ -121,8 +167,9 @@ final class PinnedCatalogs {
             result.continuing(then) { point in
                 var pins = Pins()
                 for (id, partitions) in point.topics {
-                    for (index, partition) in partitions.enumerated() {
-                        pins[BucketLayout(topicID: id, partition: Int32(index))] = partition.pinned
+                    for (index, partition) in partitions.enumerated()
+                    where partition.pinned != nil || partition.offsets.isEmpty {
+                        pins[BucketLayout(topicID: id, partition: Int32(index))] = partition
                     }
                 }
                 stored[entry] = pins
@@ -132,6 +179,10 @@ final class PinnedCatalogs {
     }
 
     private func requeueUnpinned() {
+        for objects in exchange(&unproven, with: []) {
+            keptKeys.subtract(objects.objectKeys)
+            unchecked.append(objects)
+        }
         let all = kept
         kept = []
         for entry in all {
@@ -147,12 +198,22 @@ final class PinnedCatalogs {
 
     /// A catalog that is pinned later is current then, and so names none of these objects.
     private func check(then: @escaping StoreClient.Then<Void>) {
-        let batch = unchecked.map { (objects: $0, versions: versions(for: $0)) }
+        var batch: [(objects: Obsolete, versions: Set<CatalogVersion>)] = []
+        for objects in unchecked {
+            if isAccountedFor(objects) {
+                batch.append((objects, versions(for: objects)))
+            } else {
+                sometimes(.tierInheritedKept)
+                unproven.append(objects)
+                keptKeys.formUnion(objects.objectKeys)
+            }
+        }
         unchecked = []
         var outcome = Result<Void, StoreError>.success(())
         inParallel(batch, limit: Self.parallelPartitions) { [self] entry, done in
             entry.objects.evidence.loader.keys(
                 among: entry.objects.objectKeys, pinnedBy: entry.versions,
+                forfeited: forfeitedVersions(for: entry.objects),
                 known: entry.objects.tracker?.found?.catalog
             ) { [self] result in
                 switch result {

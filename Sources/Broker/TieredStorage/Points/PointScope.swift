@@ -63,16 +63,18 @@ struct PointScope {
                 continue
             }
             let stage = Self.stage(of: name, isCompacted: mode == .backup)
-            let isPurged =
-                name == TopicName.shareGroupState
-                || Self.purgedSuffixes.contains(where: name.hasSuffix)
-            topics.append(Topic(image: image, stage: stage, isPurged: isPurged))
+            topics.append(Topic(image: image, stage: stage, isPurged: Self.isPurged(name)))
             uploadIntervalMs = min(
                 uploadIntervalMs ?? .max, configs.number(.martletRemoteUploadIntervalMs))
             hash(stage.rawValue)
             addLeaders(of: image)
         }
         if let image = host.image.topics[TopicName.transactionState] { addLeaders(of: image) }
+    }
+
+    /// Returns whether a topic's records are deleted as soon as no position needs them.
+    static func isPurged(_ topic: String) -> Bool {
+        topic == TopicName.shareGroupState || purgedSuffixes.contains(where: topic.hasSuffix)
     }
 
     private static func stage(of topic: String, isCompacted: Bool) -> Stage {

@@ -187,8 +187,10 @@ package final class RecoveryPoints {
                 term.isOverdue =
                     !objects.points.isEmpty || age < 0 || objects.backups.contains(where: \.isPlan)
                 guard known == nil, objects.isOwned(by: owner) else { return then(.success(())) }
+                // The points may only be missing, so this must not be a first origin.
                 let origin = ClusterObjects.Point(
-                    owner: owner, offset: 0, sequence: 0, takenMs: wallMs)
+                    owner: owner, offset: max(1, context.host.imageOffset.rawValue), sequence: 0,
+                    takenMs: wallMs)
                 client.put(origin.key, [.bytes(ClusterObjects.marker)], then: then)
             }
         }

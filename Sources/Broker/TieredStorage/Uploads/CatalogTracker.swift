@@ -73,9 +73,18 @@ final class CatalogTracker {
     /// Aligns a catalog with the log.
     func draft(_ catalog: Catalog, for lineage: Lineage) -> CatalogDraft {
         let nowMs = services.context.scheduler.wallMs
-        return isUndone(catalog)
+        var draft =
+            isUndone(catalog)
             ? CatalogDraft(undone: catalog, for: lineage, nowMs: nowMs)
             : CatalogDraft(catalog, for: lineage, nowMs: nowMs)
+        // The rest of a cut backup lacks the values that the lost records had superseded, so it
+        // must not replace local segments that may still have them.
+        if catalog.isBackup, draft.cut != nil,
+            cell.locked({ $0.log.config.tiering?.mode }) == .tiered
+        {
+            draft.abandonSegments(from: lineage.localStartOffset, nowMs: nowMs)
+        }
+        return draft
     }
 
     /// Returns a check that the newest catalog of a later listing is not older than any that this

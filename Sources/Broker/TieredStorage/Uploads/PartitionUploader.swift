@@ -71,6 +71,7 @@ final class PartitionUploader {
     private let firstEnd: Offset
     private var uploads: UploadPlanner?
     private var access = Access.unread
+    private let obsolete: ObsoleteObjects
     private var sweeps: SweepSchedule
     private var gauges: UploadGauges
     private var retry = RetryState()
@@ -94,6 +95,7 @@ final class PartitionUploader {
         sweeps = SweepSchedule(
             firstDelayMs: max(services.intervalMs, services.deletions.delayMs), now: services.nowMs)
         gauges = UploadGauges(deletionLag)
+        obsolete = ObsoleteObjects(cell.topicPartition, known, deletionLag, services)
         uploads = UploadPlanner(cell, survey, services) { [weak self] hasFailed in
             if hasFailed { self?.sweeps.restart(now: services.nowMs) }
             wake()
@@ -213,12 +215,13 @@ final class PartitionUploader {
     }
 
     /// Each pass of the cleaner restarts a replacement, so a slow one might never finish. The
-    /// cleaner does not wait for a store that fails.
+    /// cleaner runs between the attempts on a store that fails.
     private func pauseCleaner(while isReplacing: Bool) {
         guard isReplacing || replacingSinceMs != nil else { return }
         let since = replacingSinceMs ?? services.nowMs
         replacingSinceMs = isReplacing ? since : nil
-        let isHealthy = mayWrite && retry.failures == 0 && uploads?.retry.failures == 0
+        let hasFailed = retry.failures > 0 || uploads?.retry.failures != 0
+        let isHealthy = mayWrite && (!hasFailed || uploads?.isUploading == true)
         let pauses = isReplacing && isHealthy && services.nowMs - since < PointRound.maxUploadMs
         cell.locked { _ in cell.holds.isUploadingCleaned = pauses }
     }
@@ -316,7 +319,8 @@ final class PartitionUploader {
     /// Returns whether the next catalog must wait for uploads. A backup that is only cut would lack
     /// the values that its last records have superseded.
     private func awaitsUploads(_ plan: UploadPlanner.Plan) -> Bool {
-        plan.draft.endOffset < requiredEnd || plan.draft.cut != nil && plan.awaitsReplacement
+        let lacksReplacement = plan.awaitsReplacement || survey.isBackup && !survey.copies
+        return plan.draft.endOffset < requiredEnd || plan.draft.cut != nil && lacksReplacement
     }
 
     private func needsClaim(_ plan: UploadPlanner.Plan) -> Bool {
@@ -456,6 +460,7 @@ final class PartitionUploader {
                 result.map { adopted in
                     guard let writer, let catalog = adopted ?? stored else { return }
                     writer.start(from: catalog)
+                    if let stored { obsolete.claimed(stored) }
                     access = stored == nil ? .founding(writer) : .writing(writer)
                 })
         }
@@ -490,7 +495,6 @@ final class PartitionUploader {
         reportChanges(of: plan)
         uploads?.accept(plan)
         let isRepaired = survey.copies
-        let abandoned = Set((base?.abandoned ?? []).flatMap(\.segments).map(\.key))
         writer.commit(draft, isBackup: survey.isBackup) { [self] result in
             then(
                 result.map { commit in
@@ -498,14 +502,38 @@ final class PartitionUploader {
                     if isRepaired { finishRepair() }
                     known.accept(commit.found, uploaded: plan.uploadedKeys)
                     services.ownership.catalogChanged()
-                    delete(after: commit, abandoned: abandoned)
+                    _ = obeys(
+                        obsolete.delete(
+                            after: commit, of: draft.base, uploaded: plan.uploadedKeys,
+                            by: leader(writer)))
                 })
+        }
+    }
+
+    private func leader(_ writer: CatalogWriter) -> ObsoleteObjects.Leader {
+        .init(writer: writer, survey: survey, uploads: uploads)
+    }
+
+    private func sweep(then: @escaping StoreClient.Then<Void>) {
+        guard let writer else { preconditionFailure("a sweep requires a claim") }
+        obsolete.sweep(by: { self.leader(writer) }, isExpired: isExpired) { [self] result in
+            result.continuing(then) { swept in
+                sweeps.hasOrphans = false
+                sweeps.swept(now: services.nowMs)
+                switch swept {
+                case .complete: break
+                case .incomplete: sweeps.restart(now: services.nowMs)
+                case .forbidden(let rule): _ = obeys(rule)
+                }
+                then(.success(()))
+            }
         }
     }
 
     private func reportChanges(of plan: UploadPlanner.Plan) {
         if let cut = plan.draft.cut {
             sometimes(base?.isBackup == true ? .tierBackupCut : .tierSegmentsAbandoned)
+            sometimes(.tierBackupAbandoned, when: base?.isBackup == true && !survey.isBackup)
             sometimes(.tierRollbackAbandoned, when: base.map(known.isUndone) == true)
             services.report(.abandoned(cell.topicPartition, cut))
         }
@@ -517,70 +545,4 @@ final class PartitionUploader {
         sometimes(.tierRepairAbandoned, when: repair != nil && survey.copies)
     }
 
-    /// Deletes objects that the writer's confirmed catalog does not name.
-    private func delete(_ segments: [RemoteSegment], and keys: [String]) {
-        guard let writer, let version = writer.latest?.version else { return }
-        let all = keys + segments.flatMap(\.objectKeys)
-        guard obeys(.deleting(all, by: writer, uploading: uploads?.uncatalogedKeys ?? [])) else {
-            return
-        }
-        let objects = PinnedCatalogs.Obsolete(
-            segments: segments, keys: keys, lag: gauges.deletionLag,
-            evidence: .init(loader: known.loader, version: version), tracker: known)
-        services.pins.delete(objects, overridesPins: survey.config.tiering == nil)
-    }
-
-    private func delete(after commit: CatalogWriter.Commit, abandoned: Set<String>) {
-        // A damaged catalog must not direct a deletion to another partition.
-        let name = cell.topicPartition
-        let prefix = known.loader.layout.segmentsPrefix(topic: name.topic)
-        let dropped = commit.dropped.filter { $0.key.hasPrefix(prefix) }
-        let expired = dropped.filter { abandoned.contains($0.key) }
-        if let first = expired.first, survey.config.tiering != nil {
-            sometimes(.tierAbandonedExpired)
-            services.report(.abandonedExpired(name, count: expired.count, firstKey: first.key))
-        }
-        sometimes(.tierSegmentsDropped, when: dropped.count > expired.count)
-        sometimes(.tierCatalogsSuperseded, when: !commit.superseded.isEmpty)
-        delete(dropped, and: commit.superseded)
-    }
-
-    private func sweep(then: @escaping StoreClient.Then<Void>) {
-        writer?.sweep { [self] result in
-            result.continuing(then) { keys in
-                let own = uploads?.objectKeys ?? []
-                let orphans = keys.filter { !own.contains($0) }
-                let candidates = survey.config.tiering == nil ? [] : orphans
-                UncatalogedSegments(survey.lineage, isBackup: survey.isBackup, isExpired: isExpired)
-                    .find(among: candidates, in: services.store) { [self] result in
-                        then(result.map { finishSweep(orphans, keeping: $0) })
-                    }
-            }
-        }
-    }
-
-    private func finishSweep(_ orphans: [String], keeping segments: [String]) {
-        let kept = Set(segments)
-        if let first = segments.first, !kept.isSubset(of: sweeps.keptSegments) {
-            services.report(.uncataloged(cell.topicPartition, count: kept.count, firstKey: first))
-        }
-        sweeps.keptSegments = segments
-        sweeps.hasOrphans = false
-        let unused = orphans.filter { !kept.contains(BucketLayout.segmentKey(ofObject: $0) ?? $0) }
-        let obsolete = unused.filter { !awaitsUpload($0) }
-        sometimes(.tierOrphansSwept, when: !obsolete.isEmpty)
-        delete([], and: obsolete)
-        sweeps.swept(now: services.nowMs)
-        if obsolete.count < unused.count { sweeps.restart(now: services.nowMs) }
-    }
-
-    /// Returns whether an orphan starts at a record that this leader has yet to upload. A catalog
-    /// that the store has lost may name it, so that followers have deleted their copies.
-    private func awaitsUpload(_ key: String) -> Bool {
-        if PlantedBug.tierUnconfirmedCatalog.isPlanted { return false }
-        guard survey.copies, let offset = BucketLayout.baseOffset(ofObject: key), let base else {
-            return false
-        }
-        return offset >= base.endOffset && offset < survey.lineage.endOffset
-    }
 }

@@ -12,8 +12,6 @@ struct SweepSchedule {
     private(set) var nextMs: Int64
     /// Whether the store has objects that the next sweep will delete.
     var hasOrphans = false
-    /// The orphaned segments that the last sweep kept, because the log lacks their records.
-    var keptSegments: [String] = []
     private let firstDelayMs: Int64
     private var factor: Int64 = 1
 

@@ -105,7 +105,7 @@ final class TieredReplica {
         wasTiered = wasTiered || mode == .tiered || mode == .backup
         // Raising the start again before the followers have it would delay the catalog for ever.
         let expires =
-            wasStartSettled && services.ownership.conflict != .ahead
+            wasStartSettled && services.ownership.conflict?.hasRival != true
             && services.nowMs >= nextExpiryMs
         if expires { nextExpiryMs = services.nowMs.saturatingSum(services.intervalMs) }
         let survey = ReplicaSurvey(

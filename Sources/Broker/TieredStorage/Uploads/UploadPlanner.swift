@@ -63,6 +63,9 @@ final class UploadPlanner {
         Set(uploads.values.filter { !$0.isCataloged }.flatMap(\.objectKeys))
     }
 
+    /// Whether an upload has started and not ended.
+    var isUploading: Bool { uploads.values.contains { $0.copy == nil } }
+
     /// Whether the whole backup is about to be replaced.
     var isReplacing: Bool { replacement != nil }
 
@@ -202,9 +205,10 @@ final class UploadPlanner {
 
     // MARK: Backups
 
-    /// Returns whether the backup holds records that this replica has compacted, or is unverified.
+    /// Returns whether the backup holds records that this replica has compacted or lacks, or is
+    /// unverified.
     private func isOutdated(_ draft: CatalogDraft, _ survey: LeaderLogState) -> Bool {
-        if survey.cleaningCount != copiedCleaningCount { return true }
+        if survey.cleaningCount != copiedCleaningCount || draft.cut != nil { return true }
         if draft.segments.contains(where: { $0.fingerprint == nil }) { return true }
         // Cleanings before this leader started show only in the sizes. Replicas roll at different
         // offsets, so only whole remote segments count, and every local one that overlaps them.

@@ -6,7 +6,7 @@
 
 /// A file's inode, size and modification time, used to detect changes.
 package struct FileStamp: Equatable, Sendable {
-    private let inode: UInt
+    package let inode: UInt
     private let size: Int
     private let seconds: Int
     private let nanoseconds: Int

@@ -70,6 +70,8 @@ package struct ClusterObjects: Sendable {
     package private(set) var marks: [HistoryMark] = []
     /// The keys of the probes, each of which requests a new mark from the active controller.
     package private(set) var probes: [String] = []
+    /// Where the controllers have last used the store; empty if that is not tracked.
+    package private(set) var sites: [SiteMarker] = []
     private var restored: Set<String> = []
 
     /// Parses a listing of `prefix`, or of a part of it.
@@ -106,6 +108,7 @@ package struct ClusterObjects: Sendable {
             else { return }
             marks.append(HistoryMark(owner: owner, term: term, offset: offset, id: id))
         case ("history", 2, 2) where fields[0] == "probe": probes.append(key)
+        case ("sites", 2, _): if let site = SiteMarker(fields) { sites.append(site) }
         case ("restored", _, _): restored.insert(key)
         default: break
         }
@@ -133,6 +136,9 @@ package struct ClusterObjects: Sendable {
 
     /// The probe with which `martlet remote-storage claim` vouches for an incomplete store.
     package static let claimProbeKey = probeKey(.zero)
+
+    /// Whether the active controller has yet to respond to that command.
+    package var isClaimRequested: Bool { probes.contains(Self.claimProbeKey) }
 
     /// Whether the store has its first mark, or the two that are always kept. A single later one
     /// may have been written to a mount point just after it became empty.

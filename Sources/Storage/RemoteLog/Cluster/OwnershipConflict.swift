@@ -14,6 +14,11 @@ package enum OwnershipConflict: Equatable, Sendable {
     case incomplete
     /// The store was written with metadata that this cluster does not have.
     case ahead
+    /// The cluster has started from a copy of its files, and the original may only be stopped.
+    case copied
+
+    /// Whether another cluster may rightly use the same store.
+    package var hasRival: Bool { self == .ahead || self == .copied }
 
     /// Creates the conflict of a cluster with the store's newest owner.
     ///
@@ -52,6 +57,11 @@ package enum OwnershipConflict: Equatable, Sendable {
                 + "of the store. To continue from these disks and set the store's newer records "
                 + "aside, stop any other cluster that uses the store, and run martlet "
                 + "remote-storage claim --after-rollback --config FILE on one controller"
+        case .copied:
+            return "this node runs on a copy of the files that last used the remote store "
+                + "\(location), and advertises other addresses. If the original cluster will start "
+                + "again, give this one its own copy of the store. Then, or if the cluster has "
+                + "moved, run martlet remote-storage claim --config FILE on one controller"
         case .otherCluster(let id):
             return "the remote store \(location) belongs to cluster \(id). \(choice)"
         case .formattedAgain:

@@ -180,6 +180,10 @@ extension ClusterObjects {
             return Self.prefix + "\(owner)/\(numbers[0]).\(numbers[1]).\(takenMs)\(suffix)"
         }
 
+        /// Whether this object with sequence 0 was written when the store was new. It proves that
+        /// there is no point, because the first one deletes it.
+        package var isFirstOrigin: Bool { sequence == 0 && offset == 0 }
+
         /// The entry of this point's pins.
         package var pins: Self {
             var entry = self
@@ -239,9 +243,12 @@ extension CatalogLoader {
     /// Returns the candidates that are these catalogs, their pages or objects of their segments. A
     /// catalog that is missing pins all pages and segments, because it may return with its mount.
     ///
-    /// - Parameter known: Any catalog of the partition. Its pages are not read again.
+    /// - Parameters:
+    ///   - forfeited: The versions that pin nothing if they are missing.
+    ///   - known: Any catalog of the partition. Its pages are not read again.
     package func keys(
-        among candidates: [String], pinnedBy versions: Set<CatalogVersion>, known: Catalog?,
+        among candidates: [String], pinnedBy versions: Set<CatalogVersion>,
+        forfeited: Set<CatalogVersion> = [], known: Catalog?,
         then: @escaping StoreClient.Then<Set<String>>
     ) {
         var pinned = Set(versions.map(layout.catalogKey)).intersection(candidates)
@@ -256,6 +263,7 @@ extension CatalogLoader {
             guard !undecided.isEmpty else { return done(.success(())) }
             read(version, known: known) { result in
                 if case .failure(let error) = result, error.kind == .notFound {
+                    if forfeited.contains(version) { return done(.success(())) }
                     pinned.formUnion(undecided)
                     undecided = []
                     return done(.success(()))

@@ -82,7 +82,7 @@ extension StoreClient {
     }
 
     /// Deletes objects, without a request if there are none.
-    func deleteIfAny(_ keys: [String], then: @escaping Then<Void>) {
+    package func deleteIfAny(_ keys: [String], then: @escaping Then<Void>) {
         if keys.isEmpty { then(.success(())) } else { delete(keys, then: then) }
     }
 }

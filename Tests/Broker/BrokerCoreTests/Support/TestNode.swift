@@ -112,6 +112,7 @@ final class TestNode {
             fileSystem: fileSystem, makeLock: { TestLock() },
             report: { reports.add($0.words.text) })
         if let stores { environment.stores = stores.locations }
+        environment.site = options.site(inode: stores?.inode ?? 0)
         let staticConfigs = options.staticConfigs
         fileSystem.setTime(clock.now.wallMs)
         let controller = try NodeStart.start(

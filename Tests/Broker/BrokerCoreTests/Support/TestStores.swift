@@ -28,6 +28,8 @@ final class TestStores {
 
     var own: MemoryStore?
     let source: MemoryStore?
+    /// The inode of `meta.properties` with which a node starts.
+    var inode: UInt = 1
     /// Every request that the node has sent.
     var requests: [StoreRequest] = []
     /// Returns the error with which a request fails without taking effect.

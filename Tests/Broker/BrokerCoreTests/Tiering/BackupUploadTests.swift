@@ -61,20 +61,28 @@ import Testing
         #expect(try test.uploaded == 0..<7 && test.segmentWrites == 1)
     }
 
-    /// The log loses its end, and the store is down when the next leader first reads it.
-    @Test mutating func cutWaitsForItsReplacementAndPausesTheCleaner() throws {
+    /// Backs up a to d, and removes the log from `offset` on. The store is down while the next
+    /// leader gets the configs and the records x and y.
+    private mutating func loseLog(from offset: Int, then configs: [String: String] = [:]) throws {
         test = try UploadingNode(Self.configs, broker: ["martlet.remote.resume.enable": "false"])
         try produce("a", "b", "c", "d", "e")
         test.run(seconds: 3)
         let disk = test.node.fileSystem
-        for name in try disk.list("/data/t-0") where Int(name.prefix(20)) ?? 0 >= 3 {
+        for name in try disk.list("/data/t-0") where Int(name.prefix(20)) ?? -1 >= offset {
             try disk.remove("/data/t-0/" + name)
         }
         test.stores.fails = { _ in TestStores.down }
         try test.kill()
+        if !configs.isEmpty { try test.alter(configs) }
         try produce("x", "y")
         test.run(seconds: 3)
         test.stores.fails = { _ in nil }
+    }
+
+    @Test(arguments: [0, 3]) mutating func cutWaitsForItsReplacementAndPausesTheCleaner(end: Int)
+        throws
+    {
+        try loseLog(from: end)
         test.stores.holds = { $0.writes(".log") }
         test.run(seconds: 8)
         #expect(try storedKeys() == ["a", "b", "c", "d"])
@@ -84,7 +92,38 @@ import Testing
         test.node.releaseHeld()
         test.run(seconds: 3)
         let replaced = try storedKeys()
-        #expect(replaced == ["a", "b", "c", "x", "y"])
+        #expect(replaced == ["a", "b", "c"].prefix(end) + ["x", "y"])
+    }
+
+    @Test mutating func backupStaysWholeWhileCopyingIsDisabled() throws {
+        try loseLog(
+            from: 3, then: ["remote.log.copy.disable": "true", "local.retention.bytes": "-2"])
+        test.run(seconds: 10)
+        #expect(try storedKeys() == ["a", "b", "c", "d"])
+        try test.alter(["remote.log.copy.disable": "false"])
+        test.run(seconds: 10)
+        #expect(try storedKeys() == ["a", "b", "c", "x", "y"])
+    }
+
+    @Test mutating func cutBackupIsUploadedAgainOnceCompactionIsOff() throws {
+        try loseLog(from: 3, then: ["cleanup.policy": "delete"])
+        let backup = try test.catalog.segments.map(\.key)
+        test.run(seconds: 10)
+        #expect(try storedKeys() == ["a", "b", "c", "x"])
+        #expect(try Set(test.catalog.segments.map(\.key)).isDisjoint(with: backup))
+        #expect(try Set(test.catalog.abandoned.flatMap(\.segments).map(\.key)) == Set(backup))
+    }
+
+    @Test mutating func cleanerWaitsForARetryThatIsInFlight() throws {
+        try loseLog(from: 3)
+        let cell = try test.cell
+        test.stores.fails = { $0.writes(".log") ? TestStores.down : nil }
+        test.run(seconds: 8)
+        #expect(cell.locked { _ in !cell.holds.pausesCleaner })
+        test.stores.fails = { _ in nil }
+        test.stores.holds = { $0.writes(".log") }
+        test.run(seconds: 3)
+        #expect(cell.locked { _ in cell.holds.pausesCleaner })
     }
 
     /// The tombstone is compacted away before it is uploaded, so appending would restore its key.

@@ -79,6 +79,67 @@ import Testing
         #expect(try test.uploaded == 0..<4)
     }
 
+    /// Starts a copy of a stopped node, on the same store.
+    private func copy(_ test: UploadingNode, inode: UInt, host: String) throws -> (
+        TestNode, TestStores
+    ) {
+        let stores = TestStores(own: test.stores.own)
+        stores.inode = inode
+        var options = test.node.options
+        options.listeners[0].host = host
+        let copy = try TestNode(on: test.node.fileSystem.afterKill(), seed: 9, stores: stores) {
+            $0 = options
+        }
+        try copy.connect().produceSegments(3, to: "t")
+        copy.run(ms: 10_000, step: 250)
+        return (copy, stores)
+    }
+
+    @Test(arguments: [false, true]) func copyOfAStoppedNodeWaitsForAClaim(isClaimed: Bool) throws {
+        let test = try UploadingNode()
+        try test.produce(4)
+        test.run(seconds: 8)
+        let before = test.stores.objects
+        var (copy, stores) = try copy(test, inode: 2, host: "staging")
+        #expect(copy.reports.all.contains { $0.contains("runs on a copy of the files") })
+        #expect(stores.objects == before)
+        if isClaimed {
+            stores.objects[ClusterObjects.claimProbeKey] = ClusterObjects.marker
+            copy.run(ms: 10_000, step: 250)
+            // One claim is enough for all later starts.
+            copy = try copy.restartedAfterKill()
+            try copy.connect().produceSegments(1, to: "t")
+            copy.run(ms: 10_000, step: 250)
+            #expect(stores.objects.keys.count { $0.hasPrefix(SiteMarker.prefix) } == 1)
+        } else {
+            try test.kill()
+            try test.produce(1)
+            test.run(seconds: 10)
+        }
+        #expect(try test.uploaded == (isClaimed ? 0..<7 : 0..<4))
+    }
+
+    /// Only the addresses or the files are new, or the store is from before 0.3.0.
+    @Test(arguments: [(UInt(1), "other", true), (2, "localhost", true), (2, "other", false)])
+    func movedNodeContinuesWithoutAClaim(inode: UInt, host: String, hasMarker: Bool) throws {
+        let test = try UploadingNode()
+        try test.produce(4)
+        test.run(seconds: 8)
+        test.stores.objects = test.stores.objects.filter {
+            hasMarker || !$0.key.hasPrefix(SiteMarker.prefix)
+        }
+        _ = try copy(test, inode: inode, host: host)
+        #expect(try test.uploaded == 0..<6)
+        #expect(test.stores.objects.keys.contains { $0.hasPrefix(SiteMarker.prefix) } == hasMarker)
+    }
+
+    @Test func siteMarkerKeepsItsFormat() {
+        let site = SiteMarker(node: 1, files: 42, addresses: ["b:9093", "a:9092"])
+        let key = "martlet/cluster/sites/1.779959755.157013305"
+        #expect(site.key == key)
+        #expect(ClusterObjects([ListedObject(key: key, size: 0)]).sites == [site])
+    }
+
     @Test func oneNodeOfThreeCatchesUpAndResumes() throws {
         let topic = try ReplicatedTopic(tieredOn: [2, 3], in: MemoryStore(), voters: 3)
         let cluster = topic.cluster

@@ -216,6 +216,63 @@ import Testing
         try expectRelease(test)
     }
 
+    /// The node starts twice before the newest point, or any, has been copied.
+    @Test(arguments: [false, true]) func halfCopiedStoreKeepsPinnedObjects(hasOlderPoint: Bool)
+        throws
+    {
+        let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
+        try test.produce(keys: ["a"])
+        try test.backUp("older")
+        let arrived = hasOlderPoint ? Set(test.stores.objects.keys) : []
+        try test.produce(keys: ["b", "c"])
+        try test.backUp("first")
+        let late = test.stores.objects.filter {
+            $0.key.hasPrefix(ClusterObjects.Point.prefix) && !arrived.contains($0.key)
+        }
+        for key in late.keys { test.stores.objects[key] = nil }
+        for _ in 0..<2 {
+            try test.kill()
+            try test.produce(keys: ["a", "b", "c", "d"])
+            test.clean()
+            test.run(seconds: 15)
+        }
+        try #require(try test.offsets(in: test.catalog).first ?? 0 > 2)
+        test.stores.objects.merge(late) { $1 }
+        #expect(try test.offsets(in: test.pinnedCatalog(of: "t")) == [0, 1, 2])
+        try expectRelease(test)
+    }
+
+    @Test func leaderDeletesItsOwnUploadsWithoutAPoint() throws {
+        let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
+        try test.backUp("first")
+        try test.produce(keys: ["a", "b", "c"])
+        test.run(seconds: 3)
+        let inherited = test.stores.keys(endingIn: ".log")
+        try test.kill()
+        for _ in 0..<4 {
+            try test.produce(keys: ["a", "b", "c"])
+            test.clean()
+            test.run(seconds: 10)
+        }
+        let current = try test.catalog.segments.map(\.logKey)
+        #expect(Set(test.stores.keys(endingIn: ".log")) == Set(inherited + current))
+    }
+
+    @Test func pointFromBeforeTieringWasDisabledPinsNothing() throws {
+        let test = try UploadingNode(Self.compacted, broker: Self.onRequest)
+        try test.produce(keys: ["a", "b"])
+        try test.backUp("first")
+        try test.alter(["remote.storage.enable": "false", "remote.log.delete.on.disable": "true"])
+        test.run(seconds: 10)
+        try test.alter(["remote.storage.enable": "true"])
+        for _ in 0..<2 {
+            try test.produce(keys: ["a", "b", "c"])
+            test.clean()
+            test.run(seconds: 10)
+        }
+        try test.stores.expectNoOrphans(test.topicID)
+    }
+
     /// The write of a point fails, and takes effect after a restart, compaction and a long time.
     @Test func latePointIsComplete() throws {
         let (test, write) = try failWrite(ofPins: false)
