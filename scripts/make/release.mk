@@ -55,6 +55,8 @@ planted: build-planted
 
 ## marks: which rare paths the simulator takes; fails when one is not taken (docs/internals/testing.md)
 marks: build-planted
+	for world in --tiers "--tiers --damage" --backups; do \
+	    .build/planted/release/simulate --marks $$world --jobs $(JOBS) --seeds 1...$(or $(SEEDS),500) || exit 1; done
 	.build/planted/release/simulate --marks --operators --jobs $(JOBS) \
 	    --seeds 1...$(or $(SEEDS),2000)
 

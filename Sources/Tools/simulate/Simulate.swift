@@ -71,7 +71,7 @@ import Foundation
             printLine("NOT ENOUGH: \(lack)")
             return 1
         }
-        let isWhole = arguments.reportsMarks ? total.marks.printReport() : true
+        let isWhole = arguments.reportsMarks ? total.marks.printReport(of: way) : true
         return total.violated == 0 && isWhole ? 0 : 1
     }
 

@@ -1,3 +1,4 @@
+import PartitionCells
 import RemoteLog
 
 /// Injects the faults that only `--tiers` worlds have.
@@ -26,6 +27,7 @@ final class TierFaults {
     func start() {
         world.repeatingFault(plan.outageMs) { self.outage() }
         world.repeatingFault(plan.depositionMs) { self.store.onNextChange = self.depose }
+        world.repeatingFault(plan.repairMs) { self.requestRepair() }
         if plan.has(.unclean) { world.repeatingFault(Self.uncleanMs) { self.isolateLeader() } }
         guard world.options.hasDamage,
             let victim = draws.pick(world.options.topology.brokers).flatMap(world.node)
@@ -47,6 +49,24 @@ final class TierFaults {
         after(ms: 200...4000) { [self] in
             world.trace.record(world.scheduler.now, "the store is up for nodes \(ids)")
             for id in ids { store.outages[id, default: 0] -= 1 }
+        }
+    }
+
+    /// Makes a leader upload its local records again, as a comparison of the replicas does once it
+    /// has repaired a difference (ADR 73).
+    private func requestRepair() {
+        guard let partition = draws.pick(world.tierChecker?.partitions ?? []),
+            partition.topic != .mirror,
+            let view = world.node(partition.image.leader)?.process?.view,
+            let cell = view.topic(id: partition.topicID, name: "", version: 13)?[
+                partition.key.partition]
+        else { return }
+        world.fault("the leader of \(partition.key) uploads its records again")
+        cell.locked { replica in
+            guard let epoch = replica.leaderEpoch,
+                replica.log.config.tiering?.isCopyDisabled == false
+            else { return }
+            cell.uploadRepair = UploadRepair(epoch: epoch, start: replica.log.localStartOffset)
         }
     }
 

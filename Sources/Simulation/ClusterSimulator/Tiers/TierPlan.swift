@@ -48,6 +48,10 @@ struct TierPlan: Sendable {
     var outageMs: Int64
     /// Mean virtual time between two faults that hit a leader in mid-request, in ms; 0 for none.
     var depositionMs: Int64
+    /// Mean virtual time between two requests to upload a log again, in ms; 0 for none.
+    var repairMs: Int64
+    /// `martlet.remote.deleted.topic.retention.ms`.
+    let graceMs: Int
 
     static let localRetentionMs = 700
     static let retentionMs: Int64 = 6000
@@ -79,6 +83,8 @@ struct TierPlan: Sendable {
         errorPercent = drawn(0, 2, 10)
         outageMs = drawn(0, 3000, 6000)
         depositionMs = drawn(0, 3000, 6000)
+        repairMs = drawn(0, 0, 0, 4000)
+        graceMs = drawn(0, 0, 1500)
     }
 
     func has(_ topic: Topic) -> Bool { topics.contains(topic) }
@@ -107,6 +113,7 @@ struct TierPlan: Sendable {
             "remote.list.offsets.request.timeout.ms": "1500",
             "martlet.remote.upload.interval.ms": "\(uploadIntervalMs)",
             "martlet.remote.delete.delay.ms": "\(deleteDelayMs)",
+            "martlet.remote.deleted.topic.retention.ms": "\(graceMs)",
             "martlet.remote.cache.bytes": "1048576",
             "martlet.remote.backup.interval.ms": "1000",
             "martlet.remote.recovery.point.interval.ms": "0",
@@ -126,7 +133,8 @@ struct TierPlan: Sendable {
             + "\(copyLagMs) ms, upload interval \(uploadIntervalMs) ms, delete delay "
             + "\(deleteDelayMs) ms, \(parallelism) in parallel, new replicas copy "
             + "\(copiesOnlyTail ? "the tail" : "the local log"), store latency \(latencyMs) ms, "
-            + "errors \(errorPercent) %, outage \(outageMs) ms, deposition \(depositionMs) ms"
+            + "errors \(errorPercent) %, outage \(outageMs) ms, deposition \(depositionMs) ms, "
+            + "repair \(repairMs) ms, grace \(graceMs) ms"
     }
 }
 

@@ -318,6 +318,20 @@ import Testing
         try test.stores.expectNoOrphans(test.topicID)
     }
 
+    @Test func acceptedLossOfTheStoreRaisesTheStart() throws {
+        let test = try UploadingNode()
+        try test.produce(3)
+        test.run(seconds: 6)
+        let layout = try test.catalog.layout
+        let loss = CatalogEncoding(.acceptingLoss(topic: "t", layout, generation: 0))
+        test.stores.objects = test.stores.objects.filter { !$0.key.contains("\(test.topicID)") }
+        test.stores.objects[loss.key] = loss.bytes
+        try test.kill()
+        test.run(seconds: 10)
+        #expect(try test.starts == [2, 2])
+        #expect(test.hasReported("raised the log start offset of t-0 past offsets 0 to 1"))
+    }
+
     /// KAFKA-16711.
     @Test func continuesAfterAMoveToAnotherDirectory() throws {
         let test = try UploadingNode(directories: ["/a", "/b"])
