@@ -94,9 +94,7 @@ public struct ElasticsearchSettings: ConnectorSettings {
     public static let otherKeys = deliveryKeys + securityKeys
 
     public mutating func take(_ config: [String: String]) {
-        hasDeadLetters =
-            config["errors.tolerance"] == "all"
-            && !(config["errors.deadletterqueue.topic.name"] ?? "").isEmpty
+        hasDeadLetters = CommonKeys.hasDeadLetters(config)
     }
 }
 

@@ -106,7 +106,7 @@ struct MySQLChanges: AsyncSequence {
         private func rebuildHistory(
             _ schemas: SchemaTracker, at offset: BinlogOffset, _ connection: MySQLConnection
         ) async throws {
-            guard context.config.recoversSchemas else {
+            guard context.config.capture.snapshotMode.recoversSchemas else {
                 throw RunFailure(
                     "the connector has a stored offset, but its schema history \(context.history) "
                         + "is missing or empty; restore it, or set snapshot.mode=recovery")

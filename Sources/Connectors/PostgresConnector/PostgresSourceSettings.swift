@@ -84,14 +84,14 @@ struct PostgresSourceSettings: ConnectorSettings {
 
     mutating func take(_ config: [String: String]) {
         capture = CaptureSettings(config, .postgres)
-        var values = KeyValues(config, Self.postgresKeys)
+        var values = PluginConfig(collectingErrors: config, Self.postgresKeys)
         types = TypeOptions(&values, capture.modes)
-        publications = values.choice("publication.autocreate.mode")
-        let mismatches: Mismatches = values.choice("offset.mismatch.strategy")
+        publications = values[Self.publicationAutocreateModeKey]
+        let mismatches = values[Self.offsetMismatchStrategyKey]
         trustsSlot = mismatches == .trustSlot || mismatches == .trustGreater
-        locksTables = values.choice("snapshot.locking.mode") == Locks.shared
-        eventFailures = values.choice("event.processing.failure.handling.mode")
-        messagePrefixes = values.filter("message.prefix")
+        locksTables = values[Self.snapshotLockingModeKey] == .shared
+        eventFailures = values[Self.eventFailuresKey]
+        messagePrefixes = values.filter((Self.includedPrefixesKey, Self.excludedPrefixesKey))
         replicaIdentities = ReplicaIdentityRules(&values)
         driverOptions = DriverOptions(config, prefixes: Self.driverPrefixes)
         errors = values.errors
@@ -128,7 +128,7 @@ struct PostgresSourceSettings: ConnectorSettings {
     // MARK: Keys
 
     static let otherKeys =
-        CaptureSettings.keys(.postgres) + postgresKeys + keysWithoutEffect
+        CaptureKeys.all(.postgres) + postgresKeys + keysWithoutEffect
         + DriverOptions.keys(
             prefix: "database.",
             except: ["user", "password", "sslmode", "sslrootcert", "sslcert", "sslkey"])
@@ -192,34 +192,34 @@ struct PostgresSourceSettings: ConnectorSettings {
         ),
     ]
 
+    private static let publicationAutocreateModeKey = TypedKey(
+        "publication.autocreate.mode", .choice(Publications.self), default: .allTables,
+        "How to create a missing publication: for all tables, for the captured tables only "
+            + "(filtered), empty (no_tables), or not at all (disabled).")
+    private static let offsetMismatchStrategyKey = TypedKey(
+        "offset.mismatch.strategy", .choice(Mismatches.self), default: .noValidation,
+        "If the slot is ahead of the stored offset, trust_slot and trust_greater_lsn skip "
+            + "the missing changes; no_validation and trust_offset fail the task.")
+    private static let snapshotLockingModeKey = TypedKey(
+        "snapshot.locking.mode", .choice(Locks.self), default: .none,
+        "Whether the initial snapshot blocks schema changes of all its tables from the "
+            + "start (shared).")
+    private static let eventFailuresKey = TypedKey(
+        "event.processing.failure.handling.mode", .choice(EventFailures.self), default: .fail,
+        "Whether a row that cannot be converted to a record fails the task, or is skipped "
+            + "with or without a warning.")
+    private static let includedPrefixesKey = TypedKey(
+        "message.prefix.include.list", .list, default: [],
+        "Regular expressions for the prefixes of logical decoding messages to capture.")
+    private static let excludedPrefixesKey = TypedKey(
+        "message.prefix.exclude.list", .list, default: [],
+        "Regular expressions for the prefixes of logical decoding messages to skip.")
+
     private static let postgresKeys: [PluginKey] =
         TypeOptions.keys + [
-            .choice(
-                "publication.autocreate.mode", Publications.allTables,
-                "How to create a missing publication: for all tables, for the captured tables only "
-                    + "(filtered), empty (no_tables), or not at all (disabled)."),
-            .choice(
-                "offset.mismatch.strategy", Mismatches.noValidation,
-                "If the slot is ahead of the stored offset, trust_slot and trust_greater_lsn skip "
-                    + "the missing changes; no_validation and trust_offset fail the task."),
-            .choice(
-                "snapshot.locking.mode", Locks.none,
-                "Whether the initial snapshot blocks schema changes of all its tables from the "
-                    + "start (shared)."),
-            .choice(
-                "event.processing.failure.handling.mode", EventFailures.fail,
-                "Whether a row that cannot be converted to a record fails the task, or is skipped "
-                    + "with or without a warning."),
-            PluginKey(
-                "message.prefix.include.list", .list, default: "",
-                "Regular expressions for the prefixes of logical decoding messages to capture."),
-            PluginKey(
-                "message.prefix.exclude.list", .list, default: "",
-                "Regular expressions for the prefixes of logical decoding messages to skip."),
-            PluginKey(
-                ReplicaIdentityRules.key, .string, default: nil,
-                "The replica identities to set on captured tables at each start, as "
-                    + "pattern:identity,… The identity is DEFAULT, FULL, NOTHING or INDEX name."),
+            publicationAutocreateModeKey.untyped, offsetMismatchStrategyKey.untyped,
+            snapshotLockingModeKey.untyped, eventFailuresKey.untyped, includedPrefixesKey.untyped,
+            excludedPrefixesKey.untyped, ReplicaIdentityRules.key.untyped,
         ]
 
     private static let keysWithoutEffect: [PluginKey] = [

@@ -135,7 +135,7 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
 
     public static let otherKeys: [PluginKey] =
         PluginKey.bucketKeys + [
-            .separator,
+            S3Settings.separatorKey.untyped,
             .unsupported(
                 "enable.conditional.writes", accepts: ["false"],
                 instead: "A file that is written again replaces the earlier one; remove the key"),
@@ -153,10 +153,8 @@ public struct S3Settings: ConnectorSettings, BucketSettings {
         ]
 
     public mutating func take(_ config: [String: String]) {
-        if let given = config["format.bytearray.separator"] { separator = given }
+        if let given = S3Settings.separatorKey.given(in: config) { separator = given }
         provider = ProviderSettings(config)
-        hasDeadLetters =
-            config["errors.tolerance"] == "all"
-            && !(config["errors.deadletterqueue.topic.name"] ?? "").isEmpty
+        hasDeadLetters = CommonKeys.hasDeadLetters(config)
     }
 }

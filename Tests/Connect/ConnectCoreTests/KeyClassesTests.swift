@@ -22,7 +22,7 @@ import Testing
 
     @Test func acceptedValuesAndIrrelevantKeysPass() throws {
         let config = ["mode": " FAST", "threads": "many", "driver.role": "", "driver.user": "ann"]
-        #expect(try PluginConfig(config, keys).text("driver.user") == "ann")
+        #expect(try PluginConfig(config, keys).value(named: "driver.user") == .text("ann"))
     }
 
     @Test func aRejectionNamesTheKeyAndHidesAPossibleSecret() {

@@ -13,9 +13,9 @@ import Testing
         try await withProducer(bootstrap: bootstrap) { producer in
             _ = try await producer.send(#"{"id":"s","type":"log"}"#, key: "db", to: "db-signal")
         }
-        var values = KeyValues(
-            ["topic.prefix": "db", "signal.kafka.bootstrap.servers": bootstrap],
-            SignalTopic.keys + [PluginKey("topic.prefix", .string, default: nil, "")])
+        var values = PluginConfig(
+            collectingErrors: ["topic.prefix": "db", "signal.kafka.bootstrap.servers": bootstrap],
+            SignalTopic.keys + [CaptureKeys.topicPrefix.untyped])
         let topic = try SignalTopic(.init(&values), Logger(label: "test"))
         await #expect(throws: DataError.self) {
             try await eventually {

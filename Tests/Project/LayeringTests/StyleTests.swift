@@ -88,6 +88,16 @@ import Testing
             /NIOSSL(?:ClientHandler|Context|ClientTLSProvider)\(|erificationCallback/, in: files)
     }
 
+    /// A plugin reads a key through its `TypedKey` or its property in `ConnectorSettings`. Only the
+    /// members of a key family, whose names are computed, come from the submitted config.
+    @Test func pluginsReadNoKeyByItsName() {
+        let files = SourceTree.sources.filter {
+            $0.layer == "Connectors" || $0.target == "ConnectCore"
+                || $0.path.contains(/\/MartletConnect\/(?:Mirror|FileStreams)\//)
+        }
+        expectNone(/config\["|\.properties\["|\.value\(named:/, in: files)
+    }
+
     @Test func nothingIsLeftForLater() {
         // Spelled in two halves so that this file passes its own test.
         let marks = ["TO" + "DO", "FIX" + "ME", "XX" + "X:"]

@@ -39,7 +39,7 @@ struct AvroConverter: Converter {
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         options = AvroOptions(config)
-        link = RegistryCache(properties, config, .avro)
+        link = RegistryCache(config, .avro)
     }
 
     // MARK: Serialization

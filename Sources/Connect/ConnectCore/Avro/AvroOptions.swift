@@ -18,31 +18,32 @@ package struct AvroOptions: Sendable {
     package init() {}
 
     init(_ config: PluginConfig) {
-        isEnhanced = config.flag("enhanced.avro.schema.support")
-        keepsMetadata = config.flag("connect.meta.data")
-        allowsOptionalMapKeys = config.flag("allow.optional.map.keys")
-        scrubsNames = config.flag("scrub.invalid.names")
-        ignoresDefaults = config.flag("ignore.default.for.nullables")
+        isEnhanced = config[Self.enhancedAvroSchemaSupportKey]
+        keepsMetadata = config[Self.connectMetaDataKey]
+        allowsOptionalMapKeys = config[Self.allowOptionalMapKeysKey]
+        scrubsNames = config[Self.scrubInvalidNamesKey]
+        ignoresDefaults = config[RegistryKeys.ignoreDefaultForNullables]
     }
+
+    private static let enhancedAvroSchemaSupportKey = RegistryKeys.flag(
+        "enhanced.avro.schema.support", false,
+        "Whether enums are written as Avro enums instead of strings, and the fields of "
+            + "unions have the full names of their types.")
+    private static let connectMetaDataKey = RegistryKeys.flag(
+        "connect.meta.data", true,
+        "Whether Avro schemas keep Connect's names, docs, versions and parameters.")
+    private static let allowOptionalMapKeysKey = RegistryKeys.flag(
+        "allow.optional.map.keys", false,
+        "Whether a map with optional string keys is an Avro map instead of an array.")
+    private static let scrubInvalidNamesKey = RegistryKeys.flag(
+        "scrub.invalid.names", false,
+        "Whether to replace characters that are not valid in Avro names.")
 
     static let keys: [PluginKey] =
         [
-            RegistryKeys.flag(
-                "enhanced.avro.schema.support", false,
-                "Whether enums are written as Avro enums instead of strings, and the fields of "
-                    + "unions have the full names of their types."),
-            RegistryKeys.flag(
-                "connect.meta.data", true,
-                "Whether Avro schemas keep Connect's names, docs, versions and parameters."),
-            RegistryKeys.flag(
-                "allow.optional.map.keys", false,
-                "Whether a map with optional string keys is an Avro map instead of an array."),
-            RegistryKeys.flag(
-                "scrub.invalid.names", false,
-                "Whether to replace characters that are not valid in Avro names."),
-            RegistryKeys.flag(
-                "ignore.default.for.nullables", false,
-                "Whether a null field is serialized as null instead of its default value."),
+            enhancedAvroSchemaSupportKey.untyped, connectMetaDataKey.untyped,
+            allowOptionalMapKeysKey.untyped, scrubInvalidNamesKey.untyped,
+            RegistryKeys.ignoreDefaultForNullables.untyped,
             .unsupported(
                 "generalized.sum.type.support", accepts: ["false"],
                 instead: "Use enhanced.avro.schema.support"),

@@ -19,47 +19,49 @@ struct JSONConverter: Converter, HeaderConverter {
     /// The size of the last message, used to reserve capacity for the next.
     private var lastCount = 0
 
+    private static let schemasEnableKey = TypedKey(
+        "schemas.enable", .boolean, default: true, importance: .high, group: "Schemas",
+        displayName: "Enable Schemas",
+        "Whether each serialized record includes its schema along with the payload.")
+    private static let schemasCacheSizeKey = TypedKey(
+        "schemas.cache.size", .int, default: 1000, allowed: .atLeast(0), importance: .high,
+        group: "Schemas",
+        displayName: "Schema Cache Size",
+        "The maximum number of schemas that the converter caches.")
+    private static let schemaContentKey = TypedKey(
+        optional: "schema.content", .string, importance: .high, group: "Schemas",
+        displayName: "Schema Content",
+        "The schema, as JSON, of all records that a sink reads; records then contain only the "
+            + "payload. Requires schemas.enable=true."
+    )
+    private static let decimalFormatKey = TypedKey(
+        "decimal.format", .string, default: "BASE64",
+        allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
+        group: "Serialization",
+        displayName: "Decimal Format",
+        "Whether decimals are serialized as Base64 bytes or as JSON numbers. Both formats are "
+            + "accepted on input."
+    )
+    private static let replaceNullWithDefaultKey = TypedKey(
+        "replace.null.with.default", .boolean, default: true, importance: .low,
+        group: "Serialization", displayName: "Replace null with default",
+        "Whether to replace a null field with the default value of its schema, if it has one.")
+
     static let keys: [PluginKey] = [
-        .converterType,
-        PluginKey(
-            "schemas.enable", .boolean, default: "true", importance: .high, group: "Schemas",
-            displayName: "Enable Schemas",
-            "Whether each serialized record includes its schema along with the payload."),
-        PluginKey(
-            "schemas.cache.size", .int, default: "1000", allowed: .atLeast(0), importance: .high,
-            group: "Schemas",
-            displayName: "Schema Cache Size",
-            "The maximum number of schemas that the converter caches."),
-        PluginKey(
-            "schema.content", .string, default: nil, importance: .high, group: "Schemas",
-            displayName: "Schema Content",
-            "The schema, as JSON, of all records that a sink reads; records then contain only the "
-                + "payload. Requires schemas.enable=true."
-        ),
-        PluginKey(
-            "decimal.format", .string, default: "BASE64",
-            allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
-            group: "Serialization",
-            displayName: "Decimal Format",
-            "Whether decimals are serialized as Base64 bytes or as JSON numbers. Both formats are "
-                + "accepted on input."
-        ),
-        PluginKey(
-            "replace.null.with.default", .boolean, default: "true", importance: .low,
-            group: "Serialization", displayName: "Replace null with default",
-            "Whether to replace a null field with the default value of its schema, if it has one."),
+        ConverterKeys.type.untyped, schemasEnableKey.untyped, schemasCacheSizeKey.untyped,
+        schemaContentKey.untyped, decimalFormatKey.untyped, replaceNullWithDefaultKey.untyped,
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
-        hasEnvelope = config.flag("schemas.enable")
+        hasEnvelope = config[Self.schemasEnableKey]
         decimalFormat =
-            config.text("decimal.format")?.uppercased() == "NUMERIC" ? .numeric : .base64
-        fillsDefaults = config.flag("replace.null.with.default")
-        let cacheSize = Int(config.number("schemas.cache.size"))
+            config[Self.decimalFormatKey].uppercased() == "NUMERIC" ? .numeric : .base64
+        fillsDefaults = config[Self.replaceNullWithDefaultKey]
+        let cacheSize = Int(config[Self.schemasCacheSizeKey])
         written = BoundedCache(limit: cacheSize)
         read = BoundedCache(limit: cacheSize)
-        guard let text = config.text("schema.content"), !text.isEmpty else {
+        guard let text = config.nonEmpty(Self.schemaContentKey) else {
             fixedSchema = nil
             return
         }
@@ -69,7 +71,8 @@ struct JSONConverter: Converter, HeaderConverter {
             fixedSchema = try reader.schema(fillsDefaults: fillsDefaults)
             try reader.end()
         } catch {
-            throw .invalidValue(name: "schema.content", value: text, reason: error.description)
+            throw .invalidValue(
+                name: Self.schemaContentKey.name, value: text, reason: error.description)
         }
     }
 

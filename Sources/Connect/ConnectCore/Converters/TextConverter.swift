@@ -12,17 +12,16 @@ struct StringConverter: Converter, HeaderConverter {
 
     private let encoding: Encoding
 
-    static let keys: [PluginKey] = [
-        .converterType,
-        PluginKey(
-            "converter.encoding", .string, default: "UTF-8",
-            allowed: .oneOfIgnoringCase(Encoding.allCases.map(\.rawValue) + ["UTF8"]),
-            importance: .high,
-            displayName: "Encoding", "The character set used to encode and decode strings."),
-    ]
+    private static let converterEncodingKey = TypedKey(
+        "converter.encoding", .string, default: "UTF-8",
+        allowed: .oneOfIgnoringCase(Encoding.allCases.map(\.rawValue) + ["UTF8"]),
+        importance: .high,
+        displayName: "Encoding", "The character set used to encode and decode strings.")
+
+    static let keys: [PluginKey] = [ConverterKeys.type.untyped, converterEncodingKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        let name = try PluginConfig(properties, Self.keys).text("converter.encoding") ?? "UTF-8"
+        let name = try PluginConfig(properties, Self.keys)[Self.converterEncodingKey]
         encoding = Encoding(rawValue: name.uppercased()) ?? .utf8
     }
 

@@ -6,23 +6,24 @@ struct ExtractChangedRecordState: Transformation {
     /// The headers to add, each with its schema and whether it lists the changed columns.
     private let headers: [(name: String, schema: ConnectSchema, listsChanged: Bool)]
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            "header.changed.name", .string, default: nil,
-            "The header that lists the columns that an update changed."),
-        PluginKey(
-            "header.unchanged.name", .string, default: nil,
-            "The header that lists the columns that an update did not change."),
-    ]
+    private static let changedKey = TypedKey(
+        optional: "header.changed.name", .string,
+        "The header that lists the columns that an update changed.")
+    private static let unchangedKey = TypedKey(
+        optional: "header.unchanged.name", .string,
+        "The header that lists the columns that an update did not change.")
+
+    static let keys: [PluginKey] = [changedKey.untyped, unchangedKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
-        headers = ["changed", "unchanged"].compactMap { kind in
-            guard let name = config.text("header.\(kind).name"), !name.isEmpty else { return nil }
+        headers = [(Self.changedKey, true), (Self.unchangedKey, false)].compactMap {
+            key, listsChanged in
+            guard let name = config.nonEmpty(key) else { return nil }
             var builder = SchemaBuilder(array: .optionalString)
             builder.isOptional = true
             builder.name = name
-            return (name, builder.unchecked, kind == "changed")
+            return (name, builder.unchecked, listsChanged)
         }
     }
 

@@ -26,32 +26,35 @@ struct ExtractNewRecordState: Transformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<RowKind, ConnectSchema>(limit: 64)
 
+    private static let addFieldsKey = list("add.fields", "fields")
+    private static let addHeadersKey = list("add.headers", "headers")
+    private static let deleteTombstoneHandlingModeKey = TypedKey(
+        optional: "delete.tombstone.handling.mode", .exactChoice(Deletes.self),
+        "How to handle a delete event: drop it, convert it to a tombstone, or rewrite it as "
+            + "the old row with a `__deleted` field."
+    )
+    private static let deleteHandlingModeKey = TypedKey(
+        optional: "delete.handling.mode", .string,
+        allowed: .oneOf(["drop", "none", "rewrite"]), importance: .low,
+        "The name that Debezium used for delete.tombstone.handling.mode up to version 2.")
+    private static let dropTombstonesKey = TypedKey(
+        "drop.tombstones", .boolean, default: true, importance: .low,
+        "Whether to drop tombstones. Applies only together with delete.handling.mode.")
+    private static let routeByFieldKey = TypedKey(
+        "route.by.field", .string, default: "", importance: .low,
+        "The row field whose value is used as the destination topic.")
+    private static let addFieldsPrefixKey = TypedKey(
+        "add.fields.prefix", .string, default: "__", importance: .low,
+        "The prefix for the names of fields added by add.fields.")
+    private static let addHeadersPrefixKey = TypedKey(
+        "add.headers.prefix", .string, default: "__", importance: .low,
+        "The prefix for the names of headers added by add.headers.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            "delete.tombstone.handling.mode", .string, default: nil,
-            allowed: .oneOf(Deletes.allCases.map(\.rawValue)),
-            "How to handle a delete event: drop it, convert it to a tombstone, or rewrite it as "
-                + "the old row with a `__deleted` field."
-        ),
-        PluginKey(
-            "delete.handling.mode", .string, default: nil,
-            allowed: .oneOf(["drop", "none", "rewrite"]), importance: .low,
-            "The name that Debezium used for delete.tombstone.handling.mode up to version 2."),
-        PluginKey(
-            "drop.tombstones", .boolean, default: "true", importance: .low,
-            "Whether to drop tombstones. Applies only together with delete.handling.mode."),
-        PluginKey(
-            "route.by.field", .string, default: "", importance: .low,
-            "The row field whose value is used as the destination topic."),
-        list("add.fields", "fields"),
-        PluginKey(
-            "add.fields.prefix", .string, default: "__", importance: .low,
-            "The prefix for the names of fields added by add.fields."),
-        list("add.headers", "headers"),
-        PluginKey(
-            "add.headers.prefix", .string, default: "__", importance: .low,
-            "The prefix for the names of headers added by add.headers."),
-        .replacesNull,
+        deleteTombstoneHandlingModeKey.untyped, deleteHandlingModeKey.untyped,
+        dropTombstonesKey.untyped, routeByFieldKey.untyped, addFieldsKey.untyped,
+        addFieldsPrefixKey.untyped, addHeadersKey.untyped, addHeadersPrefixKey.untyped,
+        TransformKeys.replacesNull.untyped,
         .unsupported(
             "drop.fields.header.name", instead: "Drop fields with the ReplaceField transform"),
         .irrelevant("drop.fields.from.key", "It applies only with drop.fields.header.name."),
@@ -59,9 +62,9 @@ struct ExtractNewRecordState: Transformation {
             "drop.fields.keep.schema.compatible", "It applies only with drop.fields.header.name."),
     ]
 
-    private static func list(_ name: String, _ what: String) -> PluginKey {
-        PluginKey(
-            name, .list, default: "", importance: .low,
+    private static func list(_ name: String, _ what: String) -> TypedKey<[String]> {
+        TypedKey(
+            name, .list, default: [], importance: .low,
             check: { value in
                 let isValid = (value.list ?? []).allSatisfy { EventField($0, prefix: "") != nil }
                 return isValid
@@ -75,23 +78,21 @@ struct ExtractNewRecordState: Transformation {
         let config = try PluginConfig(properties, Self.keys)
         deletes = Self.deletes(config)
         let usesOlderKeys =
-            config.text("delete.tombstone.handling.mode") == nil
-            && config.text("delete.handling.mode") != nil
+            config[Self.deleteTombstoneHandlingModeKey] == nil
+            && config[Self.deleteHandlingModeKey] != nil
         keepsTombstones =
-            usesOlderKeys ? !config.flag("drop.tombstones") : deletes == .rewriteWithTombstone
-        topicField = config.text("route.by.field") ?? ""
-        fillsDefaults = config.flag("replace.null.with.default") && deletes.rewrites
-        let fieldPrefix = config.text("add.fields.prefix") ?? ""
-        fields = config.list("add.fields").compactMap { EventField($0, prefix: fieldPrefix) }
-        let headerPrefix = config.text("add.headers.prefix") ?? ""
-        headers = config.list("add.headers").compactMap { EventField($0, prefix: headerPrefix) }
+            usesOlderKeys ? !config[Self.dropTombstonesKey] : deletes == .rewriteWithTombstone
+        topicField = config[Self.routeByFieldKey]
+        fillsDefaults = config[TransformKeys.replacesNull] && deletes.rewrites
+        let fieldPrefix = config[Self.addFieldsPrefixKey]
+        fields = config[Self.addFieldsKey].compactMap { EventField($0, prefix: fieldPrefix) }
+        let headerPrefix = config[Self.addHeadersPrefixKey]
+        headers = config[Self.addHeadersKey].compactMap { EventField($0, prefix: headerPrefix) }
     }
 
     private static func deletes(_ config: PluginConfig) -> Deletes {
-        if let mode = config.text("delete.tombstone.handling.mode") {
-            return Deletes(rawValue: mode) ?? .tombstone
-        }
-        switch config.text("delete.handling.mode") {
+        if let mode = config[Self.deleteTombstoneHandlingModeKey] { return mode }
+        switch config[Self.deleteHandlingModeKey] {
         case "drop": return .drop
         case "rewrite": return .rewrite
         default: return .tombstone

@@ -25,47 +25,57 @@ struct LogicalTableRouter: Transformation {
     private var keySchemas = BoundedCache<RoutedSchema, ConnectSchema>(limit: 1000)
     private var envelopes = BoundedCache<RoutedSchema, ConnectSchema>(limit: 1000)
 
+    private static let topicRegexKey = TypedKey(
+        required: "topic.regex", .string, allowed: .nonEmptyString,
+        check: JavaPattern.check,
+        "The regular expression that the entire name of a rerouted topic matches.")
+    private static let topicReplacementKey = TypedKey(
+        required: "topic.replacement", .string, allowed: .nonEmptyString,
+        "The new topic name, which can refer to capture groups of topic.regex.")
+    private static let keyEnforceUniquenessKey = TypedKey(
+        "key.enforce.uniqueness", .boolean, default: true,
+        "Whether to add a field that identifies the original table to each key.")
+    private static let keyFieldRegexKey = TypedKey(
+        "key.field.regex", .string, default: "", check: JavaPattern.check,
+        "The regular expression that derives that field from the original topic name. By "
+            + "default, the field is the entire name.")
+    private static let keyFieldReplacementKey = TypedKey(
+        "key.field.replacement", .string, default: "",
+        "The value of that field, which can refer to capture groups of key.field.regex.")
+    private static let schemaNameAdjustmentModeKey = TypedKey(
+        "schema.name.adjustment.mode", .string, default: "none",
+        allowed: .oneOfIgnoringCase(["NONE", "AVRO", "AVRO_UNICODE"]),
+        "How characters that Avro does not allow in schema names are replaced: not at all "
+            + "(none), with an underscore (avro), or with _uXXXX (avro_unicode).")
+
+    private static func keyFieldNameKey(default field: String) -> TypedKey<String> {
+        TypedKey("key.field.name", .string, default: field, "The name of that field.")
+    }
+
     /// Returns the config keys, given the default of `key.field.name`.
     static func keys(keyField: String) -> [PluginKey] {
         [
-            PluginKey(
-                required: "topic.regex", .string, allowed: .nonEmptyString,
-                check: JavaPattern.check,
-                "The regular expression that the entire name of a rerouted topic matches."),
-            PluginKey(
-                required: "topic.replacement", .string, allowed: .nonEmptyString,
-                "The new topic name, which can refer to capture groups of topic.regex."),
-            PluginKey(
-                "key.enforce.uniqueness", .boolean, default: "true",
-                "Whether to add a field that identifies the original table to each key."),
-            PluginKey("key.field.name", .string, default: keyField, "The name of that field."),
-            PluginKey(
-                "key.field.regex", .string, default: "", check: JavaPattern.check,
-                "The regular expression that derives that field from the original topic name. By "
-                    + "default, the field is the entire name."),
-            PluginKey(
-                "key.field.replacement", .string, default: "",
-                "The value of that field, which can refer to capture groups of key.field.regex."),
-            PluginKey(
-                "schema.name.adjustment.mode", .string, default: "none",
-                allowed: .oneOfIgnoringCase(["NONE", "AVRO", "AVRO_UNICODE"]),
-                "How characters that Avro does not allow in schema names are replaced: not at all "
-                    + "(none), with an underscore (avro), or with _uXXXX (avro_unicode)."),
+            topicRegexKey.untyped, topicReplacementKey.untyped, keyEnforceUniquenessKey.untyped,
+            keyFieldNameKey(default: keyField).untyped, keyFieldRegexKey.untyped,
+            keyFieldReplacementKey.untyped, schemaNameAdjustmentModeKey.untyped,
             .irrelevant("logical.table.cache.size", "The caches have a fixed size."),
             .irrelevant("logical.destination.cache.size", "The caches have a fixed size."),
         ]
     }
 
-    init(_ config: PluginConfig) throws(ConfigError) {
-        pattern = try JavaPattern(config.text("topic.regex") ?? "", of: "topic.regex")
-        replacement = config.text("topic.replacement") ?? ""
-        let keyRegex = config.text("key.field.regex") ?? ""
-        keyPattern = keyRegex.isEmpty ? nil : try JavaPattern(keyRegex, of: "key.field.regex")
-        keyReplacement = config.text("key.field.replacement") ?? ""
-        keyField = config.flag("key.enforce.uniqueness") ? config.text("key.field.name") : nil
-        adjustment = config.text("schema.name.adjustment.mode")?.lowercased() ?? "none"
+    init(_ properties: [String: String], keyField defaultField: String) throws(ConfigError) {
+        let config = try PluginConfig(properties, Self.keys(keyField: defaultField))
+        pattern = try JavaPattern(config[Self.topicRegexKey], of: Self.topicRegexKey.name)
+        replacement = config[Self.topicReplacementKey]
+        let keyRegex = config[Self.keyFieldRegexKey]
+        keyPattern =
+            keyRegex.isEmpty ? nil : try JavaPattern(keyRegex, of: Self.keyFieldRegexKey.name)
+        keyReplacement = config[Self.keyFieldReplacementKey]
+        let field = config[Self.keyFieldNameKey(default: defaultField)]
+        keyField = config[Self.keyEnforceUniquenessKey] ? field : nil
+        adjustment = config[Self.schemaNameAdjustmentModeKey].lowercased()
         if !keyRegex.isEmpty, keyReplacement.isEmpty {
-            throw .missing(name: "key.field.replacement")
+            throw .missing(name: Self.keyFieldReplacementKey.name)
         }
     }
 

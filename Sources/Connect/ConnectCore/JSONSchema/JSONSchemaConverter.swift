@@ -33,7 +33,7 @@ struct JSONSchemaConverter: Converter {
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         settings = JSONSchemaSettings(config)
-        link = RegistryCache(properties, config, .json)
+        link = RegistryCache(config, .json)
     }
 
     // MARK: Serialization

@@ -25,21 +25,24 @@ struct JSONSchemaSettings: Sendable {
         requiresEnumElements && elements.name == "io.debezium.data.Enum"
     }
 
+    private static let objectAdditionalPropertiesKey = RegistryKeys.flag(
+        "object.additional.properties", true,
+        "Whether generated object schemas allow additional properties.")
+    private static let useOptionalForNonrequiredKey = RegistryKeys.flag(
+        "use.optional.for.nonrequired", false,
+        "Whether properties that are not required become optional fields.")
+    private static let flattenSingletonUnionsKey = RegistryKeys.flag(
+        "flatten.singleton.unions", true,
+        "Whether a union with a single type is converted to that type.")
+    private static let decimalFormatKey = TypedKey(
+        "decimal.format", .string, default: "BASE64",
+        allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
+        "Whether decimals are serialized to JSON as Base64 bytes or as numbers.")
+
     static let keys: [PluginKey] =
         RegistryKeys.data + [
-            RegistryKeys.flag(
-                "object.additional.properties", true,
-                "Whether generated object schemas allow additional properties."),
-            RegistryKeys.flag(
-                "use.optional.for.nonrequired", false,
-                "Whether properties that are not required become optional fields."),
-            RegistryKeys.flag(
-                "flatten.singleton.unions", true,
-                "Whether a union with a single type is converted to that type."),
-            PluginKey(
-                "decimal.format", .string, default: "BASE64",
-                allowed: .oneOfIgnoringCase(["BASE64", "NUMERIC"]), importance: .low,
-                "Whether decimals are serialized to JSON as Base64 bytes or as numbers."),
+            objectAdditionalPropertiesKey.untyped, useOptionalForNonrequiredKey.untyped,
+            flattenSingletonUnionsKey.untyped, decimalFormatKey.untyped,
         ] + otherKeys
 
     private static let otherKeys: [PluginKey] =
@@ -67,13 +70,13 @@ struct JSONSchemaSettings: Sendable {
             ], RegistryKeys.javaClasses)
 
     init(_ config: PluginConfig) {
-        hasSumTypes = config.flag("generalized.sum.type.support")
-        ignoresDefaults = config.flag("ignore.default.for.nullables")
-        allowsOthers = config.flag("object.additional.properties")
-        hasOptionals = config.flag("use.optional.for.nonrequired")
-        flattensUnions = config.flag("flatten.singleton.unions")
+        hasSumTypes = config[RegistryKeys.generalizedSumTypeSupport]
+        ignoresDefaults = config[RegistryKeys.ignoreDefaultForNullables]
+        allowsOthers = config[Self.objectAdditionalPropertiesKey]
+        hasOptionals = config[Self.useOptionalForNonrequiredKey]
+        flattensUnions = config[Self.flattenSingletonUnionsKey]
         decimalFormat =
-            config.text("decimal.format")?.uppercased() == "NUMERIC" ? .numeric : .base64
+            config[Self.decimalFormatKey].uppercased() == "NUMERIC" ? .numeric : .base64
     }
 
     /// The schema parameter that marks an enum and prefixes the parameters of its values.

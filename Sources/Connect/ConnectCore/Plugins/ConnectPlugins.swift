@@ -8,14 +8,17 @@ public enum ConnectPlugins {
         var plugins: [Plugin<any Converter>] = [
             Plugin(json, keys: JSONConverter.keys, make: JSONConverter.init),
             Plugin(string, keys: StringConverter.keys, make: StringConverter.init),
-            Plugin(byteArray, keys: [.converterType], make: ByteArrayConverter.init),
+            Plugin(
+                byteArray, keys: [ConverterKeys.type.untyped], make: ByteArrayConverter.init),
             Plugin(avro, keys: AvroConverter.keys, make: AvroConverter.init),
             Plugin(protobuf, keys: ProtobufConverter.keys, make: ProtobufConverter.init),
             Plugin(jsonSchema, keys: JSONSchemaConverter.keys, make: JSONSchemaConverter.init),
         ]
         for kind in PrimitiveConverter.Kind.allCases {
             let name = "\(primitives)\(kind.rawValue)Converter"
-            plugins.append(Plugin(name, keys: [.converterType]) { _ in PrimitiveConverter(kind) })
+            plugins.append(
+                Plugin(name, keys: [ConverterKeys.type.untyped]) { _ in PrimitiveConverter(kind)
+                })
         }
         return PluginTable(plugins, suffix: "Converter")
     }()
@@ -26,11 +29,14 @@ public enum ConnectPlugins {
             Plugin(simpleHeader, make: SimpleHeaderConverter.init),
             Plugin(json, keys: JSONConverter.keys, make: JSONConverter.init),
             Plugin(string, keys: StringConverter.keys, make: StringConverter.init),
-            Plugin(byteArray, keys: [.converterType], make: ByteArrayConverter.init),
+            Plugin(
+                byteArray, keys: [ConverterKeys.type.untyped], make: ByteArrayConverter.init),
         ]
         for kind in PrimitiveConverter.Kind.allCases {
             let name = "\(primitives)\(kind.rawValue)Converter"
-            plugins.append(Plugin(name, keys: [.converterType]) { _ in PrimitiveConverter(kind) })
+            plugins.append(
+                Plugin(name, keys: [ConverterKeys.type.untyped]) { _ in PrimitiveConverter(kind)
+                })
         }
         return PluginTable(plugins, suffix: "HeaderConverter")
     }()
@@ -82,7 +88,7 @@ public enum ConnectPlugins {
     private static func router(_ name: String, keyField: String) -> Plugin<any Transformation> {
         let keys = LogicalTableRouter.keys(keyField: keyField)
         return Plugin("io.debezium.transforms." + name, keys: keys) {
-            properties throws(ConfigError) in try LogicalTableRouter(PluginConfig(properties, keys))
+            properties throws(ConfigError) in try LogicalTableRouter(properties, keyField: keyField)
         }
     }
 

@@ -6,7 +6,7 @@ struct FieldPath: Sendable {
     let text: String
     private let steps: [String]
 
-    static let versionKey = PluginKey(
+    static let versionKey = TypedKey(
         "field.syntax.version", .string, default: "V1", allowed: .oneOfIgnoringCase(["V1", "V2"]),
         importance: .high,
         "The syntax of field names. V1 takes a name literally. V2 treats dots as a path to a "
@@ -16,7 +16,7 @@ struct FieldPath: Sendable {
     /// - Throws: `ConfigError` naming the key if a backtick is unmatched.
     init(_ text: String, _ config: PluginConfig, key: String) throws(ConfigError) {
         self.text = text
-        guard config.text("field.syntax.version")?.uppercased() == "V2" else {
+        guard config[Self.versionKey].uppercased() == "V2" else {
             steps = [text]
             return
         }

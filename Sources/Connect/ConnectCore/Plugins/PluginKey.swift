@@ -1,6 +1,7 @@
 public import KafkaConfig
 
-/// A config key of a connector, converter, transform or predicate, with its display metadata.
+/// A config key of a connector, converter, transform or predicate, with its display metadata. A key
+/// whose value is read is declared as a `TypedKey`, which contains this form.
 public struct PluginKey: Sendable {
     /// An additional validator. Returns a message describing the allowed values, or nil if the
     /// value is valid.
@@ -57,13 +58,17 @@ public struct PluginKey: Sendable {
         self.check = check
     }
 
+    /// Returns the text that `properties` has for the key's name, or else for an older name.
+    func given(in properties: [String: String]) -> String? {
+        properties[definition.name] ?? olderNames.lazy.compactMap { properties[$0] }.first
+    }
+
     /// Parses the key's value from properties. Returns nil if it has none.
     ///
     /// - Throws: `ConfigError` for a missing required key, or naming the key, its invalid value and
     ///   the allowed values.
     public func parse(_ properties: [String: String]) throws(ConfigError) -> ConfigValue? {
-        let older = olderNames.lazy.compactMap { properties[$0] }.first
-        guard let text = properties[definition.name] ?? older ?? definition.defaultValue else {
+        guard let text = given(in: properties) ?? definition.defaultValue else {
             if isRequired { throw .missing(name: definition.name) }
             return nil
         }
@@ -73,24 +78,6 @@ public struct PluginKey: Sendable {
         }
         return value
     }
-}
-
-/// The parsed and validated values of a plugin's keys.
-public struct PluginConfig: Sendable, PluginValues {
-    private let values: [String: ConfigValue]
-
-    /// - Throws: `ConfigError` for the first key with an invalid or unsupported value. Unknown keys
-    ///   are ignored.
-    public init(_ properties: [String: String], _ keys: [PluginKey]) throws(ConfigError) {
-        if let rejection = keys.rejections(in: properties).first { throw rejection.error }
-        var values: [String: ConfigValue] = [:]
-        for key in keys where key.isOffered {
-            values[key.definition.name] = try key.parse(properties)
-        }
-        self.values = values
-    }
-
-    public func value(_ name: String) -> ConfigValue? { values[name] }
 }
 
 extension [String: String] {

@@ -23,10 +23,11 @@ protocol PartTransformation: Transformation {
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError)
 }
 
-extension PluginKey {
-    /// The config key `replace.null.with.default`, which many transforms share.
-    static let replacesNull = PluginKey(
-        "replace.null.with.default", .boolean, default: "true",
+/// The keys that many transforms share.
+enum TransformKeys {
+    /// `replace.null.with.default`
+    static let replacesNull = TypedKey(
+        "replace.null.with.default", .boolean, default: true,
         "Whether to replace a null field with the default value of its schema, if it has one.")
 }
 

@@ -28,3 +28,41 @@ extension PluginKey {
         return stores + providers + inline + handshake
     }
 }
+
+/// The keys that the worker declares for every connector or sink, and that connectors also read.
+package enum CommonKeys {
+    /// The heading under which tools display the general keys.
+    package static let commonGroup = "Common"
+    /// The heading under which tools display the keys of error handling.
+    package static let errorGroup = "Error Handling"
+
+    /// `topics`
+    package static let topics = TypedKey(
+        "topics", .list, default: [], allowed: .list(of: [], allowsEmpty: true),
+        importance: .high,
+        group: commonGroup, displayName: "Topics", "The topics to consume.")
+    /// `errors.tolerance`
+    package static let errorTolerance = TypedKey(
+        "errors.tolerance", .string, default: "none", allowed: .oneOf(["none", "all"]),
+        group: errorGroup, displayName: "Error Tolerance",
+        "How to handle a record that cannot be processed: none fails the task, all skips "
+            + "the record."
+    )
+    /// `errors.deadletterqueue.topic.name`
+    package static let deadLetterTopic = TypedKey(
+        "errors.deadletterqueue.topic.name", .string, default: "", group: errorGroup,
+        displayName: "Dead Letter Queue Topic Name",
+        "The dead letter queue topic for records that cannot be processed. Empty disables "
+            + "the dead letter queue."
+    )
+
+    /// Returns whether a connector skips the records that it cannot process.
+    package static func toleratesErrors(_ config: [String: String]) -> Bool {
+        errorTolerance.verbatim(in: config) == "all"
+    }
+
+    /// Returns whether a sink writes the records that it cannot process to a dead letter queue.
+    package static func hasDeadLetters(_ config: [String: String]) -> Bool {
+        toleratesErrors(config) && !deadLetterTopic.verbatim(in: config).isEmpty
+    }
+}

@@ -33,7 +33,7 @@ struct ProtobufConverter: Converter {
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         settings = ProtobufSettings(config)
-        link = RegistryCache(properties, config, .protobuf)
+        link = RegistryCache(config, .protobuf)
         forms = BoundedCache(limit: RegistryCache.limit)
     }
 

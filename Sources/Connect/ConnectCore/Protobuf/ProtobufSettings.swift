@@ -32,44 +32,50 @@ struct ProtobufSettings: Sendable {
     /// Whether the elements of Debezium's enum arrays have no wrappers, as in an earlier release.
     var requiresEnumElements = false
 
+    private static let enhancedProtobufSchemaSupportKey = RegistryKeys.flag(
+        "enhanced.protobuf.schema.support", false,
+        "Whether struct names include the Protobuf package.")
+    private static let scrubInvalidNamesKey = RegistryKeys.flag(
+        "scrub.invalid.names", false,
+        "Whether to replace characters that are not valid in Protobuf names.")
+    private static let intForEnumsKey = RegistryKeys.flag(
+        "int.for.enums", false,
+        "Whether enums are converted to integers instead of strings.")
+    private static let optionalForNullablesKey = RegistryKeys.flag(
+        "optional.for.nullables", false,
+        "Whether nullable fields are declared with the `optional` keyword.")
+    private static let optionalForProto2Key = RegistryKeys.flag(
+        "optional.for.proto2", true,
+        "Whether unset optional proto2 fields are converted to null."
+    )
+    private static let wrapperForNullablesKey = RegistryKeys.flag(
+        "wrapper.for.nullables", false,
+        "Whether nullable fields use wrapper messages such as "
+            + "google.protobuf.StringValue.")
+    private static let wrapperForRawPrimitivesKey = RegistryKeys.flag(
+        "wrapper.for.raw.primitives", true,
+        "Whether a top-level wrapper message is converted to the primitive value that it "
+            + "contains."
+    )
+    private static let generateStructForNullsKey = RegistryKeys.flag(
+        "generate.struct.for.nulls", false,
+        "Whether unset message fields are converted to structs of default values instead "
+            + "of null."
+    )
+    private static let generateIndexForUnionsKey = RegistryKeys.flag(
+        "generate.index.for.unions", true,
+        "Whether union names end with their index, such as _0.")
+    private static let flattenUnionsKey = RegistryKeys.flag(
+        "flatten.unions", false,
+        "Whether the fields of a oneof become fields of the enclosing struct.")
+
     static let keys: [PluginKey] =
         RegistryKeys.data + [
-            RegistryKeys.flag(
-                "enhanced.protobuf.schema.support", false,
-                "Whether struct names include the Protobuf package."),
-            RegistryKeys.flag(
-                "scrub.invalid.names", false,
-                "Whether to replace characters that are not valid in Protobuf names."),
-            RegistryKeys.flag(
-                "int.for.enums", false,
-                "Whether enums are converted to integers instead of strings."),
-            RegistryKeys.flag(
-                "optional.for.nullables", false,
-                "Whether nullable fields are declared with the `optional` keyword."),
-            RegistryKeys.flag(
-                "optional.for.proto2", true,
-                "Whether unset optional proto2 fields are converted to null."
-            ),
-            RegistryKeys.flag(
-                "wrapper.for.nullables", false,
-                "Whether nullable fields use wrapper messages such as "
-                    + "google.protobuf.StringValue."),
-            RegistryKeys.flag(
-                "wrapper.for.raw.primitives", true,
-                "Whether a top-level wrapper message is converted to the primitive value that it "
-                    + "contains."
-            ),
-            RegistryKeys.flag(
-                "generate.struct.for.nulls", false,
-                "Whether unset message fields are converted to structs of default values instead "
-                    + "of null."
-            ),
-            RegistryKeys.flag(
-                "generate.index.for.unions", true,
-                "Whether union names end with their index, such as _0."),
-            RegistryKeys.flag(
-                "flatten.unions", false,
-                "Whether the fields of a oneof become fields of the enclosing struct."),
+            enhancedProtobufSchemaSupportKey.untyped, scrubInvalidNamesKey.untyped,
+            intForEnumsKey.untyped, optionalForNullablesKey.untyped, optionalForProto2Key.untyped,
+            wrapperForNullablesKey.untyped, wrapperForRawPrimitivesKey.untyped,
+            generateStructForNullsKey.untyped, generateIndexForUnionsKey.untyped,
+            flattenUnionsKey.untyped,
         ] + otherKeys
 
     private static let otherKeys: [PluginKey] =
@@ -88,18 +94,18 @@ struct ProtobufSettings: Sendable {
             RegistryKeys.javaClasses)
 
     init(_ config: PluginConfig) {
-        hasSumTypes = config.flag("generalized.sum.type.support")
-        ignoresDefaults = config.flag("ignore.default.for.nullables")
-        keepsPackages = config.flag("enhanced.protobuf.schema.support")
-        scrubsNames = config.flag("scrub.invalid.names")
-        hasIntegerEnums = config.flag("int.for.enums")
-        hasOptionals = config.flag("optional.for.nullables")
-        hasOptionalsOfProto2 = config.flag("optional.for.proto2")
-        hasWrappers = config.flag("wrapper.for.nullables")
-        unwrapsRoot = config.flag("wrapper.for.raw.primitives")
-        fillsMessages = config.flag("generate.struct.for.nulls")
-        numbersUnions = config.flag("generate.index.for.unions")
-        flattensUnions = config.flag("flatten.unions")
+        hasSumTypes = config[RegistryKeys.generalizedSumTypeSupport]
+        ignoresDefaults = config[RegistryKeys.ignoreDefaultForNullables]
+        keepsPackages = config[Self.enhancedProtobufSchemaSupportKey]
+        scrubsNames = config[Self.scrubInvalidNamesKey]
+        hasIntegerEnums = config[Self.intForEnumsKey]
+        hasOptionals = config[Self.optionalForNullablesKey]
+        hasOptionalsOfProto2 = config[Self.optionalForProto2Key]
+        hasWrappers = config[Self.wrapperForNullablesKey]
+        unwrapsRoot = config[Self.wrapperForRawPrimitivesKey]
+        fillsMessages = config[Self.generateStructForNullsKey]
+        numbersUnions = config[Self.generateIndexForUnionsKey]
+        flattensUnions = config[Self.flattenUnionsKey]
     }
 
     /// The schema parameter that names an enum and prefixes the parameters of its values.

@@ -37,18 +37,17 @@ struct RegistryCache: Sendable {
     /// The capacity of each cache. A full cache is cleared.
     static let limit = 1000
 
-    init(_ properties: [String: String], _ config: PluginConfig, _ language: SchemaLanguage) {
+    init(_ config: PluginConfig, _ language: SchemaLanguage) {
         self.language = language
-        isKey = config.text("converter.type") == "key"
-        registers = config.flag("auto.register.schemas")
-        normalizes = config.flag("normalize.schemas")
-        readsLatest = config.value("use.latest.version") != nil && config.flag("use.latest.version")
-        isStrict =
-            config.value("latest.compatibility.strict") != nil
-            && config.flag("latest.compatibility.strict")
-        let strategy = config.text("\(isKey ? "key" : "value").subject.name.strategy") ?? ""
+        isKey = config[ConverterKeys.type] == "key"
+        registers = config[RegistryKeys.autoRegisterSchemas]
+        normalizes = config[RegistryKeys.normalizeSchemas]
+        readsLatest = config.ifOffered(RegistryKeys.useLatestVersion) ?? false
+        isStrict = config.ifOffered(RegistryKeys.latestCompatibilityStrict) ?? false
+        let strategy = config[
+            isKey ? RegistryKeys.keySubjectNameStrategy : RegistryKeys.valueSubjectNameStrategy]
         subjects = .init(class: strategy) ?? .topic
-        address = RegistryClientKeys.properties(in: properties)
+        address = RegistryClientKeys.properties(in: config.properties)
     }
 
     /// Returns the subject for a topic's data.

@@ -18,52 +18,64 @@ enum RegistryKeys {
 
     static let all = schemas + RegistryClientKeys.all + others
 
+    /// `auto.register.schemas`
+    static let autoRegisterSchemas = TypedKey(
+        "auto.register.schemas", .boolean, default: true, importance: .medium,
+        "Whether to register new schemas automatically.")
+    /// `normalize.schemas`
+    static let normalizeSchemas = TypedKey(
+        "normalize.schemas", .boolean, default: false, importance: .medium,
+        "Whether the registry normalizes schemas, so that insignificant differences in "
+            + "ordering are ignored."
+    )
+    /// `key.subject.name.strategy`
+    static let keySubjectNameStrategy = TypedKey(
+        "key.subject.name.strategy", .string, default: SubjectNames.classes[0],
+        allowed: .oneOf(SubjectNames.classes), importance: .low,
+        "The strategy that derives the subject name for record keys.")
+    /// `value.subject.name.strategy`
+    static let valueSubjectNameStrategy = TypedKey(
+        "value.subject.name.strategy", .string, default: SubjectNames.classes[0],
+        allowed: .oneOf(SubjectNames.classes), importance: .low,
+        "The strategy that derives the subject name for record values.")
+
     private static let schemas: [PluginKey] = [
-        .converterType,
-        PluginKey(
-            "auto.register.schemas", .boolean, default: "true", importance: .medium,
-            "Whether to register new schemas automatically."),
-        PluginKey(
-            "normalize.schemas", .boolean, default: "false", importance: .medium,
-            "Whether the registry normalizes schemas, so that insignificant differences in "
-                + "ordering are ignored."
-        ),
-        PluginKey(
-            "key.subject.name.strategy", .string, default: SubjectNames.classes[0],
-            allowed: .oneOf(SubjectNames.classes), importance: .low,
-            "The strategy that derives the subject name for record keys."),
-        PluginKey(
-            "value.subject.name.strategy", .string, default: SubjectNames.classes[0],
-            allowed: .oneOf(SubjectNames.classes), importance: .low,
-            "The strategy that derives the subject name for record values."),
+        ConverterKeys.type.untyped, autoRegisterSchemas.untyped, normalizeSchemas.untyped,
+        keySubjectNameStrategy.untyped, valueSubjectNameStrategy.untyped,
     ]
 
+    /// `use.latest.version`
+    static let useLatestVersion = TypedKey(
+        "use.latest.version", .boolean, default: false, importance: .low,
+        "Whether to deserialize with the subject's latest schema and, if auto.register.schemas "
+            + "is false, also to serialize with it."
+    )
+    /// `latest.compatibility.strict`
+    static let latestCompatibilityStrict = TypedKey(
+        "latest.compatibility.strict", .boolean, default: true, importance: .low,
+        "Whether to reject records whose schema is not backward compatible with the latest "
+            + "schema."
+    )
+
     /// The keys of converters that can use a subject's latest registered schema.
-    static let latest: [PluginKey] = [
-        PluginKey(
-            "use.latest.version", .boolean, default: "false", importance: .low,
-            "Whether to deserialize with the subject's latest schema and, if auto.register.schemas "
-                + "is false, also to serialize with it."
-        ),
-        PluginKey(
-            "latest.compatibility.strict", .boolean, default: "true", importance: .low,
-            "Whether to reject records whose schema is not backward compatible with the latest "
-                + "schema."
-        ),
-    ]
+    static let latest: [PluginKey] = [useLatestVersion.untyped, latestCompatibilityStrict.untyped]
+
+    /// `generalized.sum.type.support`
+    static let generalizedSumTypeSupport = flag(
+        "generalized.sum.type.support", false,
+        "Whether enums and unions use the representation that all schema formats share.")
+    /// `ignore.default.for.nullables`
+    static let ignoreDefaultForNullables = flag(
+        "ignore.default.for.nullables", false,
+        "Whether a null field is serialized as null instead of its default value.")
 
     /// The keys that control how converters map data types.
     static let data: [PluginKey] = [
-        flag(
-            "generalized.sum.type.support", false,
-            "Whether enums and unions use the representation that all schema formats share."),
-        flag(
-            "ignore.default.for.nullables", false,
-            "Whether a null field is serialized as null instead of its default value."),
+        generalizedSumTypeSupport.untyped, ignoreDefaultForNullables.untyped,
     ]
 
-    static func flag(_ name: String, _ isOn: Bool, _ documentation: String) -> PluginKey {
-        PluginKey(name, .boolean, default: "\(isOn)", importance: .medium, documentation)
+    static func flag(_ name: String, _ isOn: Bool, _ documentation: String) -> TypedKey<Bool> {
+        TypedKey(name, .boolean, default: isOn, documentation)
     }
 
     /// Returns irrelevant keys that share a reason.

@@ -11,14 +11,13 @@ struct Cast: PartTransformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            required: "spec", .list, allowed: .list(of: [], allowsEmpty: false), check: checkSpec,
-            "The fields to cast and their target types, such as `a:int32,b:string`, or a single "
-                + "type to cast the entire key or value to."
-        ),
-        .replacesNull,
-    ]
+    private static let specKey = TypedKey(
+        required: "spec", .list, allowed: .list(of: [], allowsEmpty: false), check: checkSpec,
+        "The fields to cast and their target types, such as `a:int32,b:string`, or a single "
+            + "type to cast the entire key or value to."
+    )
+
+    static let keys: [PluginKey] = [specKey.untyped, TransformKeys.replacesNull.untyped]
 
     private static let targets: [SchemaType] = [
         .int8, .int16, .int32, .int64, .float32, .float64, .boolean, .string,
@@ -46,8 +45,8 @@ struct Cast: PartTransformation {
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        fillsDefaults = config.flag("replace.null.with.default")
-        let entries = config.list("spec").map { $0.split(separator: ":") }
+        fillsDefaults = config[TransformKeys.replacesNull]
+        let entries = config[Self.specKey].map { $0.split(separator: ":") }
         whole = entries.first.flatMap { $0.count == 1 ? Self.target($0[0]) : nil }
         fields = entries.compactMap { parts in
             guard parts.count == 2, let type = Self.target(parts[1]) else { return nil }

@@ -8,14 +8,16 @@ struct ExtractTopic: PartTransformation {
     private let field: String
     private let skipsMissing: Bool
 
+    private static let fieldKey = TypedKey(
+        "field", .string, default: "",
+        "The field or header that contains the topic. By default, the entire key or value is "
+            + "the topic.")
+    private static let skipMissingOrNullKey = TypedKey(
+        "skip.missing.or.null", .boolean, default: false, importance: .low,
+        "Whether a record keeps its topic if the field is missing or null, instead of failing.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            "field", .string, default: "",
-            "The field or header that contains the topic. By default, the entire key or value is "
-                + "the topic."),
-        PluginKey(
-            "skip.missing.or.null", .boolean, default: "false", importance: .low,
-            "Whether a record keeps its topic if the field is missing or null, instead of failing."),
+        fieldKey.untyped, skipMissingOrNullKey.untyped,
         .unsupported(
             "field.format", accepts: ["PLAIN"],
             instead: "Apply the Flatten transform first, and name a top-level field"),
@@ -26,13 +28,13 @@ struct ExtractTopic: PartTransformation {
     /// Creates the variant that reads the last header that `field` names.
     init(header properties: [String: String]) throws(ConfigError) {
         self.init(from: nil, try PluginConfig(properties, Self.keys))
-        if field.isEmpty { throw .missing(name: "field") }
+        if field.isEmpty { throw .missing(name: Self.fieldKey.name) }
     }
 
     private init(from part: RecordPart?, _ config: PluginConfig) {
         self.part = part
-        field = config.text("field") ?? ""
-        skipsMissing = config.flag("skip.missing.or.null")
+        field = config[Self.fieldKey]
+        skipsMissing = config[Self.skipMissingOrNullKey]
     }
 
     func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {
@@ -74,18 +76,16 @@ struct Drop: PartTransformation {
     private let behavior: Behavior
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            "schema.behavior", .string, default: "nullify",
-            allowed: .oneOfIgnoringCase(Behavior.allCases.map { $0.rawValue.uppercased() }),
-            "How to handle the schema: remove it (nullify), keep it (retain), keep it but fail "
-                + "unless it is optional (validate), or make it optional (force_optional).")
-    ]
+    private static let schemaBehaviorKey = TypedKey(
+        "schema.behavior", .choice(Behavior.self), default: .nullify,
+        "How to handle the schema: remove it (nullify), keep it (retain), keep it but fail "
+            + "unless it is optional (validate), or make it optional (force_optional).")
+
+    static let keys: [PluginKey] = [schemaBehaviorKey.untyped]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        behavior =
-            Behavior(rawValue: config.text("schema.behavior")?.lowercased() ?? "") ?? .nullify
+        behavior = config[Self.schemaBehaviorKey]
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {
@@ -108,15 +108,15 @@ struct Drop: PartTransformation {
 struct TombstoneHandler: Transformation {
     private let fails: Bool
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            "behavior", .string, default: "warn",
-            allowed: .oneOfIgnoringCase(["IGNORE", "WARN", "FAIL"]),
-            "How to handle a tombstone: ignore and warn drop it without a log line, fail fails it.")
-    ]
+    private static let behaviorKey = TypedKey(
+        "behavior", .string, default: "warn",
+        allowed: .oneOfIgnoringCase(["IGNORE", "WARN", "FAIL"]),
+        "How to handle a tombstone: ignore and warn drop it without a log line, fail fails it.")
+
+    static let keys: [PluginKey] = [behaviorKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        fails = try PluginConfig(properties, Self.keys).text("behavior")?.lowercased() == "fail"
+        fails = try PluginConfig(properties, Self.keys)[Self.behaviorKey].lowercased() == "fail"
     }
 
     func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

@@ -6,16 +6,17 @@ struct ExtractField: PartTransformation {
     private let path: FieldPath
     private let fillsDefault: Bool
 
+    private static let fieldKey = TypedKey(
+        required: "field", .string, importance: .medium, "The name of the field to extract.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            required: "field", .string, importance: .medium, "The name of the field to extract."),
-        .replacesNull, FieldPath.versionKey,
+        fieldKey.untyped, TransformKeys.replacesNull.untyped, FieldPath.versionKey.untyped,
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
         self.part = part
-        path = try FieldPath(config.text("field") ?? "", config, key: "field")
-        fillsDefault = config.flag("replace.null.with.default")
+        path = try FieldPath(config[Self.fieldKey], config, key: Self.fieldKey.name)
+        fillsDefault = config[TransformKeys.replacesNull]
     }
 
     func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

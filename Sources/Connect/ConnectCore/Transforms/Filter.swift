@@ -12,14 +12,14 @@ struct Filter: Transformation {
 struct HasHeaderKey: Predicate {
     private let name: String
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            required: "name", .string, allowed: .nonEmptyString, importance: .medium,
-            "The name of the header to look for.")
-    ]
+    private static let nameKey = TypedKey(
+        required: "name", .string, allowed: .nonEmptyString, importance: .medium,
+        "The name of the header to look for.")
+
+    static let keys: [PluginKey] = [nameKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        name = try PluginConfig(properties, Self.keys).text("name") ?? ""
+        name = try PluginConfig(properties, Self.keys)[Self.nameKey]
     }
 
     func test(_ record: ConnectRecord) -> Bool {
@@ -39,16 +39,16 @@ struct TopicNameMatches: Predicate {
     private let pattern: JavaPattern
     private var topics = BoundedCache<UTF8Key, Bool>(limit: 1000)
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            required: "pattern", .string, allowed: .nonEmptyString, importance: .medium,
-            check: JavaPattern.check,
-            "The regular expression that the entire topic name must match.")
-    ]
+    private static let patternKey = TypedKey(
+        required: "pattern", .string, allowed: .nonEmptyString, importance: .medium,
+        check: JavaPattern.check,
+        "The regular expression that the entire topic name must match.")
+
+    static let keys: [PluginKey] = [patternKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        let text = try PluginConfig(properties, Self.keys).text("pattern") ?? ""
-        pattern = try JavaPattern(text, of: "pattern")
+        let text = try PluginConfig(properties, Self.keys)[Self.patternKey]
+        pattern = try JavaPattern(text, of: Self.patternKey.name)
     }
 
     mutating func test(_ record: ConnectRecord) -> Bool {

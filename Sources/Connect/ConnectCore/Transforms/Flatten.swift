@@ -6,15 +6,15 @@ struct Flatten: PartTransformation {
     private let delimiter: String
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            "delimiter", .string, default: ".",
-            "The delimiter between the names of nested fields in a flattened field name.")
-    ]
+    private static let delimiterKey = TypedKey(
+        "delimiter", .string, default: ".",
+        "The delimiter between the names of nested fields in a flattened field name.")
+
+    static let keys: [PluginKey] = [delimiterKey.untyped]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        delimiter = config.text("delimiter") ?? "."
+        delimiter = config[Self.delimiterKey]
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

@@ -10,17 +10,19 @@ struct HeaderFrom: PartTransformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
+    private static let fieldsKey = TypedKey(
+        required: "fields", .list, check: checkList,
+        "The fields to copy or move, in the same order as `headers`.")
+    private static let headersKey = TypedKey(
+        required: "headers", .list, check: checkList,
+        "The header names, in the same order as `fields`.")
+    private static let operationKey = TypedKey(
+        required: "operation", .string, allowed: .oneOf(["move", "copy"]),
+        "Whether to `move` the fields, which removes them from the record, or to `copy` them.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            required: "fields", .list, check: checkList,
-            "The fields to copy or move, in the same order as `headers`."),
-        PluginKey(
-            required: "headers", .list, check: checkList,
-            "The header names, in the same order as `fields`."),
-        PluginKey(
-            required: "operation", .string, allowed: .oneOf(["move", "copy"]),
-            "Whether to `move` the fields, which removes them from the record, or to `copy` them."),
-        .replacesNull,
+        fieldsKey.untyped, headersKey.untyped, operationKey.untyped,
+        TransformKeys.replacesNull.untyped,
     ]
 
     private static func checkList(_ value: ConfigValue) -> String? {
@@ -29,13 +31,13 @@ struct HeaderFrom: PartTransformation {
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
         self.part = part
-        fields = config.list("fields")
-        headers = config.list("headers")
-        moves = config.text("operation") == "move"
-        fillsDefaults = config.flag("replace.null.with.default")
+        fields = config[Self.fieldsKey]
+        headers = config[Self.headersKey]
+        moves = config[Self.operationKey] == "move"
+        fillsDefaults = config[TransformKeys.replacesNull]
         if fields.count != headers.count {
             throw .invalidList(
-                name: "headers",
+                name: Self.headersKey.name,
                 reason:
                     "must have as many entries as 'fields': \(fields.count), not \(headers.count)")
         }
@@ -86,20 +88,21 @@ struct HeaderFrom: PartTransformation {
 struct InsertHeader: Transformation {
     private let header: ConnectHeader
 
-    static let keys: [PluginKey] = [
-        PluginKey(required: "header", .string, "The name of the header to insert."),
-        PluginKey(
-            required: "value.literal", .string,
-            "The header value. Literals such as `7`, `true` or `[1,2]` are parsed as a number, "
-                + "boolean or array."
-        ),
-    ]
+    private static let headerKey = TypedKey(
+        required: "header", .string, "The name of the header to insert.")
+    private static let valueLiteralKey = TypedKey(
+        required: "value.literal", .string,
+        "The header value. Literals such as `7`, `true` or `[1,2]` are parsed as a number, "
+            + "boolean or array."
+    )
+
+    static let keys: [PluginKey] = [headerKey.untyped, valueLiteralKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         header = ConnectHeader(
-            config.text("header") ?? "",
-            TypeInference.value(config.text("value.literal") ?? ""))
+            config[Self.headerKey],
+            TypeInference.value(config[Self.valueLiteralKey]))
     }
 
     func apply(_ record: inout ConnectRecord) -> TransformOutcome {
@@ -112,14 +115,14 @@ struct InsertHeader: Transformation {
 struct DropHeaders: Transformation {
     private let names: UTF8Set
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            required: "headers", .list, allowed: .list(of: [], allowsEmpty: false),
-            "The names of the headers to remove.")
-    ]
+    private static let headersKey = TypedKey(
+        required: "headers", .list, allowed: .list(of: [], allowsEmpty: false),
+        "The names of the headers to remove.")
+
+    static let keys: [PluginKey] = [headersKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
-        names = UTF8Set(try PluginConfig(properties, Self.keys).list("headers"))
+        names = UTF8Set(try PluginConfig(properties, Self.keys)[Self.headersKey])
     }
 
     func apply(_ record: inout ConnectRecord) -> TransformOutcome {

@@ -6,15 +6,15 @@ struct HoistField: PartTransformation {
     private let field: String
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            required: "field", .string, importance: .medium,
-            "The name of the single field in the resulting struct or map.")
-    ]
+    private static let fieldKey = TypedKey(
+        required: "field", .string, importance: .medium,
+        "The name of the single field in the resulting struct or map.")
+
+    static let keys: [PluginKey] = [fieldKey.untyped]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        field = config.text("field") ?? ""
+        field = config[Self.fieldKey]
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

@@ -22,31 +22,35 @@ struct InsertField: PartTransformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
-    static let keys: [PluginKey] = [
+    private static let fieldKeys = [
         key(.topic, "the topic"), key(.partition, "the partition"),
         key(.offset, "the offset (sink connectors only)"),
-        key(.timestamp, "the record's timestamp"),
-        key(.literal, "static.value"),
-        PluginKey(
-            "static.value", .string, default: nil,
-            "The string value of the field named in static.field."),
-        .replacesNull,
+        key(.timestamp, "the record's timestamp"), key(.literal, "static.value"),
     ]
+    private static let staticValueKey = TypedKey(
+        optional: "static.value", .string,
+        "The string value of the field named in static.field.")
 
-    private static func key(_ source: Source, _ what: String) -> PluginKey {
-        PluginKey(
-            source.rawValue, .string, default: nil,
+    static let keys: [PluginKey] =
+        fieldKeys.map(\.key.untyped) + [staticValueKey.untyped, TransformKeys.replacesNull.untyped]
+
+    private static func key(_ source: Source, _ what: String)
+        -> (source: Source, key: TypedKey<String?>)
+    {
+        let key = TypedKey(
+            optional: source.rawValue, .string,
             "The name of the field to insert for \(what). Append ! to make the field required; it "
                 + "is optional otherwise."
         )
+        return (source, key)
     }
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
         self.part = part
-        literal = config.text("static.value") ?? ""
-        fillsDefaults = config.flag("replace.null.with.default")
-        insertions = Source.allCases.compactMap { source in
-            guard let text = config.text(source.rawValue) else { return nil }
+        literal = config[Self.staticValueKey] ?? ""
+        fillsDefaults = config[TransformKeys.replacesNull]
+        insertions = Self.fieldKeys.compactMap { source, key in
+            guard let text = config[key] else { return nil }
             let hasSuffixMarker = text.hasSuffix("!") || text.hasSuffix("?")
             return Insertion(
                 source: source, name: hasSuffixMarker ? String(text.dropLast()) : text,
@@ -56,9 +60,9 @@ struct InsertField: PartTransformation {
             let names = Source.allCases.map(\.rawValue).joined(separator: ", ")
             throw .conflict("InsertField requires at least one of \(names)")
         }
-        if insertions.contains(where: { $0.source == .literal }), config.text("static.value") == nil
+        if insertions.contains(where: { $0.source == .literal }), config[Self.staticValueKey] == nil
         {
-            throw .missing(name: "static.value")
+            throw .missing(name: Self.staticValueKey.name)
         }
     }
 

@@ -8,21 +8,22 @@ struct MaskField: PartTransformation {
     private let replacement: String?
     private let fillsDefaults: Bool
 
+    private static let fieldsKey = TypedKey(
+        required: "fields", .list, allowed: .list(of: [], allowsEmpty: false),
+        "The names of the fields to mask.")
+    private static let replacementKey = TypedKey(
+        optional: "replacement", .string, allowed: .nonEmptyString, importance: .low,
+        "The replacement value for all masked fields, which must be numbers or strings.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            required: "fields", .list, allowed: .list(of: [], allowsEmpty: false),
-            "The names of the fields to mask."),
-        PluginKey(
-            "replacement", .string, default: nil, allowed: .nonEmptyString, importance: .low,
-            "The replacement value for all masked fields, which must be numbers or strings."),
-        .replacesNull,
+        fieldsKey.untyped, replacementKey.untyped, TransformKeys.replacesNull.untyped,
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        fields = config.list("fields")
-        replacement = config.text("replacement")
-        fillsDefaults = config.flag("replace.null.with.default")
+        fields = config[Self.fieldsKey]
+        replacement = config[Self.replacementKey]
+        fillsDefaults = config[TransformKeys.replacesNull]
     }
 
     func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

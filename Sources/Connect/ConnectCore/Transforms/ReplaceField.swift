@@ -16,26 +16,28 @@ struct ReplaceField: PartTransformation {
     private let fillsDefaults: Bool
     private var plans = BoundedCache<ConnectSchema, Plan>(limit: 16)
 
+    private static let excludeKey = TypedKey(
+        "exclude", .list, default: [], allowed: .list(of: [], allowsEmpty: true),
+        olderNames: ["blacklist"], "The fields to drop. Takes precedence over `include`.")
+    private static let includeKey = TypedKey(
+        "include", .list, default: [], allowed: .list(of: [], allowsEmpty: true),
+        olderNames: ["whitelist"], "The fields to keep. If set, all other fields are dropped.")
+    private static let renamesKey = TypedKey(
+        "renames", .list, default: [], check: checkRenames,
+        "The fields to rename, as pairs such as `old:new,a:b`.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            "exclude", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-            olderNames: ["blacklist"], "The fields to drop. Takes precedence over `include`."),
-        PluginKey(
-            "include", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-            olderNames: ["whitelist"], "The fields to keep. If set, all other fields are dropped."),
-        PluginKey(
-            "renames", .list, default: "", check: checkRenames,
-            "The fields to rename, as pairs such as `old:new,a:b`."),
-        .replacesNull,
+        excludeKey.untyped, includeKey.untyped, renamesKey.untyped,
+        TransformKeys.replacesNull.untyped,
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) {
         self.part = part
-        excluded = UTF8Set(config.list("exclude"))
-        included = UTF8Set(config.list("include"))
-        let pairs = config.list("renames").map { $0.split(separator: ":").map(String.init) }
+        excluded = UTF8Set(config[Self.excludeKey])
+        included = UTF8Set(config[Self.includeKey])
+        let pairs = config[Self.renamesKey].map { $0.split(separator: ":").map(String.init) }
         renames = UTF8Dictionary(pairs.map { ($0[0], $0[1]) })
-        fillsDefaults = config.flag("replace.null.with.default")
+        fillsDefaults = config[TransformKeys.replacesNull]
     }
 
     private static func checkRenames(_ value: ConfigValue) -> String? {

@@ -8,19 +8,20 @@ struct SetSchemaMetadata: PartTransformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
+    private static let schemaNameKey = TypedKey(
+        optional: "schema.name", .string, importance: .high, "The schema name to set.")
+    private static let schemaVersionKey = TypedKey(
+        optional: "schema.version", .int, importance: .high, "The schema version to set.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            "schema.name", .string, default: nil, importance: .high, "The schema name to set."),
-        PluginKey(
-            "schema.version", .int, default: nil, importance: .high, "The schema version to set."),
-        .replacesNull,
+        schemaNameKey.untyped, schemaVersionKey.untyped, TransformKeys.replacesNull.untyped,
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
         self.part = part
-        name = config.text("schema.name")
-        version = config.numberIfSet("schema.version").map { Int32(truncatingIfNeeded: $0) }
-        fillsDefaults = config.flag("replace.null.with.default")
+        name = config[Self.schemaNameKey]
+        version = config[Self.schemaVersionKey].map { Int32(truncatingIfNeeded: $0) }
+        fillsDefaults = config[TransformKeys.replacesNull]
         if name == nil, version == nil {
             throw .conflict("SetSchemaMetadata requires schema.name, schema.version or both")
         }

@@ -24,35 +24,36 @@ struct TimestampConverter: PartTransformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
+    private static let fieldKey = TypedKey(
+        "field", .string, default: "", importance: .high,
+        "The field that contains the timestamp. Empty if the entire key or value is the "
+            + "timestamp."
+    )
+    private static let targetTypeKey = TypedKey(
+        required: "target.type", .exactChoice(Representation.self),
+        "The timestamp representation to convert to.")
+    private static let formatKey = TypedKey(
+        "format", .string, default: "", check: DatePattern.check,
+        "The SimpleDateFormat pattern used to parse and format timestamp strings, in UTC.")
+    private static let unixPrecisionKey = TypedKey(
+        "unix.precision", .string, default: "milliseconds", allowed: .oneOf(units.map(\.key)),
+        importance: .low,
+        "The unit of Unix timestamps, for both input and output.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            "field", .string, default: "", importance: .high,
-            "The field that contains the timestamp. Empty if the entire key or value is the "
-                + "timestamp."
-        ),
-        PluginKey(
-            required: "target.type", .string,
-            allowed: .oneOf(Representation.allCases.map(\.rawValue)),
-            "The timestamp representation to convert to."),
-        PluginKey(
-            "format", .string, default: "", check: DatePattern.check,
-            "The SimpleDateFormat pattern used to parse and format timestamp strings, in UTC."),
-        PluginKey(
-            "unix.precision", .string, default: "milliseconds", allowed: .oneOf(units.map(\.key)),
-            importance: .low,
-            "The unit of Unix timestamps, for both input and output."),
-        .replacesNull,
+        fieldKey.untyped, targetTypeKey.untyped, formatKey.untyped, unixPrecisionKey.untyped,
+        TransformKeys.replacesNull.untyped,
     ]
 
     init(_ part: RecordPart, _ config: PluginConfig) throws(ConfigError) {
         self.part = part
-        field = config.text("field") ?? ""
-        target = config.text("target.type").flatMap { Representation(rawValue: $0) } ?? .timestamp
-        let unit = config.text("unix.precision")
+        field = config[Self.fieldKey]
+        target = config[Self.targetTypeKey]
+        let unit = config[Self.unixPrecisionKey]
         unitsPerSecond = Self.units.first { $0.key == unit }?.value ?? 1000
-        fillsDefaults = config.flag("replace.null.with.default")
-        let pattern = config.text("format") ?? ""
-        format = pattern.isEmpty ? nil : try DatePattern(pattern, of: "format")
+        fillsDefaults = config[TransformKeys.replacesNull]
+        let pattern = config[Self.formatKey]
+        format = pattern.isEmpty ? nil : try DatePattern(pattern, of: Self.formatKey.name)
         if target == .string, format == nil {
             throw .conflict("TimestampConverter requires `format` when target.type is string")
         }

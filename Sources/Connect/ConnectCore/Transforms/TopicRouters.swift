@@ -7,21 +7,21 @@ struct RegexRouter: Transformation {
     private let replacement: String
     private var topics = BoundedCache<UTF8Key, String>(limit: 1000)
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            required: "regex", .string, check: JavaPattern.check,
-            "The regular expression that the entire topic name must match."),
-        PluginKey(
-            required: "replacement", .string,
-            "The new topic name. `$1` refers to the first capture group, `${name}` to a named "
-                + "group."
-        ),
-    ]
+    private static let regexKey = TypedKey(
+        required: "regex", .string, check: JavaPattern.check,
+        "The regular expression that the entire topic name must match.")
+    private static let replacementKey = TypedKey(
+        required: "replacement", .string,
+        "The new topic name. `$1` refers to the first capture group, `${name}` to a named "
+            + "group."
+    )
+
+    static let keys: [PluginKey] = [regexKey.untyped, replacementKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
-        pattern = try JavaPattern(config.text("regex") ?? "", of: "regex")
-        replacement = config.text("replacement") ?? ""
+        pattern = try JavaPattern(config[Self.regexKey], of: Self.regexKey.name)
+        replacement = config[Self.replacementKey]
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {
@@ -39,28 +39,28 @@ struct TimestampRouter: Transformation {
     private let pieces: [[String]]
     private let timestampFormat: DatePattern
 
-    static let keys: [PluginKey] = [
-        PluginKey(
-            "topic.format", .string, default: "${topic}-${timestamp}", importance: .high,
-            "The new topic name. `${topic}` and `${timestamp}` are replaced with the record's "
-                + "topic and timestamp."
-        ),
-        PluginKey(
-            "timestamp.format", .string, default: "yyyyMMdd", importance: .high,
-            check: DatePattern.check,
-            "The SimpleDateFormat pattern used to format the timestamp, in UTC."),
-    ]
+    private static let topicFormatKey = TypedKey(
+        "topic.format", .string, default: "${topic}-${timestamp}", importance: .high,
+        "The new topic name. `${topic}` and `${timestamp}` are replaced with the record's "
+            + "topic and timestamp."
+    )
+    private static let timestampFormatKey = TypedKey(
+        "timestamp.format", .string, default: "yyyyMMdd", importance: .high,
+        check: DatePattern.check,
+        "The SimpleDateFormat pattern used to format the timestamp, in UTC.")
+
+    static let keys: [PluginKey] = [topicFormatKey.untyped, timestampFormatKey.untyped]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
-        pieces = (config.text("topic.format") ?? "").split(
+        pieces = config[Self.topicFormatKey].split(
             separator: "${topic}", omittingEmptySubsequences: false
         )
         .map {
             $0.split(separator: "${timestamp}", omittingEmptySubsequences: false).map(String.init)
         }
         timestampFormat = try DatePattern(
-            config.text("timestamp.format") ?? "", of: "timestamp.format")
+            config[Self.timestampFormatKey], of: Self.timestampFormatKey.name)
     }
 
     func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

@@ -6,21 +6,22 @@ struct ValueToKey: Transformation {
     private let fillsDefaults: Bool
     private var schemas = BoundedCache<ConnectSchema, ConnectSchema>(limit: 16)
 
+    private static let fieldsKey = TypedKey(
+        required: "fields", .list, allowed: .list(of: [], allowsEmpty: false),
+        "The fields of the record value from which the key is built.")
+
     static let keys: [PluginKey] = [
-        PluginKey(
-            required: "fields", .list, allowed: .list(of: [], allowsEmpty: false),
-            "The fields of the record value from which the key is built."),
-        .replacesNull, FieldPath.versionKey,
+        fieldsKey.untyped, TransformKeys.replacesNull.untyped, FieldPath.versionKey.untyped,
     ]
 
     init(_ properties: [String: String]) throws(ConfigError) {
         let config = try PluginConfig(properties, Self.keys)
         var paths: [FieldPath] = []
-        for field in config.list("fields") {
-            paths.append(try FieldPath(field, config, key: "fields"))
+        for field in config[Self.fieldsKey] {
+            paths.append(try FieldPath(field, config, key: Self.fieldsKey.name))
         }
         self.paths = paths
-        fillsDefaults = config.flag("replace.null.with.default")
+        fillsDefaults = config[TransformKeys.replacesNull]
     }
 
     mutating func apply(_ record: inout ConnectRecord) throws(DataError) -> TransformOutcome {

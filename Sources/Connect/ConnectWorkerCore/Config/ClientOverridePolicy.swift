@@ -5,21 +5,19 @@ import KafkaText
 /// The client settings that a connector may override: `connector.client.config.override.policy`
 /// (KIP-458, KIP-1188).
 public struct ClientOverridePolicy: Sendable {
-    private static let policyKey = "connector.client.config.override.policy"
-    private static let allowlistKey = "connector.client.config.override.allowlist"
     private static let prefixes = ["producer.override.", "consumer.override.", "admin.override."]
 
+    private static let policyKey = TypedKey(
+        "connector.client.config.override.policy", .string, default: "All",
+        "The policy that determines which client settings connectors can override: All, None, "
+            + "Principal or Allowlist."
+    )
+    private static let allowlistKey = TypedKey(
+        "connector.client.config.override.allowlist", .list, default: [],
+        "The client settings that connectors can override under the Allowlist policy.")
+
     /// The worker config keys that select the policy and its allowlist.
-    static let keys: [PluginKey] = [
-        .init(
-            policyKey, .string, default: "All",
-            "The policy that determines which client settings connectors can override: All, None, "
-                + "Principal or Allowlist."
-        ),
-        .init(
-            allowlistKey, .list, default: "",
-            "The client settings that connectors can override under the Allowlist policy."),
-    ]
+    static let keys: [PluginKey] = [policyKey.untyped, allowlistKey.untyped]
 
     private let name: String
     /// Nil if all settings may be overridden.
@@ -30,7 +28,7 @@ public struct ClientOverridePolicy: Sendable {
     /// - Throws: `ConfigError` for a custom policy class.
     public init(worker: [String: String]) throws(ConfigError) {
         let values = try PluginConfig(worker, Self.keys)
-        let given = values.text(Self.policyKey) ?? ""
+        let given = values[Self.policyKey]
         let suffix = "ConnectorClientConfigOverridePolicy"
         let simple = given.trimmingPrefix("org.apache.kafka.connect.connector.policy.")
         name = simple.hasSuffix(suffix) ? String(simple.dropLast(suffix.count)) : given
@@ -38,10 +36,10 @@ public struct ClientOverridePolicy: Sendable {
         case "All": allowed = nil
         case "None": allowed = []
         case "Principal": allowed = ["security.protocol", "sasl.mechanism", "sasl.jaas.config"]
-        case "Allowlist": allowed = values.list(Self.allowlistKey)
+        case "Allowlist": allowed = values[Self.allowlistKey]
         default:
             throw .invalidValue(
-                name: Self.policyKey, value: given,
+                name: Self.policyKey.name, value: given,
                 reason: "Custom policies are not supported: use All, None, Principal or Allowlist")
         }
     }

@@ -4,8 +4,8 @@ import KafkaText
 
 /// The config keys common to all connectors, all sources, or all sinks.
 struct ConnectorKeys {
-    private static let common = "Common"
-    private static let errors = "Error Handling"
+    private static let common = CommonKeys.commonGroup
+    private static let errors = CommonKeys.errorGroup
 
     let catalog: PluginCatalog
     /// The worker's properties, which provide the default converters.
@@ -146,12 +146,7 @@ struct ConnectorKeys {
                 "The maximum delay in milliseconds between retries."),
             order: 2, width: .medium),
         ConfigKeyInfo(
-            .init(
-                "errors.tolerance", .string, default: "none", allowed: .oneOf(["none", "all"]),
-                group: errors, displayName: "Error Tolerance",
-                "How to handle a record that cannot be processed: none fails the task, all skips "
-                    + "the record."
-            ),
+            CommonKeys.errorTolerance.untyped,
             order: 3, width: .short),
         ConfigKeyInfo(
             .init(
@@ -214,10 +209,7 @@ struct ConnectorKeys {
 
     private static let sink: [ConfigKeyInfo] = [
         ConfigKeyInfo(
-            .init(
-                "topics", .list, default: "", allowed: .list(of: [], allowsEmpty: true),
-                importance: .high,
-                group: common, displayName: "Topics", "The topics to consume."),
+            CommonKeys.topics.untyped,
             order: 4, width: .long),
         ConfigKeyInfo(
             .init(
@@ -228,12 +220,7 @@ struct ConnectorKeys {
             ),
             order: 4, width: .long),
         ConfigKeyInfo(
-            .init(
-                "errors.deadletterqueue.topic.name", .string, default: "", group: errors,
-                displayName: "Dead Letter Queue Topic Name",
-                "The dead letter queue topic for records that cannot be processed. Empty disables "
-                    + "the dead letter queue."
-            ),
+            CommonKeys.deadLetterTopic.untyped,
             order: 6, width: .medium),
         ConfigKeyInfo(
             .init(

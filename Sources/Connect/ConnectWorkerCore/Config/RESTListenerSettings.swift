@@ -31,8 +31,8 @@ extension WorkerSettings {
     /// - Throws: `ConfigError` for anything but `http://HOST:PORT` and `https://HOST:PORT`.
     public func listeners() throws(ConfigError) -> [HTTPListenerAddress] {
         var addresses: [HTTPListenerAddress] = []
-        for text in values.list("listeners") {
-            addresses.append(try HTTPListenerAddress(text, of: "listeners"))
+        for text in values[Self.listenersKey] {
+            addresses.append(try HTTPListenerAddress(text, of: Self.listenersKey.name))
         }
         return addresses
     }
@@ -44,8 +44,8 @@ extension WorkerSettings {
     public func advertised(_ listeners: [HTTPListenerAddress]) throws(ConfigError)
         -> HTTPListenerAddress
     {
-        let key = "rest.advertised.listener"
-        let chosen = values.text(key)
+        let key = Self.restAdvertisedListenerKey
+        let chosen = values[key]
         let isEncrypted = chosen?.lowercased() == "https"
         let plain = listeners.first { !$0.isEncrypted }
         let found =
@@ -53,10 +53,10 @@ extension WorkerSettings {
             ? plain ?? listeners.first : listeners.first { $0.isEncrypted == isEncrypted }
         if let chosen, found == nil, !listeners.isEmpty {
             throw .invalidValue(
-                name: key, value: chosen, reason: "No entry in `listeners` uses this protocol")
+                name: key.name, value: chosen, reason: "No entry in `listeners` uses this protocol")
         }
-        let host = values.text("rest.advertised.host.name") ?? found?.host ?? ""
-        let port = values.numberIfSet("rest.advertised.port") ?? Int64(found?.port ?? 0)
+        let host = values[Self.restAdvertisedHostNameKey] ?? found?.host ?? ""
+        let port = values[Self.restAdvertisedPortKey] ?? Int64(found?.port ?? 0)
         return HTTPListenerAddress(
             host: host.isEmpty || host == "0.0.0.0" ? "localhost" : host, port: Int(port),
             isEncrypted: found?.isEncrypted ?? isEncrypted)

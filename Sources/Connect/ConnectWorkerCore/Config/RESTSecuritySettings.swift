@@ -4,20 +4,24 @@ public import KafkaText
 
 /// The worker's keys that protect its REST API.
 extension WorkerSettings {
+    private static let restExtensionClassesKey = TypedKey(
+        "rest.extension.classes", .list, default: [], check: checkExtensions,
+        "REST extensions. Only BasicAuthSecurityRestExtension is supported, which requires "
+            + "basic authentication for the REST API."
+    )
+    private static let adminListenersKey = TypedKey(
+        optional: "admin.listeners", .list,
+        "Separate listeners for the /admin endpoints. Empty disables these endpoints; by "
+            + "default, they are served on `listeners`."
+    )
+
+    /// The key of the headers that are added to REST responses.
+    static let responseHeadersKey = TypedKey(
+        ResponseHeaderRule.key, .string, default: "", "Headers to add to every REST response.")
+
     /// The worker config keys for REST authentication, admin listeners and response headers.
     static let restSecurityKeys: [PluginKey] = [
-        .init(
-            "rest.extension.classes", .list, default: "", check: checkExtensions,
-            "REST extensions. Only BasicAuthSecurityRestExtension is supported, which requires "
-                + "basic authentication for the REST API."
-        ),
-        .init(
-            "admin.listeners", .list, default: nil,
-            "Separate listeners for the /admin endpoints. Empty disables these endpoints; by "
-                + "default, they are served on `listeners`."
-        ),
-        .init(
-            ResponseHeaderRule.key, .string, default: "", "Headers to add to every REST response."),
+        restExtensionClassesKey.untyped, adminListenersKey.untyped, responseHeadersKey.untyped,
         .init(
             "listeners.https.*", .string, default: nil,
             "The ssl.* keys of the HTTPS listeners, which replace the unprefixed ones."),
@@ -35,7 +39,7 @@ extension WorkerSettings {
 
     /// Whether REST requests need a user and password.
     public var usesBasicAuth: Bool {
-        values.list("rest.extension.classes").contains { !$0.isEmpty }
+        values[Self.restExtensionClassesKey].contains { !$0.isEmpty }
     }
 
     /// Returns the addresses of the `/admin` endpoints: nil to serve them on the regular listeners,
@@ -43,11 +47,10 @@ extension WorkerSettings {
     ///
     /// - Throws: `ConfigError` for a malformed address.
     public func adminListeners() throws(ConfigError) -> [HTTPListenerAddress]? {
-        let key = "admin.listeners"
-        guard properties[key] != nil else { return nil }
+        guard let listeners = values[Self.adminListenersKey] else { return nil }
         var addresses: [HTTPListenerAddress] = []
-        for text in values.list(key) where !text.isEmpty {
-            addresses.append(try HTTPListenerAddress(text, of: key))
+        for text in listeners where !text.isEmpty {
+            addresses.append(try HTTPListenerAddress(text, of: Self.adminListenersKey.name))
         }
         return addresses
     }
@@ -62,7 +65,7 @@ extension WorkerSettings {
     func checkInternalRequestsAreSigned() throws(ConfigError) {
         guard usesBasicAuth, !signsRequests else { return }
         throw .invalidValue(
-            name: "connect.protocol", value: workerProtocol.rawValue,
+            name: Mode.connectProtocolKey.name, value: workerProtocol.rawValue,
             reason: "With rest.extension.classes, workers must sign their requests to each other: "
                 + "use sessioned")
     }

@@ -79,8 +79,8 @@ struct ShapeDecoder: Decoder {
 }
 
 /// Decodes settings from validated values.
-struct ValuesDecoder<Values: PluginValues>: Decoder {
-    let values: Values
+struct ValuesDecoder: Decoder {
+    let values: PluginConfig
     var codingPath: [any CodingKey] { [] }
     var userInfo: [CodingUserInfoKey: Any] { [:] }
 
@@ -95,14 +95,14 @@ struct ValuesDecoder<Values: PluginValues>: Decoder {
     }
 
     private struct Container<Key: CodingKey>: KeyedValues {
-        let values: Values
+        let values: PluginConfig
         var allKeys: [Key] { [] }
 
-        func contains(_ key: Key) -> Bool { values.value(key.stringValue) != nil }
+        func contains(_ key: Key) -> Bool { values.value(named: key.stringValue) != nil }
         func decodeNil(forKey key: Key) -> Bool { !contains(key) }
 
         func value(_ key: Key, _ type: ConfigType) throws -> ConfigValue {
-            guard let value = values.value(key.stringValue) else {
+            guard let value = values.value(named: key.stringValue) else {
                 throw ConfigError.missing(name: key.stringValue)
             }
             return value

@@ -19,6 +19,50 @@ public struct WorkerSettings: Sendable {
         }
     }
 
+    private static let offsetFlushIntervalMsKey = TypedKey(
+        "offset.flush.interval.ms", .long, default: 60_000, allowed: .atLeast(1),
+        "The interval in milliseconds at which task offsets are committed.")
+    private static let offsetFlushTimeoutMsKey = TypedKey(
+        "offset.flush.timeout.ms", .long, default: 5000, allowed: .atLeast(0),
+        "The maximum time in milliseconds that a stopping task waits for Kafka to acknowledge "
+            + "its outstanding records."
+    )
+    private static let taskShutdownGracefulTimeoutMsKey = TypedKey(
+        "task.shutdown.graceful.timeout.ms", .long, default: 5000, allowed: .atLeast(0),
+        "The maximum time in milliseconds to wait for tasks to stop before they "
+            + "are abandoned.")
+    private static let topicCreationEnableKey = TypedKey(
+        "topic.creation.enable", .boolean, default: true,
+        "Whether source connectors create topics according to their "
+            + "topic.creation.* settings.")
+    private static let topicTrackingEnableKey = TypedKey(
+        "topic.tracking.enable", .boolean, default: true,
+        "Whether the worker tracks the topics that each connector uses.")
+    private static let topicTrackingAllowResetKey = TypedKey(
+        "topic.tracking.allow.reset", .boolean, default: true,
+        "Whether a connector's tracked topics can be reset through the REST API.")
+
+    /// `listeners`
+    static let listenersKey = TypedKey(
+        "listeners", .list, default: ["http://localhost:8083"],
+        allowed: .list(of: [], allowsEmpty: false),
+        "The URLs on which the REST API listens.")
+    /// `rest.advertised.host.name`
+    static let restAdvertisedHostNameKey = TypedKey(
+        optional: "rest.advertised.host.name", .string,
+        "The host name that the worker advertises to other workers and in status responses.")
+    /// `rest.advertised.port`
+    static let restAdvertisedPortKey = TypedKey(
+        optional: "rest.advertised.port", .int,
+        "The port that the worker advertises to other workers and in status responses.")
+    /// `rest.advertised.listener`
+    static let restAdvertisedListenerKey = TypedKey(
+        optional: "rest.advertised.listener", .string,
+        allowed: .oneOfIgnoringCase(["HTTP", "HTTPS"]),
+        "The protocol of the listener that other workers connect to. Defaults to http if there "
+            + "is an HTTP listener."
+    )
+
     private static let keys: [PluginKey] = [
         .init(
             required: "bootstrap.servers", .list, allowed: .list(of: [], allowsEmpty: false),
@@ -29,48 +73,16 @@ public struct WorkerSettings: Sendable {
         .init(
             required: "value.converter", .class,
             "The default converter for record values. A connector can override it."),
-        .init(
-            "offset.flush.interval.ms", .long, default: "60000", allowed: .atLeast(1),
-            "The interval in milliseconds at which task offsets are committed."),
-        .init(
-            "offset.flush.timeout.ms", .long, default: "5000", allowed: .atLeast(0),
-            "The maximum time in milliseconds that a stopping task waits for Kafka to acknowledge "
-                + "its outstanding records."
-        ),
-        .init(
-            "task.shutdown.graceful.timeout.ms", .long, default: "5000", allowed: .atLeast(0),
-            "The maximum time in milliseconds to wait for tasks to stop before they "
-                + "are abandoned."),
-        .init(
-            "listeners", .list, default: "http://localhost:8083",
-            allowed: .list(of: [], allowsEmpty: false),
-            "The URLs on which the REST API listens."),
-        .init(
-            "rest.advertised.host.name", .string, default: nil,
-            "The host name that the worker advertises to other workers and in status responses."),
-        .init(
-            "rest.advertised.port", .int, default: nil,
-            "The port that the worker advertises to other workers and in status responses."),
-        .init(
-            "rest.advertised.listener", .string, default: nil,
-            allowed: .oneOfIgnoringCase(["HTTP", "HTTPS"]),
-            "The protocol of the listener that other workers connect to. Defaults to http if there "
-                + "is an HTTP listener."
-        ),
+        offsetFlushIntervalMsKey.untyped, offsetFlushTimeoutMsKey.untyped,
+        taskShutdownGracefulTimeoutMsKey.untyped, listenersKey.untyped,
+        restAdvertisedHostNameKey.untyped, restAdvertisedPortKey.untyped,
+        restAdvertisedListenerKey.untyped,
         .init(
             "ssl.client.auth", .string, default: "none",
             allowed: .oneOf(["required", "requested", "none"]),
             "Whether HTTPS clients of the REST API must present a certificate."),
-        .init(
-            "topic.creation.enable", .boolean, default: "true",
-            "Whether source connectors create topics according to their "
-                + "topic.creation.* settings."),
-        .init(
-            "topic.tracking.enable", .boolean, default: "true",
-            "Whether the worker tracks the topics that each connector uses."),
-        .init(
-            "topic.tracking.allow.reset", .boolean, default: "true",
-            "Whether a connector's tracked topics can be reset through the REST API."),
+        topicCreationEnableKey.untyped, topicTrackingEnableKey.untyped,
+        topicTrackingAllowResetKey.untyped,
     ]
 
     /// All properties, with their variables resolved.
@@ -92,17 +104,17 @@ public struct WorkerSettings: Sendable {
         values = try PluginConfig(properties, keys)
         unused = properties.keys.filter { keys.key(for: $0) == nil }.sorted()
         overridePolicy = try ClientOverridePolicy(worker: properties)
-        responseHeaders = try ResponseHeaderRule.list(values.text(ResponseHeaderRule.key) ?? "")
+        responseHeaders = try ResponseHeaderRule.list(values[Self.responseHeadersKey])
         try checkInternalRequestsAreSigned()
     }
 
-    public var offsetsFile: String { values.text("offset.storage.file.filename") ?? "" }
-    public var flushInterval: Duration { .milliseconds(values.number("offset.flush.interval.ms")) }
-    public var flushTimeout: Duration { .milliseconds(values.number("offset.flush.timeout.ms")) }
+    public var offsetsFile: String { values.ifOffered(Mode.offsetsFileKey) ?? "" }
+    public var flushInterval: Duration { .milliseconds(values[Self.offsetFlushIntervalMsKey]) }
+    public var flushTimeout: Duration { .milliseconds(values[Self.offsetFlushTimeoutMsKey]) }
     public var stopTimeout: Duration {
-        .milliseconds(values.number("task.shutdown.graceful.timeout.ms"))
+        .milliseconds(values[Self.taskShutdownGracefulTimeoutMsKey])
     }
-    public var createsTopics: Bool { values.flag("topic.creation.enable") }
-    public var tracksTopics: Bool { values.flag("topic.tracking.enable") }
-    public var resetsTopics: Bool { values.flag("topic.tracking.allow.reset") }
+    public var createsTopics: Bool { values[Self.topicCreationEnableKey] }
+    public var tracksTopics: Bool { values[Self.topicTrackingEnableKey] }
+    public var resetsTopics: Bool { values[Self.topicTrackingAllowResetKey] }
 }

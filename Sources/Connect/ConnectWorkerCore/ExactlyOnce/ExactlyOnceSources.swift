@@ -63,10 +63,7 @@ public enum ExactlyOnceSources: String, Sendable, CaseIterable {
 }
 
 extension WorkerSettings {
-    public var exactlyOnceSources: ExactlyOnceSources {
-        values.text(ExactlyOnceSources.key)
-            .flatMap { ExactlyOnceSources(rawValue: $0.lowercased()) } ?? .disabled
-    }
+    public var exactlyOnceSources: ExactlyOnceSources { values[Mode.exactlyOnceKey] }
 }
 
 extension TaskID {

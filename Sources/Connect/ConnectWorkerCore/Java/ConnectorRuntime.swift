@@ -94,14 +94,16 @@ extension WorkerSettings {
     /// The key of the JVM's command-line options.
     package static let javaOptionsKey = javaPrefix + "options"
 
+    private static let librariesKey = TypedKey(
+        optional: javaLibrariesKey, .string,
+        "The directory with Apache Kafka's jars. Java plugins are loaded only if it is set.")
+    private static let optionsKey = TypedKey(
+        javaOptionsKey, .string, default: "",
+        "The options of the JVM that runs Java plugins, separated by spaces, such as -Xmx2g.")
+
     /// The keys that configure the JVM and its plugins.
     static let javaKeys: [PluginKey] = [
-        .init(
-            javaLibrariesKey, .string, default: nil,
-            "The directory with Apache Kafka's jars. Java plugins are loaded only if it is set."),
-        .init(
-            javaOptionsKey, .string, default: "",
-            "The options of the JVM that runs Java plugins, separated by spaces, such as -Xmx2g."),
+        librariesKey.untyped, optionsKey.untyped,
         .init(
             "plugin.path", .string, default: nil,
             "The directories that contain Java plugins, separated by commas."),
@@ -112,13 +114,11 @@ extension WorkerSettings {
     ]
 
     /// The directory with Apache Kafka's jars, or nil if Java plugins are not enabled.
-    package var javaLibraries: String? {
-        values.text(Self.javaLibrariesKey).flatMap { $0.isEmpty ? nil : $0 }
-    }
+    package var javaLibraries: String? { values.nonEmpty(Self.librariesKey) }
 
     /// The JVM's command-line options.
     package var javaOptions: [String] {
-        (values.text(Self.javaOptionsKey) ?? "").split(whereSeparator: \.isWhitespace)
+        values[Self.optionsKey].split(whereSeparator: \.isWhitespace)
             .map(String.init)
     }
 }

@@ -3,24 +3,24 @@ import KafkaConfig
 
 /// The web pages that may call the REST API from a browser (CORS).
 package struct CrossOriginPolicy: Sendable {
+    private static let originsKey = TypedKey(
+        "access.control.allow.origin", .list, default: [],
+        "The origins of the web pages that may call the REST API. Each can contain a * as a "
+            + "wildcard.")
+    private static let methodsKey = TypedKey(
+        "access.control.allow.methods", .list, default: [],
+        "The HTTP methods that those pages may use. Defaults to GET, POST and HEAD.")
+
     /// The worker config keys of the policy.
-    static let keys: [PluginKey] = [
-        .init(
-            "access.control.allow.origin", .list, default: "",
-            "The origins of the web pages that may call the REST API. Each can contain a * as a "
-                + "wildcard."),
-        .init(
-            "access.control.allow.methods", .list, default: "",
-            "The HTTP methods that those pages may use. Defaults to GET, POST and HEAD."),
-    ]
+    static let keys: [PluginKey] = [originsKey.untyped, methodsKey.untyped]
 
     private let origins: [String]
     private let methods: [String]
 
     /// Reads the policy from a worker's settings.
     package init(_ settings: WorkerSettings) {
-        origins = settings.values.list("access.control.allow.origin").filter { !$0.isEmpty }
-        let given = settings.values.list("access.control.allow.methods").filter { !$0.isEmpty }
+        origins = settings.values[Self.originsKey].filter { !$0.isEmpty }
+        let given = settings.values[Self.methodsKey].filter { !$0.isEmpty }
         methods = given.isEmpty ? ["GET", "POST", "HEAD"] : given
     }
 

@@ -12,7 +12,7 @@ package struct CaptureDialect: Sendable {
     package let source: ConnectSchema
     /// The values of `snapshot.mode`.
     package let snapshotModes: [String]
-    /// The defaults that differ from those in `CaptureSettings.keys`, by key.
+    /// The defaults that differ from those in `CaptureKeys.all`, by key.
     package let defaults: [String: String]
     /// Whether `skipped.operations` applies only to log events, and not also to the delete and
     /// create records of an update that changes the key.

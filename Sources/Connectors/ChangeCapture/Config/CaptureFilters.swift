@@ -1,3 +1,4 @@
+import ConnectCore
 import KafkaConfig
 import KafkaText
 
@@ -13,38 +14,40 @@ package struct CaptureFilters: Sendable {
     private var messageKeys: [(table: NamePattern, columns: [NamePattern])] = []
     private var snapshotStatements: [TableName: String] = [:]
 
-    init(_ values: inout KeyValues, _ namespace: CaptureDialect.Namespace) {
-        namespaces = values.filter(namespace.rawValue)
-        tables = values.filter("table")
-        columns = values.filter("column")
-        snapshotTables = NameFilter(included: values.patterns("snapshot.include.collection.list"))
-        propagatedColumns = values.patterns("column.propagate.source.type")
-        propagatedTypes = values.patterns("datatype.propagate.source.type")
+    init(_ values: inout PluginConfig, _ namespace: CaptureDialect.Namespace) {
+        let lists = CaptureKeys.filters(namespace)
+        namespaces = values.filter(lists.namespaces)
+        tables = values.filter(lists.tables)
+        columns = values.filter(lists.columns)
+        snapshotTables = NameFilter(
+            included: values.patterns(CaptureKeys.snapshotIncludeCollectionList))
+        propagatedColumns = values.patterns(CaptureKeys.columnPropagateSourceType)
+        propagatedTypes = values.patterns(CaptureKeys.datatypePropagateSourceType(namespace))
         readMessageKeys(&values)
         readSnapshotStatements(&values, namespace)
     }
 
-    private mutating func readMessageKeys(_ values: inout KeyValues) {
-        let key = "message.key.columns"
-        let entries = (values.text(key) ?? "").split(separator: ";").map { String($0).javaTrimmed }
+    private mutating func readMessageKeys(_ values: inout PluginConfig) {
+        let key = CaptureKeys.messageKeyColumns
+        let entries = (values[key] ?? "").split(separator: ";").map { String($0).javaTrimmed }
         for entry in entries where !entry.isEmpty {
             let parts = entry.split(separator: ":", maxSplits: 1).map(String.init)
             guard parts.count == 2 else {
                 values.reject(key, "expected table:column,column, got '\(entry)'")
                 continue
             }
-            guard let table = values.pattern(parts[0], of: key) else { continue }
-            messageKeys.append((table, values.patterns(in: parts[1], of: key)))
+            guard let table = values.pattern(parts[0], of: key.name) else { continue }
+            messageKeys.append((table, values.patterns(in: parts[1], of: key.name)))
         }
     }
 
     private mutating func readSnapshotStatements(
-        _ values: inout KeyValues, _ namespace: CaptureDialect.Namespace
+        _ values: inout PluginConfig, _ namespace: CaptureDialect.Namespace
     ) {
-        let key = "snapshot.select.statement.overrides"
-        for name in values.list(key) {
+        let key = CaptureKeys.snapshotSelectStatementOverrides
+        for name in values[key] {
             let table = TableName(name.filter { $0 != "\"" && $0 != "`" })
-            var statement = values.config["\(key).\(name)"]?.javaTrimmed ?? ""
+            var statement = values.properties[key.name + "." + name]?.javaTrimmed ?? ""
             if statement.hasSuffix(";") { statement.removeLast() }
             if table.schema.isEmpty {
                 values.reject(key, "expected \(namespace.rawValue).table, got '\(name)'")

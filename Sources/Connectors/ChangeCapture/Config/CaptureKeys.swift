@@ -2,64 +2,111 @@ import ConnectCore
 import KafkaConfig
 
 /// The config keys that all of Debezium's relational connectors have.
-extension CaptureSettings {
+package enum CaptureKeys {
     /// Returns the keys, for a connector's `otherKeys`. Connection keys are not among them.
-    package static func keys(_ dialect: CaptureDialect) -> [PluginKey] {
+    package static func all(_ dialect: CaptureDialect) -> [PluginKey] {
         topicKeys(dialect) + filterKeys(dialect) + recordKeys(dialect) + snapshotKeys(dialect)
             + retryKeys + signalKeys + SignalTopic.keys + unsupportedKeys + irrelevantKeys
     }
 
+    /// Returns `topic.naming.strategy`, whose default depends on the kind of database.
+    static func topicNamingStrategy(_ namespace: CaptureDialect.Namespace)
+        -> TypedKey<TopicStrategy>
+    {
+        TypedKey(
+            "topic.naming.strategy", .exactChoice(TopicStrategy.self),
+            default: .standard(namespace),
+            "How topics are named. For other names, use the RegexRouter transform.")
+    }
+
+    /// `topic.prefix`
+    static let topicPrefix = TypedKey(
+        required: "topic.prefix", .string, allowed: .nonEmptyString,
+        olderNames: ["database.server.name"],
+        "The prefix of all topic names. It also identifies the stored offsets, so do not "
+            + "change it.")
+    /// `topic.delimiter`
+    static let topicDelimiter = TypedKey(
+        "topic.delimiter", .string, default: ".",
+        "The delimiter between the parts of topic names.")
+    /// `topic.heartbeat.prefix`
+    static let topicHeartbeatPrefix = TypedKey(
+        "topic.heartbeat.prefix", .string, default: "__debezium-heartbeat",
+        "The prefix of the heartbeat topic's name.")
+    /// `topic.heartbeat.name`
+    static let topicHeartbeatName = TypedKey(
+        optional: "topic.heartbeat.name", .string,
+        "The full name of the heartbeat topic, which overrides topic.heartbeat.prefix.")
+    /// `topic.transaction`
+    static let topicTransaction = TypedKey(
+        "topic.transaction", .string, default: "transaction",
+        "The name of the transaction topic, which is appended to topic.prefix.")
+    /// `schema.name.adjustment.mode`
+    static let schemaNameAdjustmentMode = TypedKey(
+        "schema.name.adjustment.mode", .choice(NameAdjustment.self), default: .none,
+        "How characters that Avro does not allow are replaced in schema names.")
+    /// `field.name.adjustment.mode`
+    static let fieldNameAdjustmentMode = TypedKey(
+        "field.name.adjustment.mode", .choice(NameAdjustment.self), default: .none,
+        "How characters that Avro does not allow are replaced in field names.")
+
     private static func topicKeys(_ dialect: CaptureDialect) -> [PluginKey] {
         [
-            PluginKey(
-                required: "topic.prefix", .string, allowed: .nonEmptyString,
-                olderNames: ["database.server.name"],
-                "The prefix of all topic names. It also identifies the stored offsets, so do not "
-                    + "change it."),
-            PluginKey(
-                "topic.delimiter", .string, default: ".",
-                "The delimiter between the parts of topic names."),
-            PluginKey(
-                "topic.naming.strategy", .string,
-                default: TopicStrategy.standard(dialect.namespace).rawValue,
-                allowed: .oneOf(TopicStrategy.allCases.map(\.rawValue)),
-                "How topics are named. For other names, use the RegexRouter transform."),
-            PluginKey(
-                "topic.heartbeat.prefix", .string, default: "__debezium-heartbeat",
-                "The prefix of the heartbeat topic's name."),
-            PluginKey(
-                "topic.heartbeat.name", .string, default: nil,
-                "The full name of the heartbeat topic, which overrides topic.heartbeat.prefix."),
-            PluginKey(
-                "topic.transaction", .string, default: "transaction",
-                "The name of the transaction topic, which is appended to topic.prefix."),
-            .choice(
-                "schema.name.adjustment.mode", NameAdjustment.none,
-                "How characters that Avro does not allow are replaced in schema names."),
-            .choice(
-                "field.name.adjustment.mode", NameAdjustment.none,
-                "How characters that Avro does not allow are replaced in field names."),
+            topicPrefix.untyped, topicDelimiter.untyped,
+            topicNamingStrategy(dialect.namespace).untyped, topicHeartbeatPrefix.untyped,
+            topicHeartbeatName.untyped, topicTransaction.untyped, schemaNameAdjustmentMode.untyped,
+            fieldNameAdjustmentMode.untyped,
         ]
     }
 
-    private static func filterKeys(_ dialect: CaptureDialect) -> [PluginKey] {
-        let namespace = dialect.namespace.rawValue
-        let lists = [
-            (namespace, "their names"), ("table", "\(namespace).table"),
-            ("column", "\(namespace).table.column"),
-        ]
-        let filters = lists.flatMap { kind, name in
-            [("include", "whitelist", "capture"), ("exclude", "blacklist", "exclude")].map {
-                PluginKey(
-                    "\(kind).\($0.0).list", .list, default: "", olderNames: ["\(kind).\($0.1)"],
-                    "Regular expressions for the \(kind)s to \($0.2), matched against \(name).")
+    /// Returns the include and exclude lists.
+    static func filters(_ namespace: CaptureDialect.Namespace)
+        -> (namespaces: FilterKeys, tables: FilterKeys, columns: FilterKeys)
+    {
+        func lists(_ kind: String, matching name: String) -> FilterKeys {
+            func list(_ word: String, _ older: String, _ effect: String) -> TypedKey<[String]> {
+                TypedKey(
+                    "\(kind).\(word).list", .list, default: [], olderNames: ["\(kind).\(older)"],
+                    "Regular expressions for the \(kind)s to \(effect), matched against \(name).")
             }
+            return (
+                list("include", "whitelist", "capture"), list("exclude", "blacklist", "exclude")
+            )
         }
-        return filters + [
-            PluginKey(
-                "message.key.columns", .string, default: nil,
-                "The columns to use as the record key instead of the primary key, as "
-                    + "table:column,column;…"),
+        return (
+            lists(namespace.rawValue, matching: "their names"),
+            lists("table", matching: "\(namespace.rawValue).table"),
+            lists("column", matching: "\(namespace.rawValue).table.column")
+        )
+    }
+
+    /// Returns `datatype.propagate.source.type`.
+    static func datatypePropagateSourceType(_ namespace: CaptureDialect.Namespace)
+        -> TypedKey<[String]>
+    {
+        TypedKey(
+            "datatype.propagate.source.type", .list, default: [],
+            "Regular expressions for the types, matched against \(namespace.rawValue).table.type, "
+                + "whose columns' schemas name their SQL type.")
+    }
+
+    /// `message.key.columns`
+    static let messageKeyColumns = TypedKey(
+        optional: "message.key.columns", .string,
+        "The columns to use as the record key instead of the primary key, as "
+            + "table:column,column;…")
+    /// `column.propagate.source.type`
+    static let columnPropagateSourceType = TypedKey(
+        "column.propagate.source.type", .list, default: [],
+        "Regular expressions for the columns whose schemas name their SQL type.")
+
+    private static func filterKeys(_ dialect: CaptureDialect) -> [PluginKey] {
+        let filters = filters(dialect.namespace)
+        let lists = [filters.namespaces, filters.tables, filters.columns].flatMap {
+            [$0.include.untyped, $0.exclude.untyped]
+        }
+        return lists + [
+            messageKeyColumns.untyped,
             PluginKey(
                 "column.mask.*", .string, default: nil,
                 "Regular expressions for the columns to mask (column.mask.with.N.chars) or hash "
@@ -67,121 +114,179 @@ extension CaptureSettings {
             PluginKey(
                 "column.truncate.*", .string, default: nil,
                 "Regular expressions for the columns to truncate (column.truncate.to.N.chars)."),
-            PluginKey(
-                "column.propagate.source.type", .list, default: "",
-                "Regular expressions for the columns whose schemas name their SQL type."),
-            PluginKey(
-                "datatype.propagate.source.type", .list, default: "",
-                "Regular expressions for the types, matched against \(namespace).table.type, whose "
-                    + "columns' schemas name their SQL type."),
+            columnPropagateSourceType.untyped,
+            datatypePropagateSourceType(dialect.namespace).untyped,
         ]
     }
+
+    /// Returns `time.precision.mode`, whose default depends on the database.
+    package static func timePrecisionMode(_ dialect: CaptureDialect)
+        -> TypedKey<HandlingModes.Times>
+    {
+        let name = "time.precision.mode"
+        return TypedKey(
+            name, .choice(HandlingModes.Times.self),
+            default: dialect.defaults[name].flatMap(HandlingModes.Times.init) ?? .adaptive,
+            "The representation of dates and times in change events.")
+    }
+
+    /// `tombstones.on.delete`
+    static let tombstonesOnDelete = TypedKey(
+        "tombstones.on.delete", .boolean, default: true,
+        "Whether a delete event is followed by a tombstone.")
+    /// `skipped.operations`
+    static let skippedOperations = TypedKey(
+        "skipped.operations", .list, default: ["t"],
+        "The operations to skip: c (insert), u (update), d (delete), t (truncate), or none."
+    )
+    /// `skip.messages.without.change`
+    static let skipMessagesWithoutChange = TypedKey(
+        "skip.messages.without.change", .boolean, default: false,
+        "Whether to skip updates that change no captured column. The log must contain the "
+            + "whole previous row.")
+    /// `extended.headers.enabled`
+    static let extendedHeadersEnabled = TypedKey(
+        "extended.headers.enabled", .boolean, default: true,
+        "Whether change events have the __debezium.context headers.")
+    /// `decimal.handling.mode`
+    static let decimalHandlingMode = TypedKey(
+        "decimal.handling.mode", .choice(HandlingModes.Decimals.self), default: .precise,
+        "The representation of NUMERIC and DECIMAL values in change events.")
+    /// `binary.handling.mode`
+    static let binaryHandlingMode = TypedKey(
+        "binary.handling.mode", .choice(HandlingModes.Binary.self), default: .bytes,
+        "The representation of binary values in change events.")
+    /// `event.converting.failure.handling.mode`
+    static let conversionFailures = TypedKey(
+        "event.converting.failure.handling.mode", .choice(CaptureSettings.ConversionFailures.self),
+        default: .warn,
+        "Whether a value that its field cannot represent fails the task, or becomes null "
+            + "with or without a warning.")
+    /// `heartbeat.interval.ms`
+    static let heartbeatIntervalMs = TypedKey(
+        "heartbeat.interval.ms", .long, default: 0, allowed: .atLeast(0),
+        "The interval in milliseconds between heartbeat records; 0 disables them.")
+    /// `heartbeat.action.query`
+    static let heartbeatActionQuery = TypedKey(
+        optional: "heartbeat.action.query", .string,
+        "An SQL statement to run with each heartbeat.")
+    /// `provide.transaction.metadata`
+    static let provideTransactionMetadata = TypedKey(
+        "provide.transaction.metadata", .boolean, default: false,
+        "Whether to add transaction metadata to change events, and write BEGIN and END "
+            + "events to the transaction topic.")
 
     private static func recordKeys(_ dialect: CaptureDialect) -> [PluginKey] {
-        let times = dialect.defaults["time.precision.mode"].flatMap(HandlingModes.Times.init)
-        return [
-            PluginKey(
-                "tombstones.on.delete", .boolean, default: "true",
-                "Whether a delete event is followed by a tombstone."),
-            PluginKey(
-                "skipped.operations", .list, default: "t",
-                "The operations to skip: c (insert), u (update), d (delete), t (truncate), or none."
-            ),
-            PluginKey(
-                "skip.messages.without.change", .boolean, default: "false",
-                "Whether to skip updates that change no captured column. The log must contain the "
-                    + "whole previous row."),
-            PluginKey(
-                "extended.headers.enabled", .boolean, default: "true",
-                "Whether change events have the __debezium.context headers."),
-            .choice(
-                "decimal.handling.mode", HandlingModes.Decimals.precise,
-                "The representation of NUMERIC and DECIMAL values in change events."),
-            .choice(
-                "time.precision.mode", times ?? .adaptive,
-                "The representation of dates and times in change events."),
-            .choice(
-                "binary.handling.mode", HandlingModes.Binary.bytes,
-                "The representation of binary values in change events."),
-            .choice(
-                "event.converting.failure.handling.mode", ConversionFailures.warn,
-                "Whether a value that its field cannot represent fails the task, or becomes null "
-                    + "with or without a warning."),
-            PluginKey(
-                "heartbeat.interval.ms", .long, default: "0", allowed: .atLeast(0),
-                "The interval in milliseconds between heartbeat records; 0 disables them."),
-            PluginKey(
-                "heartbeat.action.query", .string, default: nil,
-                "An SQL statement to run with each heartbeat."),
-            PluginKey(
-                "provide.transaction.metadata", .boolean, default: "false",
-                "Whether to add transaction metadata to change events, and write BEGIN and END "
-                    + "events to the transaction topic."),
+        [
+            tombstonesOnDelete.untyped, skippedOperations.untyped,
+            skipMessagesWithoutChange.untyped, extendedHeadersEnabled.untyped,
+            decimalHandlingMode.untyped, timePrecisionMode(dialect).untyped,
+            binaryHandlingMode.untyped, conversionFailures.untyped, heartbeatIntervalMs.untyped,
+            heartbeatActionQuery.untyped, provideTransactionMetadata.untyped,
         ]
     }
 
+    /// Returns `snapshot.mode`, whose values depend on the database.
+    static func snapshotMode(_ dialect: CaptureDialect) -> TypedKey<String> {
+        TypedKey(
+            "snapshot.mode", .string, default: "initial",
+            allowed: .oneOfIgnoringCase(dialect.snapshotModes.map { $0.uppercased() }),
+            "When to take a snapshot of the existing rows.")
+    }
+
+    /// The switch of the mode `configuration_based` for snapshots of rows.
+    static let snapshotsData = modeSwitch(
+        "snapshot.data", "each start takes a snapshot of the rows")
+    private static let snapshotsSchema = modeSwitch(
+        "snapshot.schema", "each start reads the table definitions")
+    /// The switch of that mode for streaming.
+    static let startsStream = modeSwitch("start.stream", "changes are streamed")
+    /// The switch of that mode for gaps in the log.
+    static let snapshotsOnDataError = modeSwitch(
+        "snapshot.on.data.error", "a gap in the log causes a new snapshot")
+    /// The switch of that mode for missing table definitions.
+    static let snapshotsOnSchemaError = modeSwitch(
+        "snapshot.on.schema.error", "missing table definitions are read again")
+
+    private static func modeSwitch(_ name: String, _ effect: String) -> TypedKey<Bool> {
+        TypedKey(
+            "snapshot.mode.configuration.based." + name, .boolean, default: false, importance: .low,
+            "Whether \(effect), with snapshot.mode=configuration_based.")
+    }
+
+    /// `snapshot.fetch.size`
+    static let snapshotFetchSize = TypedKey(
+        "snapshot.fetch.size", .long, default: 10_240, allowed: .atLeast(0),
+        "The number of rows to request from the server at once during a snapshot.")
+    /// `snapshot.lock.timeout.ms`
+    static let snapshotLockTimeoutMs = TypedKey(
+        "snapshot.lock.timeout.ms", .long, default: 10_000, allowed: .atLeast(0),
+        "The time in milliseconds to wait for the table locks of a snapshot.")
+    /// `snapshot.include.collection.list`
+    static let snapshotIncludeCollectionList = TypedKey(
+        "snapshot.include.collection.list", .list, default: [],
+        "Regular expressions for the captured tables to include in the initial snapshot. "
+            + "Empty means all.")
+    /// `snapshot.select.statement.overrides`
+    static let snapshotSelectStatementOverrides = TypedKey(
+        "snapshot.select.statement.overrides", .list, default: [],
+        "The tables whose initial snapshot uses a custom SELECT.")
+
     private static func snapshotKeys(_ dialect: CaptureDialect) -> [PluginKey] {
-        let switches = [
-            ("snapshot.data", "each start takes a snapshot of the rows"),
-            ("snapshot.schema", "each start reads the table definitions"),
-            ("start.stream", "changes are streamed"),
-            ("snapshot.on.data.error", "a gap in the log causes a new snapshot"),
-            ("snapshot.on.schema.error", "missing table definitions are read again"),
-        ]
-        return [
-            PluginKey(
-                "snapshot.mode", .string, default: "initial",
-                allowed: .oneOfIgnoringCase(dialect.snapshotModes.map { $0.uppercased() }),
-                "When to take a snapshot of the existing rows."),
-            PluginKey(
-                "snapshot.fetch.size", .long, default: "10240", allowed: .atLeast(0),
-                "The number of rows to request from the server at once during a snapshot."),
-            PluginKey(
-                "snapshot.lock.timeout.ms", .long, default: "10000", allowed: .atLeast(0),
-                "The time in milliseconds to wait for the table locks of a snapshot."),
-            PluginKey(
-                "snapshot.include.collection.list", .list, default: "",
-                "Regular expressions for the captured tables to include in the initial snapshot. "
-                    + "Empty means all."),
-            PluginKey(
-                "snapshot.select.statement.overrides", .list, default: "",
-                "The tables whose initial snapshot uses a custom SELECT."),
+        [
+            snapshotMode(dialect).untyped, snapshotFetchSize.untyped, snapshotLockTimeoutMs.untyped,
+            snapshotIncludeCollectionList.untyped, snapshotSelectStatementOverrides.untyped,
             PluginKey(
                 "snapshot.select.statement.overrides.*", .string, default: nil,
                 "The SELECT for the table that the key names."),
         ]
-            + switches.map { name, effect in
-                PluginKey(
-                    SnapshotMode.switchPrefix + name, .boolean, default: "false", importance: .low,
-                    "Whether \(effect), with snapshot.mode=configuration_based.")
-            }
+            + [
+                snapshotsData, snapshotsSchema, startsStream, snapshotsOnDataError,
+                snapshotsOnSchemaError,
+            ].map(\.untyped)
     }
 
-    private static let retryKeys = [
-        PluginKey(
-            "errors.max.retries", .long, default: "-1", allowed: .atLeast(-1),
-            "The number of consecutive retries after connection failures and lock timeouts, after "
-                + "which the task fails; -1 for no limit."),
-        PluginKey(
-            "retriable.restart.connector.wait.ms", .long, default: nil, allowed: .atLeast(0),
-            "The minimum time in milliseconds before a retry. The worker's backoff, up to "
-                + "errors.retry.delay.max.ms, also applies."),
-    ]
+    /// `errors.max.retries`
+    static let errorsMaxRetries = TypedKey(
+        "errors.max.retries", .long, default: -1, allowed: .atLeast(-1),
+        "The number of consecutive retries after connection failures and lock timeouts, after "
+            + "which the task fails; -1 for no limit.")
+    /// `retriable.restart.connector.wait.ms`
+    static let retryWaitMs = TypedKey(
+        optional: "retriable.restart.connector.wait.ms", .long, allowed: .atLeast(0),
+        "The minimum time in milliseconds before a retry. The worker's backoff, up to "
+            + "errors.retry.delay.max.ms, also applies.")
+
+    private static let retryKeys = [errorsMaxRetries.untyped, retryWaitMs.untyped]
+
+    /// `read.only`. Only the connectors whose dialect has such snapshots list it.
+    package static let readOnly = TypedKey(
+        "read.only", .boolean, default: false,
+        "Whether incremental snapshots use binlog positions as their watermarks, instead of "
+            + "writing to the signal table. MySQL needs gtid_mode=ON.")
+
+    /// `signal.data.collection`
+    static let signalDataCollection = TypedKey(
+        optional: "signal.data.collection", .string,
+        "The qualified name of the signal table, which has the columns id, type and data.")
+    /// `signal.enabled.channels`
+    static let signalEnabledChannels = TypedKey(
+        "signal.enabled.channels", .list, default: ["source"],
+        "The signal channels: source (the signal table) and kafka (the signal topic).")
+    /// `incremental.snapshot.chunk.size`
+    static let incrementalSnapshotChunkSize = TypedKey(
+        "incremental.snapshot.chunk.size", .long, default: 1024, allowed: .atLeast(1),
+        "The maximum number of rows in each chunk of an incremental snapshot.")
+    /// `incremental.snapshot.watermarking.strategy`
+    static let watermarks = TypedKey(
+        "incremental.snapshot.watermarking.strategy", .choice(CaptureSettings.Watermarks.self),
+        default: .insertInsert,
+        "Whether a snapshot chunk's window is closed by inserting a second watermark row or by "
+            + "deleting the first.")
 
     private static let signalKeys = [
-        PluginKey(
-            "signal.data.collection", .string, default: nil,
-            "The qualified name of the signal table, which has the columns id, type and data."),
-        PluginKey(
-            "signal.enabled.channels", .list, default: "source",
-            "The signal channels: source (the signal table) and kafka (the signal topic)."),
-        PluginKey(
-            "incremental.snapshot.chunk.size", .long, default: "1024", allowed: .atLeast(1),
-            "The maximum number of rows in each chunk of an incremental snapshot."),
-        .choice(
-            "incremental.snapshot.watermarking.strategy", Watermarks.insertInsert,
-            "Whether a snapshot chunk's window is closed by inserting a second watermark row or by "
-                + "deleting the first."),
+        signalDataCollection.untyped, signalEnabledChannels.untyped,
+        incrementalSnapshotChunkSize.untyped, watermarks.untyped,
     ]
 
     private static let unsupportedKeys: [PluginKey] = [
@@ -263,16 +368,4 @@ extension CaptureSettings {
             ]
         ),
     ].flatMap { (reason: String, names: [String]) in names.map { .irrelevant($0, reason) } }
-}
-
-extension PluginKey {
-    /// Declares a key whose values are the raw values of an enum, in any case as in Debezium.
-    package static func choice<Choice: CaseIterable & RawRepresentable<String>>(
-        _ name: String, _ defaultValue: Choice, _ documentation: String
-    ) -> PluginKey {
-        PluginKey(
-            name, .string, default: defaultValue.rawValue,
-            allowed: .oneOfIgnoringCase(Choice.allCases.map { $0.rawValue.uppercased() }),
-            documentation)
-    }
 }

@@ -1,3 +1,4 @@
+import ConnectCore
 import KafkaConfig
 import KafkaText
 
@@ -49,41 +50,42 @@ package final class CaptureSettings: Sendable {
     package let errors: [(key: String, error: String)]
     private let skipped: [ChangeOperation]
 
-    /// Reads the keys that `keys(_:)` declares.
+    /// Reads the keys that `CaptureKeys` declares.
     package init(_ config: [String: String], _ dialect: CaptureDialect) {
-        var values = KeyValues(config, Self.keys(dialect))
+        var values = PluginConfig(collectingErrors: config, CaptureKeys.all(dialect))
         self.dialect = dialect
         names = RecordNames(values, dialect.namespace)
         filters = CaptureFilters(&values, dialect.namespace)
         masks = ColumnMaskRules(&values)
         modes = HandlingModes(
-            decimals: values.choice("decimal.handling.mode"),
-            times: values.choice("time.precision.mode"),
-            binary: values.choice("binary.handling.mode"))
-        conversionFailures = values.choice("event.converting.failure.handling.mode")
-        emitsTombstones = values.flag("tombstones.on.delete")
-        skipsUnchanged = values.flag("skip.messages.without.change")
-        hasContextHeaders = values.flag("extended.headers.enabled")
-        hasTransactionMetadata = values.flag("provide.transaction.metadata")
-        let heartbeatMs = min(values.number("heartbeat.interval.ms"), Int64(Int32.max))
+            decimals: values[CaptureKeys.decimalHandlingMode],
+            times: values[CaptureKeys.timePrecisionMode(dialect)],
+            binary: values[CaptureKeys.binaryHandlingMode])
+        conversionFailures = values[CaptureKeys.conversionFailures]
+        emitsTombstones = values[CaptureKeys.tombstonesOnDelete]
+        skipsUnchanged = values[CaptureKeys.skipMessagesWithoutChange]
+        hasContextHeaders = values[CaptureKeys.extendedHeadersEnabled]
+        hasTransactionMetadata = values[CaptureKeys.provideTransactionMetadata]
+        let heartbeatMs = min(values[CaptureKeys.heartbeatIntervalMs], Int64(Int32.max))
         heartbeatInterval = heartbeatMs > 0 ? .milliseconds(heartbeatMs) : nil
-        heartbeatQuery = values.nonEmptyText("heartbeat.action.query")
-        snapshotMode = SnapshotMode(values)
-        let fetchRows = Int(Int32(clamping: values.number("snapshot.fetch.size")))
+        heartbeatQuery = values.nonEmpty(CaptureKeys.heartbeatActionQuery)
+        snapshotMode = SnapshotMode(values, dialect)
+        let fetchRows = Int(Int32(clamping: values[CaptureKeys.snapshotFetchSize]))
         snapshotFetchRows = fetchRows > 0 ? fetchRows : Int(Int32.max)
-        snapshotLockTimeoutMs = values.number("snapshot.lock.timeout.ms")
-        maxRetries = values.numberIfSet("errors.max.retries").flatMap { $0 < 0 ? nil : $0 }
-        retryDelay = values.numberIfSet("retriable.restart.connector.wait.ms").map {
+        snapshotLockTimeoutMs = values[CaptureKeys.snapshotLockTimeoutMs]
+        let retries = values[CaptureKeys.errorsMaxRetries]
+        maxRetries = retries < 0 ? nil : retries
+        retryDelay = values[CaptureKeys.retryWaitMs].map {
             .milliseconds(Int32(clamping: $0))
         }
-        isReadOnly =
-            dialect.hasReadOnlySnapshots && config["read.only"]?.javaTrimmed.lowercased() == "true"
+        let readOnly = PluginConfig(collectingErrors: config, [CaptureKeys.readOnly.untyped])
+        isReadOnly = dialect.hasReadOnlySnapshots && readOnly[CaptureKeys.readOnly]
         let channels = Self.signalChannels(&values, dialect, isReadOnly: isReadOnly)
         signalTable =
             channels.contains("source") ? Self.signalTable(&values, dialect.namespace) : nil
         signalTopic = channels.contains("kafka") ? SignalTopic.Settings(&values) : nil
-        chunkRows = Int(values.number("incremental.snapshot.chunk.size"))
-        watermarks = values.choice("incremental.snapshot.watermarking.strategy")
+        chunkRows = Int(values[CaptureKeys.incrementalSnapshotChunkSize])
+        watermarks = values[CaptureKeys.watermarks]
         skipped = Self.skippedOperations(&values)
         errors = values.errors
     }
@@ -91,26 +93,27 @@ package final class CaptureSettings: Sendable {
     /// Returns whether `skipped.operations` contains an operation.
     package func skips(_ operation: ChangeOperation) -> Bool { skipped.contains(operation) }
 
-    private static func skippedOperations(_ values: inout KeyValues) -> [ChangeOperation] {
-        values.list("skipped.operations").compactMap { text in
+    private static func skippedOperations(_ values: inout PluginConfig) -> [ChangeOperation] {
+        values[CaptureKeys.skippedOperations].compactMap { text in
             let operation = ChangeOperation(rawValue: text.lowercased())
             if operation == nil, text.lowercased() != "none" {
-                values.reject("skipped.operations", "expected c, u, d, t or none, got '\(text)'")
+                values.reject(
+                    CaptureKeys.skippedOperations, "expected c, u, d, t or none, got '\(text)'")
             }
             return operation
         }
     }
 
     private static func signalChannels(
-        _ values: inout KeyValues, _ dialect: CaptureDialect, isReadOnly: Bool
+        _ values: inout PluginConfig, _ dialect: CaptureDialect, isReadOnly: Bool
     ) -> [String] {
-        let key = "signal.enabled.channels"
-        let channels = values.list(key).map { $0.lowercased() }
+        let key = CaptureKeys.signalEnabledChannels
+        let channels = values[key].map { $0.lowercased() }
         let supported = dialect.readsSignalTopic ? ["source", "kafka"] : ["source"]
         if let other = channels.first(where: { !supported.contains($0) }) {
             values.reject(key, "expected \(supported.joined(separator: " or ")), got '\(other)'")
         } else if channels.contains("kafka"), !isReadOnly,
-            !channels.contains("source") || values.nonEmptyText("signal.data.collection") == nil
+            !channels.contains("source") || values.nonEmpty(CaptureKeys.signalDataCollection) == nil
         {
             values.reject(
                 key,
@@ -122,13 +125,14 @@ package final class CaptureSettings: Sendable {
     }
 
     private static func signalTable(
-        _ values: inout KeyValues, _ namespace: CaptureDialect.Namespace
+        _ values: inout PluginConfig, _ namespace: CaptureDialect.Namespace
     ) -> TableName? {
-        guard let text = values.nonEmptyText("signal.data.collection") else { return nil }
+        guard let text = values.nonEmpty(CaptureKeys.signalDataCollection) else { return nil }
         let table = TableName(text)
         if table.schema.isEmpty {
             values.reject(
-                "signal.data.collection", "expected \(namespace.rawValue).table, got '\(text)'")
+                CaptureKeys.signalDataCollection,
+                "expected \(namespace.rawValue).table, got '\(text)'")
         }
         return table
     }
@@ -139,9 +143,6 @@ package struct SnapshotMode: Sendable {
     /// When the existing rows are read.
     package enum Schedule: Sendable { case never, once, everyStart }
 
-    /// The prefix of the keys that define the mode `configuration_based`.
-    package static let switchPrefix = "snapshot.mode.configuration.based."
-
     /// The key's value, in lowercase.
     package let name: String
     package let rows: Schedule
@@ -149,21 +150,26 @@ package struct SnapshotMode: Sendable {
     package let streams: Bool
     /// Whether a new snapshot is taken if the log no longer reaches back to the stored offset.
     package let repairsGaps: Bool
+    /// Whether missing table definitions are read again.
+    package let recoversSchemas: Bool
 
-    init(_ values: KeyValues) {
-        name = (values.text("snapshot.mode") ?? "").lowercased()
+    init(_ values: PluginConfig, _ dialect: CaptureDialect) {
+        name = values[CaptureKeys.snapshotMode(dialect)].lowercased()
         switch name {
         case "initial", "initial_only", "when_needed": rows = .once
         case "always": rows = .everyStart
         case "configuration_based":
-            rows = values.flag(Self.switchPrefix + "snapshot.data") ? .everyStart : .never
+            rows = values[CaptureKeys.snapshotsData] ? .everyStart : .never
         default: rows = .never
         }
         let isConfigured = name == "configuration_based"
         streams =
-            isConfigured ? values.flag(Self.switchPrefix + "start.stream") : name != "initial_only"
+            isConfigured ? values[CaptureKeys.startsStream] : name != "initial_only"
         repairsGaps =
             name == "when_needed" || rows == .everyStart
-            || (isConfigured && values.flag(Self.switchPrefix + "snapshot.on.data.error"))
+            || (isConfigured && values[CaptureKeys.snapshotsOnDataError])
+        recoversSchemas =
+            name.hasSuffix("recovery")
+            || (isConfigured && values[CaptureKeys.snapshotsOnSchemaError])
     }
 }

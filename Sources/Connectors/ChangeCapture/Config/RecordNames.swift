@@ -1,3 +1,4 @@
+import ConnectCore
 import KafkaConfig
 import KafkaText
 
@@ -16,17 +17,16 @@ package struct RecordNames: Sendable {
     /// Kafka's limit on the length of a topic name.
     private static let maxTopicLength = 249
 
-    init(_ values: KeyValues, _ namespace: CaptureDialect.Namespace) {
-        prefix = values.text("topic.prefix") ?? ""
-        delimiter = values.text("topic.delimiter") ?? ""
-        strategy =
-            values.text("topic.naming.strategy").flatMap(TopicStrategy.init) ?? .standard(namespace)
+    init(_ values: PluginConfig, _ namespace: CaptureDialect.Namespace) {
+        prefix = values[CaptureKeys.topicPrefix]
+        delimiter = values[CaptureKeys.topicDelimiter]
+        strategy = values[CaptureKeys.topicNamingStrategy(namespace)]
         includesNamespace = strategy.namespace == namespace
-        schemas = values.choice("schema.name.adjustment.mode")
-        fields = values.choice("field.name.adjustment.mode")
-        let heartbeats = (values.text("topic.heartbeat.prefix") ?? "") + delimiter + prefix
-        heartbeatTopic = Self.legal(values.nonEmptyText("topic.heartbeat.name") ?? heartbeats)
-        transactionTopic = Self.legal(prefix + delimiter + (values.text("topic.transaction") ?? ""))
+        schemas = values[CaptureKeys.schemaNameAdjustmentMode]
+        fields = values[CaptureKeys.fieldNameAdjustmentMode]
+        let heartbeats = values[CaptureKeys.topicHeartbeatPrefix] + delimiter + prefix
+        heartbeatTopic = Self.legal(values.nonEmpty(CaptureKeys.topicHeartbeatName) ?? heartbeats)
+        transactionTopic = Self.legal(prefix + delimiter + values[CaptureKeys.topicTransaction])
     }
 
     /// Returns the topic of a table's changes.

@@ -122,12 +122,12 @@ package struct ColumnMaskRules: Sendable {
     private var rules: [(mask: ColumnMask, patterns: [NamePattern])] = []
 
     /// Parses the mask keys, and records an error for each that cannot be applied.
-    init(_ values: inout KeyValues) {
-        for key in values.config.keys.sortedByBytes()
+    init(_ values: inout PluginConfig) {
+        for key in values.properties.keys.sortedByBytes()
         where Self.prefixes.contains(where: key.hasBytePrefix) {
-            let patterns = values.patterns(key)
+            let patterns = values.patterns(ofMember: key)
             do throws(DataError) { rules.append((try ColumnMask(key: key), patterns)) } catch {
-                values.reject(key, error.description)
+                values.reject(name: key, error.description)
             }
         }
     }

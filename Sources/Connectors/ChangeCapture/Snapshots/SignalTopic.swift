@@ -17,15 +17,15 @@ package struct SignalTopic: Sendable {
         fileprivate var consumer = ConsumerSettings(network: NetworkSettings(bootstrap: []))
 
         /// Reads `keys`, and records an error for each that is missing or invalid.
-        init(_ values: inout KeyValues) {
-            key = values.text("topic.prefix") ?? ""
-            topic = values.nonEmptyText("signal.kafka.topic") ?? key + "-signal"
+        init(_ values: inout PluginConfig) {
+            key = values[CaptureKeys.topicPrefix]
+            topic = values.nonEmpty(SignalTopic.topicKey) ?? key + "-signal"
             var properties = [
-                "group.id": values.text("signal.kafka.groupId") ?? "",
+                "group.id": values[SignalTopic.groupKey],
                 "auto.offset.reset": "earliest", "enable.auto.commit": "true",
             ]
-            properties["bootstrap.servers"] = values.nonEmptyText(SignalTopic.serversKey)
-            properties.merge(values.config.under("signal.consumer.")) { $1 }
+            properties["bootstrap.servers"] = values.nonEmpty(SignalTopic.serversKey)
+            properties.merge(values.properties.under("signal.consumer.")) { $1 }
             guard properties["bootstrap.servers"] != nil else {
                 values.reject(SignalTopic.serversKey, "the signal channel kafka requires this key")
                 return
@@ -36,18 +36,19 @@ package struct SignalTopic: Sendable {
         }
     }
 
-    private static let serversKey = "signal.kafka.bootstrap.servers"
+    private static let serversKey = TypedKey(
+        optional: "signal.kafka.bootstrap.servers", .string,
+        "The brokers of the cluster with the signal topic.")
+    private static let topicKey = TypedKey(
+        optional: "signal.kafka.topic", .string,
+        "The signal topic; by default topic.prefix followed by -signal.")
+    private static let groupKey = TypedKey(
+        "signal.kafka.groupId", .string, default: "kafka-signal",
+        "The consumer group that stores the position in the signal topic.")
 
     /// The config keys of the channel.
     static let keys: [PluginKey] = [
-        PluginKey(
-            serversKey, .string, default: nil, "The brokers of the cluster with the signal topic."),
-        PluginKey(
-            "signal.kafka.topic", .string, default: nil,
-            "The signal topic; by default topic.prefix followed by -signal."),
-        PluginKey(
-            "signal.kafka.groupId", .string, default: "kafka-signal",
-            "The consumer group that stores the position in the signal topic."),
+        serversKey.untyped, topicKey.untyped, groupKey.untyped,
         PluginKey(
             "signal.consumer.*", .string, default: nil, "A property of the signal topic's consumer."
         ),

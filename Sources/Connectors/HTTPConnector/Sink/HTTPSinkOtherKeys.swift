@@ -5,55 +5,43 @@ extension HTTPSinkSettings {
     public static let otherKeys: [PluginKey] =
         verbatim + reporter + ignored + rejected + PluginKey.tlsOptions(prefix: "https.ssl.")
 
+    /// `batch.prefix`
+    static let batchPrefixKey = TypedKey(
+        "batch.prefix", .string, default: "", "The text before the records of a request.")
+    /// `batch.suffix`
+    static let batchSuffixKey = TypedKey(
+        "batch.suffix", .string, default: "", "The text after the records of a request.")
+    /// `batch.separator`
+    static let batchSeparatorKey = TypedKey(
+        "batch.separator", .string, default: ",", olderNames: ["batch.seperator"],
+        "The text between the records of a request.")
+    /// `regex.replacements`
+    static let regexReplacementsKey = TypedKey(
+        "regex.replacements", .string, default: "", importance: .low,
+        "The replacement for each entry of regex.patterns. It can contain ${topic}, ${key} and "
+            + "capture groups such as $1.")
+
     private static let verbatim = [
-        PluginKey(
-            "batch.prefix", .string, default: "", "The text before the records of a request."),
-        PluginKey("batch.suffix", .string, default: "", "The text after the records of a request."),
-        PluginKey(
-            "batch.separator", .string, default: ",", olderNames: ["batch.seperator"],
-            "The text between the records of a request."),
-        PluginKey(
-            "regex.replacements", .string, default: "", importance: .low,
-            "The replacement for each entry of regex.patterns. It can contain ${topic}, ${key} and "
-                + "capture groups such as $1."),
+        batchPrefixKey.untyped, batchSuffixKey.untyped, batchSeparatorKey.untyped,
+        regexReplacementsKey.untyped,
     ]
+
+    /// `reporter.bootstrap.servers`
+    static let reporterBootstrapServersKey = TypedKey(
+        "reporter.bootstrap.servers", .list, default: [],
+        "The brokers to which the outcome of each record is reported. Empty disables reports."
+    )
 
     private static let reporter: [PluginKey] =
         [
-            PluginKey(
-                "reporter.bootstrap.servers", .list, default: "",
-                "The brokers to which the outcome of each record is reported. Empty disables reports."
-            ),
+            reporterBootstrapServersKey.untyped,
             .clients(
                 "reporter.producer.*", ClientKeys.producer, "The reporter's producer settings."),
             .clients("reporter.admin.*", ClientKeys.admin, "The reporter's admin client settings."),
             .unsupported(
                 "report.errors.as", accepts: ["error_string"],
                 instead: "Read the response from the report's response_content header"),
-        ] + reportTopic("result", "success") + reportTopic("error", "error")
-
-    private static func reportTopic(_ kind: String, _ suffix: String) -> [PluginKey] {
-        let prefix = "reporter.\(kind).topic."
-        return [
-            PluginKey(
-                prefix + "name", .string, default: "${connector}-\(suffix)",
-                "The topic for \(suffix) reports. Empty disables them."),
-            PluginKey(
-                prefix + "replication.factor", .short, default: "3",
-                "The replication factor used to create that topic."),
-            PluginKey(
-                prefix + "partitions", .int, default: "1",
-                "The number of partitions used to create that topic."),
-            PluginKey(
-                prefix + "value.format", .string, default: "json",
-                allowed: .oneOfIgnoringCase(["JSON", "STRING"]), "The format of the reports."),
-            .unsupported(
-                prefix + "value.format.schemas.enable", accepts: ["false"],
-                instead: "Reports are written without a schema"),
-            .irrelevant(prefix + "value.format.*", "A report's value is a string."),
-            .irrelevant(prefix + "key.format*", "A report has no key."),
-        ]
-    }
+        ] + ReportTopicKeys.results.all + ReportTopicKeys.errors.all
 
     private static let ignored: [PluginKey] = [
         .confluentLicense,
@@ -81,4 +69,43 @@ extension HTTPSinkSettings {
                 .unsupported("connection.disallow.\($0).ips", accepts: ["false"], instead: firewall)
             }
     }()
+}
+
+/// The keys of one report topic: `reporter.KIND.topic.*`.
+struct ReportTopicKeys {
+    /// The keys of the topic for server responses.
+    static let results = Self("result", suffix: "success")
+    /// The keys of the topic for errors.
+    static let errors = Self("error", suffix: "error")
+
+    let name: TypedKey<String>
+    let replicationFactor: TypedKey<Int64>
+    let partitions: TypedKey<Int64>
+    let format: TypedKey<String>
+    /// All keys, including those without an effect.
+    let all: [PluginKey]
+
+    private init(_ kind: String, suffix: String) {
+        let prefix = "reporter.\(kind).topic."
+        name = TypedKey(
+            prefix + "name", .string, default: "${connector}-\(suffix)",
+            "The topic for \(suffix) reports. Empty disables them.")
+        replicationFactor = TypedKey(
+            prefix + "replication.factor", .short, default: 3,
+            "The replication factor used to create that topic.")
+        partitions = TypedKey(
+            prefix + "partitions", .int, default: 1,
+            "The number of partitions used to create that topic.")
+        format = TypedKey(
+            prefix + "value.format", .string, default: "json",
+            allowed: .oneOfIgnoringCase(["JSON", "STRING"]), "The format of the reports.")
+        all = [
+            name.untyped, replicationFactor.untyped, partitions.untyped, format.untyped,
+            .unsupported(
+                prefix + "value.format.schemas.enable", accepts: ["false"],
+                instead: "Reports are written without a schema"),
+            .irrelevant(prefix + "value.format.*", "A report's value is a string."),
+            .irrelevant(prefix + "key.format*", "A report has no key."),
+        ]
+    }
 }

@@ -98,10 +98,10 @@ public struct HTTPSinkSettings: ConnectorSettings {
     }
 
     public mutating func take(_ config: [String: String]) {
-        batchPrefix = config["batch.prefix"] ?? ""
-        batchSuffix = config["batch.suffix"] ?? ""
-        batchSeparator = config["batch.separator"] ?? config["batch.seperator"] ?? ","
-        replacements = config["regex.replacements"] ?? ""
+        batchPrefix = Self.batchPrefixKey.verbatim(in: config)
+        batchSuffix = Self.batchSuffixKey.verbatim(in: config)
+        batchSeparator = Self.batchSeparatorKey.verbatim(in: config)
+        replacements = Self.regexReplacementsKey.verbatim(in: config)
         reports = config.filter { $0.key.hasPrefix("reporter.") }
     }
 }

@@ -14,20 +14,16 @@ final class ResponseReports: Sendable {
 
         /// Reads the `reporter.KIND.topic.*` keys. Returns nil if the topic name is empty, which
         /// disables these reports.
-        init?(_ kind: String, _ config: [String: String], connector: String) {
-            let prefix = "reporter.\(kind).topic."
-            let pattern =
-                config["\(prefix)name"]
-                ?? "${connector}-\(kind == "result" ? "success" : "error")"
-            guard !pattern.isEmpty else { return nil }
-            name = pattern.replacing("${connector}", with: connector)
-            isJSON = config["\(prefix)value.format"]?.lowercased() != "string"
-            replicationFactor = config["\(prefix)replication.factor"].flatMap { Int16($0) } ?? 3
-            partitions = config["\(prefix)partitions"].flatMap { Int32($0) } ?? 1
+        init?(_ keys: ReportTopicKeys, _ properties: [String: String], connector: String) {
+            let config = PluginConfig(collectingErrors: properties, keys.all)
+            guard !config[keys.name].isEmpty else { return nil }
+            name = config[keys.name].replacing("${connector}", with: connector)
+            isJSON = config[keys.format].lowercased() != "string"
+            replicationFactor = Int16(config[keys.replicationFactor])
+            partitions = Int32(config[keys.partitions])
         }
     }
 
-    private static let serversKey = "reporter.bootstrap.servers"
     /// The maximum number of request body bytes copied into a header.
     private static let headerLimit = 100_000
 
@@ -42,9 +38,10 @@ final class ResponseReports: Sendable {
     ///
     /// - Throws: `RunFailure` when a topic cannot be created.
     init?(_ config: [String: String], _ task: TaskContext) async throws {
-        guard let servers = config[Self.serversKey], !servers.isEmpty else { return nil }
-        results = Topic("result", config, connector: task.id.connector)
-        errors = Topic("error", config, connector: task.id.connector)
+        let servers = HTTPSinkSettings.reporterBootstrapServersKey.verbatim(in: config)
+        guard !servers.isEmpty else { return nil }
+        results = Topic(.results, config, connector: task.id.connector)
+        errors = Topic(.errors, config, connector: task.id.connector)
         guard results != nil || errors != nil else { return nil }
         func properties(_ kind: String) -> [String: String] {
             var properties = ["bootstrap.servers": servers]

@@ -110,11 +110,13 @@ struct JNDIKeys: ServerKeys {
             "The password of java.naming.security.principal."),
     ]
 
+    private static let factoryNameKey = TypedKey(
+        "connection.factory.name", .string, default: "ConnectionFactory",
+        olderNames: ["jndi.connection.factory"],
+        "The name of the connection factory, which selects a connectionfactory.NAME key.")
+
     static let otherKeys: [PluginKey] = [
-        PluginKey(
-            "connection.factory.name", .string, default: "ConnectionFactory",
-            olderNames: ["jndi.connection.factory"],
-            "The name of the connection factory, which selects a connectionfactory.NAME key."),
+        factoryNameKey.untyped,
         PluginKey(
             "connectionfactory.*", .string, default: nil,
             "The URL of a connection factory, which replaces java.naming.provider.url."),
@@ -129,9 +131,7 @@ struct JNDIKeys: ServerKeys {
     /// Reads Qpid's URL, which is keyed by the factory name: `connectionfactory.NAME`.
     mutating func take(_ config: [String: String]) {
         let prefix = "connectionfactory."
-        let name =
-            config["connection.factory.name"] ?? config["jndi.connection.factory"]
-            ?? "ConnectionFactory"
+        let name = Self.factoryNameKey.verbatim(in: config)
         let others = config.keys.filter { $0.hasPrefix(prefix) }
         let only = others.count == 1 ? others.first : nil
         if let found = config[prefix + name] ?? only.flatMap({ config[$0] }) { url = found }

@@ -1,4 +1,5 @@
 import ChangeCapture
+import ConnectCore
 import ConnectWorkerCore
 import KafkaConfig
 import KafkaTLS
@@ -30,23 +31,24 @@ struct MySQLAddress: Sendable {
     private let keyStore: (path: String?, password: HiddenText?)
     private let trustStore: (path: String?, password: HiddenText?)
 
-    init(host: String, _ values: KeyValues) {
-        func store(_ key: String) -> (String?, HiddenText?) {
-            (values.nonEmptyText(key), values.config[key + ".password"].map { HiddenText($0) })
+    init(host: String, _ values: PluginConfig, _ dialect: CaptureDialect) {
+        func store(_ keys: MySQLKeys.Store) -> (String?, HiddenText?) {
+            let password = keys.password.given(in: values.properties)
+            return (values.nonEmpty(keys.file), password.map { HiddenText($0) })
         }
         self.host = host
-        port = Int(values.number("database.port"))
-        user = values.text("database.user") ?? ""
-        password = HiddenText(values.config["database.password"] ?? "")
-        let mode = values.text("database.ssl.mode")?.lowercased()
+        port = Int(values[MySQLKeys.databasePort])
+        user = values[MySQLKeys.databaseUser]
+        password = HiddenText(MySQLKeys.databasePassword.verbatim(in: values.properties))
+        let mode = values[MySQLKeys.sslMode(dialect)].lowercased()
         encryption = Encryption.names.first { $0.name == mode }?.mode ?? .verifyIdentity
-        retrievesPublicKey = values.flag("database.allowPublicKeyRetrieval")
-        timeout = .milliseconds(values.number("connect.timeout.ms"))
-        initialStatements = (values.text("database.initial.statements") ?? "")
+        retrievesPublicKey = values[MySQLKeys.databaseAllowPublicKeyRetrieval]
+        timeout = .milliseconds(values[MySQLKeys.connectTimeoutMs])
+        initialStatements = (values[MySQLKeys.databaseInitialStatements] ?? "")
             .replacing(";;", with: "\0").split(separator: ";")
             .map { String($0).replacing("\0", with: ";").javaTrimmed }.filter { !$0.isEmpty }
-        keyStore = store("database.ssl.keystore")
-        trustStore = store("database.ssl.truststore")
+        keyStore = store(MySQLKeys.keyStore)
+        trustStore = store(MySQLKeys.trustStore)
     }
 
     /// Loads the stores and creates a TLS context.

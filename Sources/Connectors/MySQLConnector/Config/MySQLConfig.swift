@@ -18,7 +18,7 @@ struct MySQLSettings<Class: ConnectorClass>: ConnectorSettings {
                 "The host name or IP address of the database server.")
         ]
     }
-    static var otherKeys: [PluginKey] { MySQLConfig.keys(Class.dialect) }
+    static var otherKeys: [PluginKey] { MySQLKeys.all(Class.dialect) }
 
     /// The parsed values of all keys.
     var config: MySQLConfig { MySQLConfig(properties, host: host, Class.dialect) }
@@ -57,8 +57,6 @@ final class MySQLConfig: Sendable {
     let storesOnlyCapturedTables: Bool
     let storesOnlyCapturedDatabases: Bool
     let skipsUnparseableDDL: Bool
-    /// Whether a missing schema history is rebuilt from the server's current definitions.
-    let recoversSchemas: Bool
     /// `inconsistent.schema.handling.mode`
     let unknownSchemas: Failures
     /// `event.processing.failure.handling.mode`
@@ -76,71 +74,68 @@ final class MySQLConfig: Sendable {
     private let booleanConverters: [(columns: [NamePattern], checksLength: Bool)]
 
     init(_ properties: [String: String], host: String, _ dialect: CaptureDialect) {
-        var values = KeyValues(properties, Self.ownKeys(dialect))
-        let isSanitized = values.flag("sanitize.field.names")
+        var values = PluginConfig(collectingErrors: properties, MySQLKeys.own(dialect))
+        let isSanitized = values[MySQLKeys.sanitizeFieldNames]
         let older = isSanitized ? ["field.name.adjustment.mode": "avro"] : [:]
         capture = CaptureSettings(older.merging(properties) { $1 }, dialect)
-        address = MySQLAddress(host: host, values)
+        address = MySQLAddress(host: host, values, dialect)
         history = SchemaHistory.Settings(&values)
-        let id = values.numberIfSet("database.server.id")
+        let id = values[MySQLKeys.databaseServerID]
         serverID = id.map { Int($0) } ?? Int.random(in: (1 << 30)..<(1 << 31))
-        locking = values.choice("snapshot.locking.mode")
-        unsignedBigInts = values.choice("bigint.unsigned.handling.mode")
-        adjustsYears = values.flag("enable.time.adjuster")
-        includesQuery = values.flag("include.query")
-        emitsSchemaChanges = values.flag("include.schema.changes")
-        includesComments = values.flag("include.schema.comments")
-        let prefix = SchemaHistory.prefix
-        storesOnlyCapturedTables = values.flag(prefix + "store.only.captured.tables.ddl")
-        storesOnlyCapturedDatabases = values.flag(prefix + "store.only.captured.databases.ddl")
-        skipsUnparseableDDL = values.flag(prefix + "skip.unparseable.ddl")
-        let onSchemaError = properties[SnapshotMode.switchPrefix + "snapshot.on.schema.error"]
-        recoversSchemas =
-            capture.snapshotMode.name.hasSuffix("recovery")
-            || capture.snapshotMode.name == "configuration_based"
-                && onSchemaError?.lowercased() == "true"
-        unknownSchemas = values.choice("inconsistent.schema.handling.mode")
-        undecodableEvents = values.choice("event.processing.failure.handling.mode")
-        ignoresGTIDs = values.flag("gtid.ignore.on.recovery")
+        locking = values[MySQLKeys.snapshotLockingMode]
+        unsignedBigInts = values[MySQLKeys.bigintUnsignedHandlingMode]
+        adjustsYears = values[MySQLKeys.enableTimeAdjuster]
+        includesQuery = values[MySQLKeys.includeQuery]
+        emitsSchemaChanges = values[MySQLKeys.includeSchemaChanges]
+        includesComments = values[MySQLKeys.includeSchemaComments]
+        storesOnlyCapturedTables = values[MySQLKeys.storeOnlyCapturedTables]
+        storesOnlyCapturedDatabases = values[MySQLKeys.storeOnlyCapturedDatabases]
+        skipsUnparseableDDL = values[MySQLKeys.skipUnparseableDDL]
+        unknownSchemas = values[MySQLKeys.inconsistentSchemaHandlingMode]
+        undecodableEvents = values[MySQLKeys.eventProcessingFailureHandlingMode]
+        ignoresGTIDs = values[MySQLKeys.gtidIgnoreOnRecovery]
         var sources = NameFilter.all
-        sources.included = values.patterns("gtid.source.includes")
-        sources.excluded = values.patterns("gtid.source.excludes")
+        sources.included = values.patterns(MySQLKeys.gtidSourceIncludes)
+        sources.excluded = values.patterns(MySQLKeys.gtidSourceExcludes)
         gtidSources = sources
-        filtersRowsByGTID = values.flag("gtid.source.filter.dml.events")
-        let idleMs = values.number("connect.keep.alive.interval.ms")
-        binlogIdleTimeout = values.flag("connect.keep.alive") ? .milliseconds(idleMs) : nil
-        binlogTimeouts = ["read", "write"].map {
-            (name: "net_\($0)_timeout", seconds: values.number("binlog.net.\($0).timeout"))
-        }.filter { $0.seconds > 0 }
-        ignoresBuiltInTables = values.flag("table.ignore.builtin")
+        filtersRowsByGTID = values[MySQLKeys.gtidSourceFilterDMLEvents]
+        let idleMs = values[MySQLKeys.connectKeepAliveIntervalMs]
+        binlogIdleTimeout = values[MySQLKeys.connectKeepAlive] ? .milliseconds(idleMs) : nil
+        binlogTimeouts = [
+            (name: "net_read_timeout", seconds: values[MySQLKeys.binlogNetReadTimeout]),
+            (name: "net_write_timeout", seconds: values[MySQLKeys.binlogNetWriteTimeout]),
+        ].filter { $0.seconds > 0 }
+        ignoresBuiltInTables = values[MySQLKeys.tableIgnoreBuiltin]
         booleanConverters = Self.converters(&values)
         if capture.modes.times == .adaptive {
-            values.reject("time.precision.mode", "use adaptive_time_microseconds, not adaptive")
+            values.reject(
+                CaptureKeys.timePrecisionMode(dialect),
+                "use adaptive_time_microseconds, not adaptive")
         }
         // The MariaDB class defaults to plaintext, which must not silently override useSSL.
         let usesSSL = ["database.useSSL", "driver.useSSL"].contains {
             properties[$0]?.lowercased() == "true"
         }
         if usesSSL, dialect.name == "mariadb", address.encryption == .disabled {
-            values.reject("database.ssl.mode", "set verify-full, or remove useSSL=true")
+            values.reject(MySQLKeys.sslMode(dialect), "set verify-full, or remove useSSL=true")
         }
         errors = capture.errors + values.errors
     }
 
     private static func converters(
-        _ values: inout KeyValues
+        _ values: inout PluginConfig
     ) -> [(columns: [NamePattern], checksLength: Bool)] {
         let supported = ["binlog", "mysql"].map {
             "io.debezium.connector.\($0).converters.TinyIntOneToBooleanConverter"
         }
-        return values.list("converters").map { name in
-            if !supported.contains(values.config[name + ".type"] ?? "") {
+        return values[MySQLKeys.converters].map { name in
+            if !supported.contains(values.properties[name + ".type"] ?? "") {
                 values.reject(
-                    "converters",
+                    MySQLKeys.converters,
                     "\(name).type must be \(supported[0]); convert other types with a transform")
             }
-            let checksLength = values.config[name + ".length.checker"]?.lowercased() != "false"
-            return (values.patterns(name + ".selector"), checksLength)
+            let checksLength = values.properties[name + ".length.checker"]?.lowercased() != "false"
+            return (values.patterns(ofMember: name + ".selector"), checksLength)
         }
     }
 

@@ -24,35 +24,35 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
         case memory
 
         /// Reads the keys, and records an error for each that is missing or invalid.
-        init(_ values: inout KeyValues) {
-            func required(_ name: String) -> String {
-                let text = values.nonEmptyText(SchemaHistory.prefix + name)
-                if text == nil {
-                    values.reject(
-                        SchemaHistory.prefix + name, "the schema history requires this key")
-                }
+        init(_ values: inout PluginConfig) {
+            func required(_ key: TypedKey<String?>) -> String {
+                let text = values.nonEmpty(key)
+                if text == nil { values.reject(key, "the schema history requires this key") }
                 return text ?? ""
             }
-            let name = values.text("schema.history.internal") ?? ""
+            let name = values[MySQLKeys.schemaHistoryInternal]
             switch name.hasPrefix("io.debezium.") ? name.split(separator: ".").last ?? "" : "" {
-            case "FileSchemaHistory", "FileDatabaseHistory": self = .file(required("file.filename"))
+            case "FileSchemaHistory", "FileDatabaseHistory":
+                self = .file(required(MySQLKeys.historyFile))
             case "MemorySchemaHistory", "MemoryDatabaseHistory": self = .memory
             case "KafkaSchemaHistory", "KafkaDatabaseHistory":
-                let topic = required("kafka.topic")
-                let servers = required("kafka.bootstrap.servers")
+                let topic = required(MySQLKeys.historyTopic)
+                let servers = required(MySQLKeys.historyServers)
                 self = servers.isEmpty ? .memory : Self.clients(topic, servers, &values)
             default:
                 values.reject(
-                    "schema.history.internal",
+                    MySQLKeys.schemaHistoryInternal,
                     "\(name) is not supported; remove the key to keep the history in a topic")
                 self = .memory
             }
         }
 
-        private static func clients(_ topic: String, _ servers: String, _ values: inout KeyValues)
+        private static func clients(
+            _ topic: String, _ servers: String, _ values: inout PluginConfig
+        )
             -> Settings
         {
-            let config = values.config
+            let config = values.properties
             func properties(_ client: String) -> [String: String] {
                 ["bootstrap.servers": servers]
                     .merging(config.under(SchemaHistory.olderPrefix + client)) { $1 }
@@ -68,7 +68,7 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
                 try consumer.apply(reading)
             } catch {
                 values.reject(
-                    SchemaHistory.prefix + "kafka.bootstrap.servers",
+                    MySQLKeys.historyServers,
                     "invalid client settings for the schema history: \(error)")
             }
             return .topic(topic, producer, consumer)

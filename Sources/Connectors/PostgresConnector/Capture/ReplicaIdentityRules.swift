@@ -1,4 +1,5 @@
 import ChangeCapture
+import ConnectCore
 import ConnectWorkerCore
 import KafkaConfig
 import KafkaText
@@ -16,15 +17,18 @@ struct ReplicaIdentityRules: Sendable {
         let index: String?
     }
 
-    static let key = "replica.identity.autoset.values"
+    static let key = TypedKey(
+        optional: "replica.identity.autoset.values", .string,
+        "The replica identities to set on captured tables at each start, as "
+            + "pattern:identity,… The identity is DEFAULT, FULL, NOTHING or INDEX name.")
     private static let codes = ["DEFAULT": "d", "FULL": "f", "NOTHING": "n", "INDEX": "i"]
     private var rules: [Rule] = []
 
     init() {}
 
     /// Parses the key, and records an error for each malformed entry.
-    init(_ values: inout KeyValues) {
-        for entry in (values.text(Self.key) ?? "").split(separator: ",") {
+    init(_ values: inout PluginConfig) {
+        for entry in (values[Self.key] ?? "").split(separator: ",") {
             let parts = String(entry).javaTrimmed.split(separator: ":", maxSplits: 1)
             let words = parts.dropFirst().flatMap { $0.split(separator: " ") }.map(String.init)
             guard let word = words.first?.uppercased(), let code = Self.codes[word],
@@ -36,7 +40,7 @@ struct ReplicaIdentityRules: Sendable {
                         + "'\(entry)'")
                 continue
             }
-            guard let tables = values.pattern(String(parts[0]), of: Self.key) else { continue }
+            guard let tables = values.pattern(String(parts[0]), of: Self.key.name) else { continue }
             // The name is not quoted in Debezium's statement, so the server folds it.
             let index = words.dropFirst().first?.lowercased()
             let clause = index.map { "USING INDEX \($0.asName)" } ?? word

@@ -69,8 +69,8 @@ struct DebeziumSinkSettings: TableSinkSettings {
     }
 
     mutating func take(_ config: [String: String]) {
-        toleratesErrors = WriteOptions.toleratesErrors(config)
-        topics = (config["topics"] ?? "").splitScalars(separator: ",")
+        toleratesErrors = CommonKeys.toleratesErrors(config)
+        topics = CommonKeys.topics.verbatim(in: config).splitScalars(separator: ",")
             .map { String($0).javaTrimmed }.filter { !$0.isEmpty }
     }
 

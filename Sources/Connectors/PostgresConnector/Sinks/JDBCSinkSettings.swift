@@ -75,7 +75,7 @@ struct JDBCSinkSettings: TableSinkSettings {
 
     mutating func take(_ config: [String: String]) {
         driverOptions = DriverOptions(config, prefixes: [JDBCConnectionKeys.driverPrefix])
-        toleratesErrors = WriteOptions.toleratesErrors(config)
+        toleratesErrors = CommonKeys.toleratesErrors(config)
     }
 
     static let otherKeys: [PluginKey] =

@@ -26,11 +26,6 @@ struct WriteOptions: Sendable {
 
     /// Why the original connectors' retry settings have no effect.
     static let retryRule = "The worker retries transient failures until the write succeeds."
-
-    /// Returns whether a connector config tolerates rejected records.
-    static func toleratesErrors(_ config: [String: String]) -> Bool {
-        config["errors.tolerance"] == "all"
-    }
 }
 
 /// Looks up, creates and extends the tables that a sink writes to.

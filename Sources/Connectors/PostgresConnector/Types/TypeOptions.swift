@@ -19,37 +19,39 @@ struct TypeOptions: Sendable {
     var placeholder = Array(Self.defaultPlaceholder.utf8)
 
     private static let defaultPlaceholder = "__debezium_unavailable_value"
-    private static let placeholderKey = "unavailable.value.placeholder"
+
+    private static let intervalHandlingModeKey = TypedKey(
+        "interval.handling.mode", .choice(Intervals.self), default: .numeric,
+        "The representation of INTERVAL values in change events.")
+    private static let hstoreHandlingModeKey = TypedKey(
+        "hstore.handling.mode", .choice(HStores.self), default: .json,
+        "The representation of HSTORE values in change events.")
+    private static let includeUnknownDatatypesKey = TypedKey(
+        "include.unknown.datatypes", .boolean, default: false,
+        "Whether columns of unknown types are sent as the bytes of their text, or omitted.")
+    private static let placeholderKey = TypedKey(
+        "unavailable.value.placeholder", .string, default: defaultPlaceholder,
+        "The placeholder for a TOASTed value that an update did not change. After hex:, it is "
+            + "given in hexadecimal digits.")
 
     static let keys: [PluginKey] = [
-        .choice(
-            "interval.handling.mode", Intervals.numeric,
-            "The representation of INTERVAL values in change events."),
-        .choice(
-            "hstore.handling.mode", HStores.json,
-            "The representation of HSTORE values in change events."),
-        PluginKey(
-            "include.unknown.datatypes", .boolean, default: "false",
-            "Whether columns of unknown types are sent as the bytes of their text, or omitted."),
-        PluginKey(
-            placeholderKey, .string, default: defaultPlaceholder,
-            "The placeholder for a TOASTed value that an update did not change. After hex:, it is "
-                + "given in hexadecimal digits."),
+        intervalHandlingModeKey.untyped, hstoreHandlingModeKey.untyped,
+        includeUnknownDatatypesKey.untyped, placeholderKey.untyped,
     ]
 }
 
 extension TypeOptions {
     /// Reads `keys`, and records an error for an invalid placeholder.
-    init(_ values: inout KeyValues, _ modes: HandlingModes) {
-        let text = values.text(Self.placeholderKey) ?? ""
+    init(_ values: inout PluginConfig, _ modes: HandlingModes) {
+        let text = values[Self.placeholderKey]
         let bytes = text.hasPrefix("hex:") ? Hex.decode(text.utf8.dropFirst(4)) : Array(text.utf8)
         if bytes == nil {
             values.reject(
                 Self.placeholderKey, "expected pairs of hexadecimal digits, got '\(text)'")
         }
         self.init(
-            modes: modes, intervals: values.choice("interval.handling.mode"),
-            hstores: values.choice("hstore.handling.mode"),
-            includesUnknown: values.flag("include.unknown.datatypes"), placeholder: bytes ?? [])
+            modes: modes, intervals: values[Self.intervalHandlingModeKey],
+            hstores: values[Self.hstoreHandlingModeKey],
+            includesUnknown: values[Self.includeUnknownDatatypesKey], placeholder: bytes ?? [])
     }
 }

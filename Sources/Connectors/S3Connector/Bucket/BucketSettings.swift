@@ -112,10 +112,6 @@ extension String? {
 
 /// The keys without a property that the S3 sink and the S3 source have in common.
 extension PluginKey {
-    static let separator = PluginKey(
-        "format.bytearray.separator", .string, default: nil, importance: .low,
-        "The text after each record in ByteArrayFormat. Defaults to a line feed.")
-
     static let bucketKeys: [PluginKey] =
         ProviderSettings.keys + [
             .unsupported(
@@ -170,4 +166,11 @@ extension SettingText {
         "The top-level directory in the bucket.")
     static let directoryDelimiter = SettingText(
         "directory.delim", default: "/", "The delimiter between directories in object keys.")
+}
+
+extension S3Settings {
+    /// `format.bytearray.separator`, which the source also has.
+    static let separatorKey = TypedKey(
+        optional: "format.bytearray.separator", .string, importance: .low,
+        "The text after each record in ByteArrayFormat. Defaults to a line feed.")
 }

@@ -71,7 +71,7 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
 
     public static let otherKeys: [PluginKey] =
         PluginKey.bucketKeys + partitionerKeys + [
-            .separator, .confluentLicense,
+            S3Settings.separatorKey.untyped, .confluentLicense,
             .irrelevant("task.batch.size", "Each task reads all of its files, one at a time."),
             .irrelevant(
                 "bucket.listing.max.objects.threshold",
@@ -90,7 +90,7 @@ public struct S3SourceSettings: ConnectorSettings, BucketSettings {
     ].map { .irrelevant($0, "All directories are read, whichever partitioner named them.") }
 
     public mutating func take(_ config: [String: String]) {
-        if let given = config["format.bytearray.separator"] { separator = given }
+        if let given = S3Settings.separatorKey.given(in: config) { separator = given }
         provider = ProviderSettings(config)
         let parts = (config[Self.shareKey] ?? "").split(separator: "/").compactMap { Int($0) }
         if parts.count == 2 { share = (parts[0], parts[1]) }
