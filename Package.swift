@@ -316,7 +316,7 @@ let swiftTargets: [Target] = [
     core(
         "Tables/RowConversion",
         [
-            "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaRecords", "KafkaText",
+            "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
             "MartletParquet", "SchemaLanguages",
         ]),
     shell(
@@ -601,7 +601,7 @@ let testTargets: [Target] = [
     tests(
         "Tables/IcebergOperations", ["TableTestSupport"]
     ),
-    tests("Tables/RowConversion", ["KafkaWire"]),
+    tests("Tables/RowConversion"),
     tests("Tables/TableCatalog", data: ["Golden"]),
     tests("Tables/TableWriterCore", ["TableTestSupport"], data: ["Golden"]),
     tests("Tables/TableWriterProcess", data: ["Golden"]),

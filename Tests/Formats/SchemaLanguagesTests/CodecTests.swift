@@ -55,9 +55,9 @@ import Testing
 
     @Test(
         arguments: [
-            (#""string""#, [0x06, 0x66], "cannot read 3 bytes"),
+            (#""string""#, [0x06, 0x66], "expected 3 bytes, but 1 remain"),
             (#""int""#, [0x80], "is truncated"),
-            (#""int""#, [0, 0], "1 unexpected bytes follow"),
+            (#""int""#, [0, 0], "1 bytes remain after the value"),
             (#"["null"]"#, [0x02], "no branch with index 1"),
             (
                 #"{"type":"array","items":"null"}"#, [0xfe, 0xff, 0xff, 0xff, 0x0f],

@@ -159,7 +159,7 @@ import Testing
                 "r=[-1 1 -2 2] p={1 2} m=[] b='a'"
             ),
             ("7801 7a0100 7b08017c 33080134 3a021001 3a021002", "r=[] m=[{'' 2}] g={1}"),
-            ("1205 08", #"bad: in field "p": expected 5 bytes"#),
+            ("1205 08", #"bad: field "p": invalid Protobuf data at byte 10: a value is truncated"#),
             ("2a00", "bad: wire type 0, got 2"),
             ("33", "bad: a group has no end"), ("00", "bad: field number"),
         ]
@@ -180,7 +180,7 @@ import Testing
             (#""int""#, "8080808010", "not a valid int"), (#""int""#, "0200", "bytes remain"),
             (#""long""#, "ffffffffffffffffff02", "exceeds 64 bits"),
             (#""boolean""#, "02", "boolean"),
-            (#""string""#, "01", #"field "f": expected -1 bytes"#),
+            (#""string""#, "01", #"field "f": invalid Avro data at byte 6: -1 is not a valid"#),
             (#"["int"]"#, "01", "no branch"),
             (#"{"type":"enum","name":"E","symbols":["A"]}"#, "02", "no symbol"),
             (

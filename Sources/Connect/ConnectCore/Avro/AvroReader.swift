@@ -49,11 +49,11 @@ package struct AvroReader: Sendable {
 
     /// Decodes a block of a container file, which holds `count` consecutive values.
     package func read(block: [UInt8], count: Int) throws(DataError) -> [SchemaAndValue] {
-        var input = Input(reader: ZigZagReader(block), budget: ValueBudget(byteCount: block.count))
+        var input = Input(cursor: AvroCursor(block), budget: ValueBudget(byteCount: block.count))
         try input.budget.charge(count)
         var values: [SchemaAndValue] = []
         for _ in 0..<count { values.append(SchemaAndValue(root.schema, try read(root, &input))) }
-        try input.expectEnd(at: block.count)
+        try input.cursor.expectEnd()
         return values
     }
 
@@ -68,9 +68,9 @@ package struct AvroReader: Sendable {
             return SchemaAndValue(schema, .decimal(value))
         }
         var input = Input(
-            reader: ZigZagReader(bytes, at: start), budget: ValueBudget(byteCount: bytes.count))
+            cursor: AvroCursor(bytes, at: start), budget: ValueBudget(byteCount: bytes.count))
         let value = try read(root, &input)
-        try input.expectEnd(at: bytes.count)
+        try input.cursor.expectEnd()
         return SchemaAndValue(root.schema, value)
     }
 
@@ -303,38 +303,15 @@ package struct AvroReader: Sendable {
     // MARK: Data
 
     private struct Input {
-        var reader: ZigZagReader
+        var cursor: AvroCursor
         var budget: ValueBudget
 
-        mutating func number() throws(DataError) -> Int {
-            guard let number = reader.next() else {
-                throw DataError(
-                    "invalid Avro data at byte \(reader.position): a varint is truncated or too "
-                        + "long"
-                )
-            }
-            return number
-        }
-
-        mutating func data(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
-            guard let data = reader.take(count) else {
-                throw DataError(
-                    "invalid Avro data at byte \(reader.position): cannot read a value of \(count) "
-                        + "bytes"
-                )
-            }
-            return data
-        }
-
-        func expectEnd(at end: Int) throws(DataError) {
-            guard reader.position < end else { return }
-            throw DataError(
-                "invalid Avro data: \(end - reader.position) bytes remain after the value")
-        }
-
         mutating func text() throws(DataError) -> String {
-            String(decoding: try data(try number()), as: UTF8.self)
+            String(decoding: try cursor.content(), as: UTF8.self)
         }
+
+        /// Reads the union of a field of `Anything`, and returns whether a value follows.
+        mutating func isSet() throws(DataError) -> Bool { try cursor.long() == 1 }
     }
 
     /// Reads the elements of an Avro array or map. They are stored in blocks that start with an
@@ -342,13 +319,7 @@ package struct AvroReader: Sendable {
     private func blocks(
         _ input: inout Input, _ element: (inout Input) throws(DataError) -> Void
     ) throws(DataError) {
-        while true {
-            var count = try input.number()
-            if count == 0 { return }
-            if count < 0 {
-                _ = try input.number()
-                count = count == .min ? .max : -count
-            }
+        while let count = try input.cursor.blockCount() {
             try input.budget.charge(count)
             for _ in 0..<count { try element(&input) }
         }
@@ -359,12 +330,10 @@ package struct AvroReader: Sendable {
         case .primitive(let primitive, let schema):
             return try Self.read(primitive, schema, &input)
         case .enumeration(let symbols, _):
-            let index = try input.number()
-            guard symbols.indices.contains(index) else {
-                throw DataError("invalid Avro data: enum index \(index) is out of range")
-            }
-            return .string(symbols[index])
-        case .fixed(let size, _): return .bytes(Array(try input.data(size)))
+            return .string(symbols[try input.cursor.symbol(of: symbols.count)])
+        case .fixed(let size, _):
+            let range = try input.cursor.fixed(size)
+            return .bytes(Array(input.cursor.bytes[range]))
         case .array(let item, _):
             var elements: [ConnectValue] = []
             try blocks(&input) { input throws(DataError) in
@@ -392,12 +361,10 @@ package struct AvroReader: Sendable {
             for field in fields { values.append(try read(field, &input)) }
             return .struct(ConnectStruct(schema, values))
         case .optional(let node, let nullIndex):
-            let index = try input.number()
-            guard (0...1).contains(index) else { throw Self.noBranch(index) }
+            let index = try input.cursor.branch(of: 2)
             return index == nullIndex ? .null : try read(node, &input)
         case .union(let nodes, let schema):
-            let index = try input.number()
-            guard nodes.indices.contains(index) else { throw Self.noBranch(index) }
+            let index = try input.cursor.branch(of: nodes.count)
             guard let node = nodes[index] else { return .null }
             try input.budget.charge(nodes.count)
             var value = ConnectStruct(schema)
@@ -408,29 +375,21 @@ package struct AvroReader: Sendable {
         }
     }
 
-    private static func noBranch(_ index: Int) -> DataError {
-        DataError("invalid Avro data: union branch \(index) is out of range")
-    }
-
     private static func read(
         _ primitive: AvroPrimitive, _ schema: ConnectSchema?, _ input: inout Input
     ) throws(DataError) -> ConnectValue {
         switch primitive {
         case .null: return .null
-        case .boolean: return .boolean(try input.data(1).first == 1)
+        case .boolean: return .boolean(try input.cursor.byte() == 1)
         case .string: return .string(try input.text())
-        case .float:
-            let bits = try input.data(4).reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-            return .float32(Float(bitPattern: bits))
-        case .double:
-            let bits = try input.data(8).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-            return .float64(Double(bitPattern: bits))
+        case .float: return .float32(try input.cursor.float())
+        case .double: return .float64(try input.cursor.double())
         case .bytes:
-            let data = Array(try input.data(try input.number()))
+            let data = Array(try input.cursor.content())
             guard let schema, schema.logicalType == .decimal else { return .bytes(data) }
             return .decimal(ConnectDecimal(unscaled: data, scale: try schema.decimalScale))
         case .int, .long:
-            let number = try input.number()
+            let number = try input.cursor.long()
             let type: SchemaType = schema?.type ?? (primitive == .int ? .int32 : .int64)
             switch schema?.logicalType {
             case .date?: return .date(days: Int32(truncatingIfNeeded: number))
@@ -444,17 +403,17 @@ package struct AvroReader: Sendable {
         try SchemaBudget.check(depth: depth)
         let kinds: [AvroPrimitive] = [.boolean, .bytes, .double, .float, .int, .long, .string]
         var value = ConnectValue.null
-        for kind in kinds where try input.number() == 1 {
+        for kind in kinds where try input.isSet() {
             value = try Self.read(kind, nil, &input)
         }
-        if try input.number() == 1 {
+        if try input.isSet() {
             var elements: [ConnectValue] = []
             try blocks(&input) { input throws(DataError) in
                 elements.append(try readAnything(&input, depth: depth + 1))
             }
             value = .array(elements)
         }
-        if try input.number() == 1 {
+        if try input.isSet() {
             var map = UniqueEntries()
             try blocks(&input) { input throws(DataError) in
                 let key = try readAnything(&input, depth: depth + 1)

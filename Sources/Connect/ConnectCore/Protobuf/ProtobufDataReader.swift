@@ -144,7 +144,8 @@ private struct MessageDecoder {
     ) throws(DataError) {
         let schema = field.schema.valueSchema ?? field.schema
         guard case .range(let range) = value else {
-            return list.append(try primitive(value, bytes, field.node, schema))
+            list.append(try primitive(value, bytes, field.node, schema))
+            return
         }
         if field.node.isMessage {
             list.append(try message(bytes, [range], field.node, schema, depth + 1))

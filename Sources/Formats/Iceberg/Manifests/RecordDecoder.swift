@@ -57,8 +57,7 @@ indirect enum AvroShape {
 /// Each method takes the shape of the next value. It returns nil for null, and throws `DataError`
 /// if the shape does not suit it or the data is corrupt.
 struct RecordDecoder {
-    private let input: [UInt8]
-    private var position = 0
+    private var cursor: AvroCursor
     /// The values that may still be visited. Null and empty records occupy no bytes, so the size of
     /// the input alone would not limit the work.
     private var steps: Int
@@ -67,7 +66,7 @@ struct RecordDecoder {
     private static let mismatch = DataError("a field does not have the type that Iceberg specifies")
 
     private init(_ input: [UInt8]) {
-        self.input = input
+        cursor = AvroCursor(input)
         steps = 8 * input.count + 64
     }
 
@@ -90,7 +89,7 @@ struct RecordDecoder {
             }
             var decoder = RecordDecoder(input)
             for _ in 0..<block.count { records.append(try read(&decoder, shape)) }
-            guard decoder.position == input.count else { throw corrupt }
+            try decoder.cursor.expectEnd()
         }
         return records
     }
@@ -101,39 +100,29 @@ struct RecordDecoder {
         return value
     }
 
-    private mutating func varint() throws(DataError) -> Int {
-        var reader = ZigZagReader(input, at: position)
-        guard let number = reader.next() else { throw Self.corrupt }
-        position = reader.position
-        return number
-    }
-
     /// Selects the branch of a union, and counts the step.
     private mutating func resolve(_ shape: AvroShape) throws(DataError) -> AvroShape {
         steps -= 1
         guard steps >= 0 else { throw Self.corrupt }
         guard case .union(let branches) = shape else { return shape }
-        let index = try varint()
-        guard branches.indices.contains(index) else { throw Self.corrupt }
-        return branches[index]
+        return branches[try cursor.branch(of: branches.count)]
     }
 
-    private mutating func take(_ count: Int) throws(DataError) -> Range<Int> {
-        guard count >= 0, count <= input.count - position else { throw Self.corrupt }
-        position += count
-        return position - count..<position
+    private mutating func fixed(_ count: Int) throws(DataError) -> [UInt8] {
+        let range = try cursor.fixed(count)
+        return Array(cursor.bytes[range])
     }
 
     /// Reads a primitive value of any type.
     mutating func literal(_ shape: AvroShape) throws(DataError) -> IcebergLiteral? {
         switch try resolve(shape) {
         case .null: return nil
-        case .varint: return .integer(Int64(try varint()))
-        case .boolean: return .boolean(input[try take(1).lowerBound] != 0)
-        case .float: return try IcebergLiteral(bytes: Array(input[try take(4)]), type: .float)
-        case .double: return try IcebergLiteral(bytes: Array(input[try take(8)]), type: .double)
-        case .bytes: return .bytes(Array(input[try take(try varint())]))
-        case .fixed(let size): return .bytes(Array(input[try take(size)]))
+        case .varint: return .integer(Int64(try cursor.long()))
+        case .boolean: return .boolean(try cursor.byte() != 0)
+        case .float: return try IcebergLiteral(bytes: try fixed(4), type: .float)
+        case .double: return try IcebergLiteral(bytes: try fixed(8), type: .double)
+        case .bytes: return .bytes(Array(try cursor.content()))
+        case .fixed(let size): return .bytes(try fixed(size))
         case .union, .array, .record: throw Self.mismatch
         }
     }
@@ -205,23 +194,21 @@ struct RecordDecoder {
 
     /// Returns the number of elements in an array's next block, or nil at its end.
     private mutating func blockCount() throws(DataError) -> Int? {
-        let count = try varint()
-        // A negative count is followed by the block's size in bytes.
-        if count < 0 { _ = try varint() }
-        guard count.magnitude <= steps else { throw Self.corrupt }
-        return count == 0 ? nil : abs(count)
+        guard let count = try cursor.blockCount() else { return nil }
+        guard count <= steps else { throw Self.corrupt }
+        return count
     }
 
     /// Consumes a value of any shape.
     mutating func skip(_ shape: AvroShape) throws(DataError) {
         switch try resolve(shape) {
         case .null: break
-        case .varint: _ = try varint()
-        case .boolean: _ = try take(1)
-        case .float: _ = try take(4)
-        case .double: _ = try take(8)
-        case .bytes: _ = try take(try varint())
-        case .fixed(let size): _ = try take(size)
+        case .varint: _ = try cursor.long()
+        case .boolean: _ = try cursor.fixed(1)
+        case .float: _ = try cursor.fixed(4)
+        case .double: _ = try cursor.fixed(8)
+        case .bytes: _ = try cursor.lengthPrefixed()
+        case .fixed(let size): _ = try cursor.fixed(size)
         case .union: throw Self.mismatch
         case .record(let fields): for field in fields { try skip(field.shape) }
         case .array(let element):

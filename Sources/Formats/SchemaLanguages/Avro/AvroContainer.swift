@@ -17,11 +17,9 @@ package struct AvroContainer {
         package let bytes: [UInt8]
     }
 
-    /// More bytes are needed.
-    private struct Incomplete: Error {}
-
     /// The bytes at the start of a file.
     package static let magic = Array("Obj\u{1}".utf8)
+    private static let markerSize = 16
 
     /// The file's header, once it has arrived.
     package private(set) var header: Header?
@@ -36,75 +34,45 @@ package struct AvroContainer {
     package mutating func blocks(in bytes: [UInt8], isLast: Bool) throws -> [Block] {
         rest += bytes
         var blocks: [Block] = []
-        var cursor = Cursor(bytes: rest)
+        var cursor = AvroCursor(rest)
         var used = 0
         do {
             let header = try self.header ?? Self.readHeader(&cursor)
             self.header = header
-            used = cursor.position
+            used = cursor.offset
             while used < rest.count {
-                let block = Block(count: try cursor.number(), bytes: try cursor.data())
-                guard try cursor.take(16) == header.marker, block.count >= 0 else {
+                let block = Block(count: try cursor.long(), bytes: Array(try cursor.content()))
+                guard rest[try cursor.fixed(Self.markerSize)] == header.marker[...],
+                    block.count >= 0
+                else {
                     throw DataError("a block of the Avro file is corrupt")
                 }
                 if block.count > 0 { blocks.append(block) }
-                used = cursor.position
+                used = cursor.offset
             }
-        } catch is Incomplete {
+        } catch  where cursor.isTruncated {
             if isLast { throw DataError("the Avro file is truncated") }
         }
         rest.removeFirst(used)
         return blocks
     }
 
-    private static func readHeader(_ cursor: inout Cursor) throws -> Header {
-        guard try cursor.take(4) == magic else {
+    private static func readHeader(_ cursor: inout AvroCursor) throws -> Header {
+        let bytes = cursor.bytes
+        guard bytes[try cursor.fixed(magic.count)] == magic[...] else {
             throw DataError("not an Avro container file")
         }
         var entries: [String: String] = [:]
-        while true {
-            var count = try cursor.number()
-            if count == 0 { break }
-            if count < 0 {
-                _ = try cursor.number()
-                count = count == .min ? .max : -count
-            }
+        while let count = try cursor.blockCount() {
             for _ in 0..<count {
-                let name = String(decoding: try cursor.data(), as: UTF8.self)
-                entries[name] = String(decoding: try cursor.data(), as: UTF8.self)
+                let name = String(decoding: try cursor.content(), as: UTF8.self)
+                entries[name] = String(decoding: try cursor.content(), as: UTF8.self)
             }
         }
         guard let schema = entries["avro.schema"] else {
             throw DataError("the Avro file's header has no schema")
         }
-        return Header(
-            schema: schema, codec: entries["avro.codec"] ?? "null", marker: try cursor.take(16))
-    }
-
-    private struct Cursor {
-        private var reader: ZigZagReader
-        private let end: Int
-
-        init(bytes: [UInt8]) {
-            reader = ZigZagReader(bytes)
-            end = bytes.count
-        }
-
-        var position: Int { reader.position }
-
-        mutating func take(_ count: Int) throws -> [UInt8] {
-            guard count >= 0 else { throw DataError("the Avro file is corrupt: negative length") }
-            guard let bytes = reader.take(count) else { throw Incomplete() }
-            return Array(bytes)
-        }
-
-        mutating func number() throws -> Int {
-            if let number = reader.next() { return number }
-            guard position < end else { throw Incomplete() }
-            throw DataError("the Avro file is corrupt: a varint is too long")
-        }
-
-        /// Reads length-prefixed bytes.
-        mutating func data() throws -> [UInt8] { try take(try number()) }
+        let marker = Array(bytes[try cursor.fixed(markerSize)])
+        return Header(schema: schema, codec: entries["avro.codec"] ?? "null", marker: marker)
     }
 }

@@ -5,11 +5,11 @@ struct AvroDecoder {
     private let schema: AvroSchema
     private let namesBranches: Bool
     private let budget: SchemaBudget
-    private var reader: ZigZagReader
+    private var cursor: AvroCursor
     private var elements = 0
 
     init(_ bytes: [UInt8], _ schema: AvroSchema, namesBranches: Bool, budget: SchemaBudget) {
-        reader = ZigZagReader(bytes)
+        cursor = AvroCursor(bytes)
         self.schema = schema
         self.namesBranches = namesBranches
         self.budget = budget
@@ -18,8 +18,7 @@ struct AvroDecoder {
     /// Decodes all of the bytes.
     mutating func decode() throws(DataError) -> JSONValue {
         let value = try read(schema.root)
-        let left = reader.bytes.count - reader.position
-        guard left == 0 else { throw reader.error("\(left) unexpected bytes follow the value") }
+        try cursor.expectEnd()
         return value
     }
 
@@ -27,7 +26,7 @@ struct AvroDecoder {
         try budget.enter()
         defer { budget.leave() }
         switch type {
-        case .primitive(let primitive, _): return try Self.read(primitive, &reader)
+        case .primitive(let primitive, _): return try read(primitive)
         case .array(let items, _):
             var values: [JSONValue] = []
             while let count = try readBlockCount() {
@@ -38,16 +37,13 @@ struct AvroDecoder {
             var object = JSONObject()
             while let count = try readBlockCount() {
                 for _ in 0..<count {
-                    let name = try reader.text()
+                    let name = try string()
                     object[name] = try read(type)
                 }
             }
             return .object(object)
         case .union(let branches):
-            let index = try reader.number()
-            guard branches.indices.contains(index) else {
-                throw reader.error("the union has no branch with index \(index)")
-            }
+            let index = try cursor.branch(of: branches.count)
             let value = try read(branches[index])
             if case .null = value { return value }
             guard namesBranches else { return value }
@@ -71,28 +67,21 @@ struct AvroDecoder {
             }
             return .object(object)
         case .enumeration(let symbols, _)?:
-            let index = try reader.number()
-            guard symbols.indices.contains(index) else {
-                throw reader.error("the enum has no symbol with index \(index)")
-            }
+            let index = try cursor.symbol(of: symbols.count)
             try budget.allocate(symbols[index].utf8.count)
             return .string(symbols[index])
-        case .fixed(let size)?: return .string(latin1: try reader.data(size))
+        case .fixed(let size)?:
+            let range = try cursor.fixed(size)
+            return .string(latin1: cursor.bytes[range])
         case nil: return .null
         }
     }
 
     /// Reads the header of a block of array or map elements. Returns nil after the last block.
     private mutating func readBlockCount() throws(DataError) -> Int? {
-        var count = try reader.number()
-        if count == 0 { return nil }
-        // A negative count is followed by the block's size in bytes.
-        if count < 0 {
-            _ = try reader.number()
-            count = count == .min ? .max : -count
-        }
+        guard let count = try cursor.blockCount() else { return nil }
         guard count <= SchemaLimits.elements - elements else {
-            throw reader.error(
+            throw cursor.error(
                 "the value has more than the limit of \(SchemaLimits.elements) elements")
         }
         elements += count
@@ -102,46 +91,21 @@ struct AvroDecoder {
         return count
     }
 
-    private static func read(
-        _ type: AvroPrimitive, _ reader: inout ZigZagReader
-    ) throws(DataError) -> JSONValue {
+    private mutating func read(_ type: AvroPrimitive) throws(DataError) -> JSONValue {
         switch type {
-        case .null: return .null
-        case .boolean: return .boolean(try reader.data(1).first == 1)
-        case .int, .long: return .integer(try reader.number())
-        case .float:
-            let bits = try reader.data(4).reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-            return ProtobufNumber.json(Float(bitPattern: bits))
-        case .double:
-            let bits = try reader.data(8).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-            return ProtobufNumber.json(Double(bitPattern: bits))
-        case .string: return .string(try reader.text())
-        case .bytes: return .string(latin1: try reader.data(try reader.number()))
+        case .null: .null
+        case .boolean: .boolean(try cursor.byte() == 1)
+        case .int, .long: .integer(try cursor.long())
+        case .float: ProtobufNumber.json(try cursor.float())
+        case .double: ProtobufNumber.json(try cursor.double())
+        case .string: .string(try string())
+        case .bytes: .string(latin1: try cursor.content())
         }
     }
-}
 
-extension ZigZagReader {
-    fileprivate func error(_ reason: String) -> DataError {
-        DataError("invalid Avro data at byte \(position): \(reason)")
-    }
-
-    fileprivate mutating func number() throws(DataError) -> Int {
-        guard let number = next() else { throw error("a varint is truncated or too long") }
-        return number
-    }
-
-    fileprivate mutating func data(_ count: Int) throws(DataError) -> ArraySlice<UInt8> {
-        guard let data = take(count) else {
-            throw error("cannot read \(count) bytes from the remaining data")
-        }
-        return data
-    }
-
-    fileprivate mutating func text() throws(DataError) -> String {
-        let data = try data(try number())
-        guard let text = String(validating: data, as: UTF8.self) else {
-            throw error("a string is not valid UTF-8")
+    private mutating func string() throws(DataError) -> String {
+        guard let text = String(validating: try cursor.content(), as: UTF8.self) else {
+            throw cursor.error("a string is not valid UTF-8")
         }
         return text
     }

@@ -23,17 +23,18 @@ package struct MessagePrefix: Sendable, Equatable {
         guard bytes.count >= 5, bytes[0] == 0 else { return nil }
         let id = bytes[1..<5].reduce(Int32(0)) { $0 << 8 | Int32($1) }
         guard hasIndexes else { return (MessagePrefix(schemaID: id), 5) }
-        var reader = ZigZagReader(bytes, at: 5)
-        guard let count = reader.next(), (0...SchemaLimits.depth).contains(count) else {
+        // The indexes are encoded as Avro encodes longs.
+        var cursor = AvroCursor(bytes, at: 5)
+        guard let count = try? cursor.long(), (0...SchemaLimits.depth).contains(count) else {
             return nil
         }
         // A count of zero is shorthand for the common case of the first message.
         var indexes = count == 0 ? [0] : []
         for _ in 0..<count {
-            guard let index = reader.next(), index >= 0 else { return nil }
+            guard let index = try? cursor.long(), index >= 0 else { return nil }
             indexes.append(index)
         }
-        return (MessagePrefix(schemaID: id, messageIndexes: indexes), reader.position)
+        return (MessagePrefix(schemaID: id, messageIndexes: indexes), cursor.offset)
     }
 
     /// The prefix as bytes.
@@ -46,37 +47,6 @@ package struct MessagePrefix: Sendable, Equatable {
             bytes.append(zigZag: Int64(number))
         }
         return bytes
-    }
-}
-
-/// Reads zigzag varints, as used by Avro and the Protobuf prefix. Small magnitudes take few bytes.
-package struct ZigZagReader {
-    let bytes: [UInt8]
-    package private(set) var position: Int
-
-    package init(_ bytes: [UInt8], at position: Int = 0) {
-        self.bytes = bytes
-        self.position = position
-    }
-
-    /// Returns the next number, or nil if it is truncated or too long.
-    package mutating func next() -> Int? {
-        var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 70, by: 7) {
-            guard position < bytes.count else { return nil }
-            let byte = bytes[position]
-            position += 1
-            value |= UInt64(byte & 0x7f) << shift
-            if byte < 0x80 { return Int(Int64(bitPattern: value >> 1) ^ -Int64(value & 1)) }
-        }
-        return nil
-    }
-
-    /// Returns the next `count` bytes, or nil if fewer remain.
-    package mutating func take(_ count: Int) -> ArraySlice<UInt8>? {
-        guard count >= 0, count <= bytes.count - position else { return nil }
-        position += count
-        return bytes[position - count..<position]
     }
 }
 

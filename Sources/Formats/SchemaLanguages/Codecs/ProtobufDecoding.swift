@@ -34,10 +34,9 @@ extension ProtobufCodec {
         let layout = try layout(message)
         var fields = Fields()
         for part in parts {
-            var plain = ProtobufReader(bytes, part)
-            var grouped = ProtobufFieldsWithGroups(bytes, part)
+            var reader = ProtobufReader(bytes, part)
             while let (number, value) =
-                try layout.hasDelimitedFields ? grouped.next(budget) : plain.next()
+                try layout.hasDelimitedFields ? reader.nextWithGroups(budget) : reader.next()
             {
                 try budget.spend()
                 guard let field = layout.field(number) else { continue }
@@ -88,7 +87,8 @@ extension ProtobufCodec {
         }
         if case (.message, .range(let range)) = (field.kind, value), !field.isRepeated {
             fields.object[name] = .null
-            return fields.messages[field.number, default: []].append(range)
+            fields.messages[field.number, default: []].append(range)
+            return
         }
         do throws(DataError) {
             try read(value, field, name, bytes, into: &fields.object, budget)

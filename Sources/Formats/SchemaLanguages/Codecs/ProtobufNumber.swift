@@ -127,7 +127,7 @@ package enum ProtobufNumber {
             .integer(Int32(truncatingIfNeeded: bits >> 1) ^ -Int32(truncatingIfNeeded: bits & 1))
         case .int64, .sfixed64: .string("\(Int64(bitPattern: bits))")
         case .uint64, .fixed64: .string("\(bits)")
-        case .sint64: .string("\(Int64(bitPattern: bits >> 1) ^ -Int64(bits & 1))")
+        case .sint64: .string("\(Int64(zigZag: bits))")
         case .double: Self.json(Double(bitPattern: bits))
         case .float: Self.json(Float(bitPattern: UInt32(truncatingIfNeeded: bits)))
         case .string, .bytes: .null
@@ -178,7 +178,7 @@ extension ProtobufNumber {
         switch scalar {
         case .int32, .sfixed32: Int64(Int32(truncatingIfNeeded: bits))
         case .uint32, .fixed32: Int64(UInt32(truncatingIfNeeded: bits))
-        case .sint32, .sint64: Int64(bitPattern: bits >> 1) ^ -Int64(bits & 1)
+        case .sint32, .sint64: Int64(zigZag: bits)
         default: Int64(bitPattern: bits)
         }
     }

@@ -46,9 +46,9 @@ package struct SchemaCodec: Sendable {
         let value = try JSONValue(parsing: json)
         switch form {
         case .avro(let codec):
-            var reader = ZigZagReader(try codec.encode(value, budget: budget))
-            if omitsLength { _ = reader.next() }
-            return MessagePrefix(schemaID: id).bytes + reader.bytes[reader.position...]
+            var cursor = AvroCursor(try codec.encode(value, budget: budget))
+            if omitsLength { _ = try cursor.long() }
+            return MessagePrefix(schemaID: id).bytes + cursor.bytes[cursor.rest]
         case .json(let schema):
             try schema.check(value, budget: budget)
             return MessagePrefix(schemaID: id).bytes + json

@@ -121,11 +121,13 @@ struct RecordFormats {
             known = try format(entry, prefix.messageIndexes)
         }
         let format = if let known { known } else { try format(entry, [0]) }
-        guard language == .json else {
-            var decoder = BinaryDecoder(input, from: start, format.shapes)
-            return (
-                try decoder.decode(format.root, isAvro: language == .avro, into: &values), format
-            )
+        if language == .avro {
+            var decoder = AvroValueDecoder(input, from: start, format.shapes)
+            return (try decoder.decode(format.root, into: &values), format)
+        }
+        if language == .protobuf {
+            var decoder = ProtobufValueDecoder(input, from: start, format.shapes)
+            return (try decoder.decode(format.root, into: &values), format)
         }
         var reader = JSONReader(input.span)
         var schemaText = Range<Int>?.none

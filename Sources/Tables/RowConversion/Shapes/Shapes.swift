@@ -217,3 +217,10 @@ struct Shapes {
         }
     }
 }
+
+extension Shapes {
+    /// Returns a decoding error with the name of the field in which it occurred, if there is one.
+    func locating(_ error: DataError, in field: Int?) -> DataError {
+        field.map { DataError("field \(names[$0].excerpt): \(error)") } ?? error
+    }
+}
