@@ -85,7 +85,7 @@ import Testing
         #expect(outside.map(\.name) == ["CommandBasics"])
     }
 
-    /// The core only adapts its features, so it uses neither the store nor a queue's state (ADR 77).
+    /// The core only adapts its features: it uses neither the store nor a queue's state (ADR 77).
     @Test func featuresStayOutOfTheBrokerCore() {
         let core = SourceTree.sources.filter { $0.target == "BrokerCore" }
         let lines = core.reduce(0) { $0 + $1.text.utf8.count { $0 == UInt8(ascii: "\n") } }

@@ -24,6 +24,7 @@ enum PackedAssignments {
         // In `name: (A, B) = (a, b)`, the left tuple is the type of one variable.
         let before = String(decoding: left.dropLast(targets.length).suffix(80), as: UTF8.self)
         if before.contains(/(?:let|var|,|\()\s+\w+: $/) { return false }
+        if before.hasSuffix("case ") { return false }
         let names = targets.elements.map { Array($0.reversed()) }
         return Set(names) != Set(values.elements)
     }

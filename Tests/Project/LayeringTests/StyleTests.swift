@@ -43,6 +43,7 @@ import Testing
         ("(a, b) = (1, f(2, 3))\n", true), ("let (a, b) =\n    try (f(), g())\n", true),
         ("var (a, b): (Int, Int?) = (1, nil)\n", true), ("if x { (a.b, c[0]) = (1, 2) }", true),
         ("(a, b) = (b, a)\n", false), ("let (a, b) = pair()\n", false),
+        ("if case (.a, .b) = (x, y) {", false),
         ("let (q, r) = (a * b).divided(by: c)\n", false),
         ("var range: (low: Int, high: Int) = (0, 1)\n", false),
     ])

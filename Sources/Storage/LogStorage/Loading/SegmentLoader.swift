@@ -147,11 +147,7 @@ struct SegmentLoader {
         let logStart = self.logStart(firstSegment: segments.first?.baseOffset ?? logStartOffset)
         if try cover(logStart, &segments) { unsynced.namesChanged() }
         let localStart = max(logStart, segments[0].baseOffset)
-        // Truncate the leader epochs from the start first, so that an empty log ends up with no
-        // epoch, as it would at the next start.
-        var history = LogEpochs(epochs, isUnsynced: first != nil)
-        history.truncate(fromStart: logStart)
-        history.truncate(fromEnd: logEnd)
+        let history = Self.history(epochs, from: logStart, to: logEnd, isUnsynced: first != nil)
         try removeStraySnapshots(&snapshots, segments, logEnd)
         let table =
             if let producers { producers } else { try loadProducers(&snapshots, segments, logEnd) }
@@ -165,6 +161,17 @@ struct SegmentLoader {
             offsets: offsets, segments: SegmentList(segments), producers: table,
             snapshots: SnapshotFiles(snapshots), epochs: history, unsynced: unsynced,
             setAside: aside.result, unreadable: unreadable)
+    }
+
+    /// Returns the epochs of a log. They are truncated from the start first, so that an empty log
+    /// ends up with no epoch, as it would at the next start.
+    private static func history(
+        _ epochs: LeaderEpochCache, from start: Offset, to end: Offset, isUnsynced: Bool
+    ) -> LogEpochs {
+        var history = LogEpochs(epochs, isUnsynced: isUnsynced)
+        history.truncate(fromStart: start)
+        history.truncate(fromEnd: end)
+        return history
     }
 
     /// Removes the segments of a log that ends below its start offset. They are set aside unless
