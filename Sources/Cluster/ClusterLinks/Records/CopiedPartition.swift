@@ -7,6 +7,20 @@ import LogStorage
 import NodeStatus
 
 /// One linked partition that this broker leads. Its position is the end of its log.
+///
+/// It is `routing` until it knows the source's leader, and then `ready` to fetch. If its log may
+/// differ from the source's, it is `comparing` first, and `cutting` if records must be removed.
+/// It is `aligned` once it has nothing to remove in that phase, and `stopped` if only an operator
+/// can decide. `CopyState.after` has all transitions.
+///
+/// - Records are appended only in `ready(.fetch)`, which a divergence leaves until a comparison
+///   has matched. Otherwise a source that was truncated would continue another history here.
+/// - A cut starts only in `comparing` and is followed by another comparison, so no records are
+///   removed, or kept, on the evidence of bounds that describe an earlier log.
+/// - Only a new revision or local leader epoch ends `stopped`. Neither new metadata nor a
+///   transient error can hide the cause, or resume a copy that would lose records.
+/// - A restart changes `generation`, and a result of an earlier one is ignored. A slow response
+///   could otherwise cut a log that has since been promoted, or led by another broker.
 final class CopiedPartition {
     /// The next thing that the partition needs.
     enum Need: Equatable {
@@ -25,13 +39,9 @@ final class CopiedPartition {
     /// Changes whenever results of earlier requests must be ignored.
     private(set) var generation = 0
     private let context: LinkContext
-    private var source: SourceCluster.Leader?
+    private var copy = CopyState.routing(.fetch)
     private var end = Offset.zero
     private var lastEpoch = LeaderEpoch.none
-    private var needsComparison = false
-    private var isComparing = false
-    private var isAligned = false
-    private var isStopped = false
     /// Whether the log was just positioned, so that it may still follow the source's start.
     private var isNew = false
     private var sourceStart = Offset.zero
@@ -67,16 +77,25 @@ final class CopiedPartition {
 
     private func restart() {
         generation += 1
-        isComparing = false
-        isAligned = false
-        isStopped = false
         status.problem = nil
         backlog = Backlog()
         sourceStart = .zero
         locate()
-        needsComparison = state.phase == .aligning || end < startOffset
+        apply(.restarted(firstWork))
+    }
+
+    /// The work after a restart; `nil` if the log is aligned as it is.
+    private var firstWork: CopyState.Work? {
+        guard state.phase == .aligning else { return end < startOffset ? .comparison : .fetch }
         let alignment = state.alignment(of: name.partition)
-        if state.phase == .aligning { isAligned = alignment == nil || alignment == .requireEmpty }
+        return alignment == nil || alignment == .requireEmpty ? nil : .comparison
+    }
+
+    private func apply(_ event: CopyState.Event) {
+        guard let next = copy.after(event) else {
+            preconditionFailure("\(name) cannot be \(event) while it is \(copy)")
+        }
+        copy = next
     }
 
     private func locate() {
@@ -92,18 +111,22 @@ final class CopiedPartition {
     // MARK: The source's leader
 
     var need: Need {
-        guard state.phase.copies || state.phase == .aligning, !isStopped, !isComparing, !isAligned
-        else { return .nothing }
-        guard let source else { return .route }
-        if source.epoch > leader.epoch.rawValue { return .epoch(source.epoch) }
-        return needsComparison ? .comparison(source) : .records(source)
+        guard state.phase.copies || state.phase == .aligning else { return .nothing }
+        switch copy {
+        case .routing: return .route
+        case .ready(_, let source) where source.epoch > leader.epoch.rawValue:
+            return .epoch(source.epoch)
+        case .ready(.comparison, let source): return .comparison(source)
+        case .ready(.fetch, let source): return .records(source)
+        case .comparing, .cutting, .aligned, .stopped: return .nothing
+        }
     }
 
     /// Applies the source's metadata.
     func route(to found: Result<SourceCluster.Leader, LinkFinding>) {
-        guard !isStopped, state.phase.isCopy else { return }
+        guard state.phase.isCopy else { return }
         // An aligned partition requests no more metadata, which could withdraw a problem.
-        if isAligned { return suspend(nil) }
+        if case .aligned = copy { return suspend(nil) }
         switch found {
         case .failure(let problem): suspend(problem)
         case .success(let found) where found.epoch < lastEpoch.rawValue && !isRecopied:
@@ -112,7 +135,7 @@ final class CopiedPartition {
                     .unavailable, "\(name)",
                     "The source reports leader epoch \(found.epoch), but the copy has reached "
                         + "\(lastEpoch). If the source was rolled back, recopy the topic."))
-        case .success(let found): source = found
+        case .success(let found): apply(.routed(found))
         }
     }
 
@@ -120,15 +143,19 @@ final class CopiedPartition {
 
     /// Waits for new metadata.
     func suspend(_ problem: LinkFinding?) {
-        source = nil
-        guard let problem, !isStopped else { return }
+        if case .stopped = copy { return }
+        apply(.suspended)
+        if let problem { report(problem) }
+    }
+
+    private func report(_ problem: LinkFinding) {
         if problem.kind.stops, status.problem != problem { context.log(.error, "\(problem)") }
         status.problem = problem
     }
 
     private func stop(_ cause: LinkFinding) {
-        suspend(cause)
-        isStopped = true
+        apply(.stopped)
+        report(cause)
     }
 
     // MARK: Fetching
@@ -148,20 +175,22 @@ final class CopiedPartition {
 
     /// Applies the partition's part of a response.
     func receive(_ data: FetchResponse.PartitionData, _ records: RawSpan) {
+        guard case .ready(.fetch, _) = copy else {
+            preconditionFailure("\(name) cannot take records while it is \(copy)")
+        }
         let error = KafkaError(code: data.errorCode)
         if error == .offsetOutOfRange || data.divergingEpoch.endOffset >= 0 {
-            needsComparison = true
-            return suspend(nil)
+            return apply(.diverged)
         }
         guard error == .none else { return suspend(LinkFinding(error, "\(name)", "Fetch")) }
         status.sourceEndOffset = max(0, data.highWatermark)
         if !records.isEmpty { append(records) }
-        if source != nil { sourceStart = Offset(data.logStartOffset) }
+        if copy.source != nil { sourceStart = Offset(data.logStartOffset) }
     }
 
     /// Records that a response had nothing more for the partition.
     func confirm(_ now: ClockReading) {
-        guard source != nil, let sourceEnd = status.sourceEndOffset else { return }
+        guard copy.source != nil, let sourceEnd = status.sourceEndOffset else { return }
         status.contactMs = now.wallMs
         status.problem = nil
         if end.rawValue >= sourceEnd {
@@ -223,21 +252,26 @@ final class CopiedPartition {
     func compare(
         with source: SourceCluster.Leader, _ client: SourceClient, then: @escaping () -> Void
     ) {
-        isComparing = true
+        apply(.comparisonStarted)
         client.bounds(of: name, at: source, after: lastEpoch) { [self, generation] result in
             guard generation == self.generation else { return then() }
-            isComparing = false
             switch result {
-            case .failure(let problem): suspend(problem)
+            case .failure(let problem): compareLater(problem)
             case .success(let bounds):
                 if let alignment = alignment(bounds) {
                     perform(alignment, then: then)
                 } else {
-                    suspend(nil)
+                    compareLater(nil)
                 }
             }
             then()
         }
+    }
+
+    /// Ends a comparison that has settled nothing, and waits for new metadata.
+    private func compareLater(_ problem: LinkFinding?) {
+        apply(.unsettled)
+        suspend(problem)
     }
 
     private func alignment(_ bounds: SourceBounds) -> LogAlignment? {
@@ -262,18 +296,16 @@ final class CopiedPartition {
         switch alignment.action {
         case .stop(let cause): stop(cause)
         case .proceed:
-            needsComparison = false
-            isAligned = state.phase == .aligning
+            apply(.matched(isAligning: state.phase == .aligning))
             status.problem = nil
             // A fetch that fails again must back off.
-            if !isAligned, !isNew { suspend(nil) }
+            if state.phase != .aligning, !isNew { suspend(nil) }
         case .cut(let cut):
-            isComparing = true
+            apply(.cutStarted)
             if let step = announcement(of: cut, in: alignment.local) {
                 return context.submit([step]) { [self, generation] failures in
                     guard generation == self.generation else { return then() }
-                    isComparing = false
-                    suspend(failures.first)
+                    compareLater(failures.first)
                     then()
                 }
             }
@@ -307,7 +339,6 @@ final class CopiedPartition {
     }
 
     private func finish(_ cut: LogCut, of before: Range<Offset>) {
-        isComparing = false
         locate()
         var removed = min(end, before.upperBound)..<before.upperBound
         var isDone = end < before.upperBound
@@ -325,6 +356,7 @@ final class CopiedPartition {
                         + "store or the disk has failed. Fail the topic over to keep it, or "
                         + "elect another leader."))
         }
+        apply(.unsettled)
         guard !removed.isEmpty else { return }
         let last = max(removed.upperBound.rawValue, status.setAside?.upperBound ?? 0)
         status.setAside = removed.lowerBound.rawValue..<last
@@ -355,15 +387,19 @@ final class CopiedPartition {
         status.leaderEpoch = leader.epoch.rawValue
         status.logStartOffset = start.rawValue
         status.highWatermark = committed.rawValue
-        status.isSettled =
-            isAgreed
-            && (state.phase == .aligning ? isAligned : !needsComparison || !state.phase.copies)
+        status.isSettled = isAgreed && isSettled
         let nowMs = host.now.wallMs
         if state.phase.isCopy, status.lag != 0 || nowMs - caughtUpMs > Self.silenceMs {
             let known = max(caughtUpMs, recordMs)
             status.lagMs = max(0, nowMs - (known > 0 ? known : state.syncedMs))
         }
         return status
+    }
+
+    /// Whether the leader's log needs no comparison before the topic's next phase.
+    private var isSettled: Bool {
+        if state.phase == .aligning { return copy.work == nil }
+        return copy.work != .comparison || !state.phase.copies
     }
 
     /// Returns the committed offsets, and whether enough replicas have the leader's log.
