@@ -64,6 +64,7 @@ extension PartitionLog {
     /// Applies the verification of a current repair. Returns `false`, and drops the finding, if the
     /// segment is intact. Otherwise reads of the damaged ranges fail from now on.
     package func confirm(_ repair: SegmentRepair) throws(FileError) -> Bool {
+        precondition(repair.isVerified, "the segment has not been read to its end")
         let segment = repair.original.baseOffset
         let isIntact = repair.survey.holes.isEmpty && !repair.survey.hasWrongEpochs
         if isIntact, damage[segment]?.rewrites != true {
@@ -97,6 +98,7 @@ extension PartitionLog {
     /// segments, because recovery ends the log at a gap above it.
     package func install(_ repair: SegmentRepair) throws(FileError) -> SetAside? {
         precondition(isCurrent(repair) && repair.isSealed, "the repair is out of date")
+        precondition(repair.isComplete, "the new segments are incomplete")
         do throws(FileError) {
             for segment in repair.replaced { segment.closeFiles() }
             try adopt(repair)

@@ -5,6 +5,18 @@ package import KafkaWire
 ///
 /// `PartitionLog.planRepair` creates it. Its methods block, need no lock, and must not overlap. The
 /// log changes only in `PartitionLog.install`.
+///
+/// It is `verifying` the segment, then `planned` until it has something to put in the first hole,
+/// then `writing` the new segments in offset order, and finally `complete`. Only `step` changes
+/// the state, and only in that order. After an error, the repair must be discarded.
+///
+/// - Only a verified repair can be confirmed, because a partial survey would pass for an intact
+///   segment and dismiss the finding.
+/// - A `planned` repair has written nothing, so one that waits for a source cannot fill the disk.
+/// - It holds at most one `Supply`, which belongs to the first hole that has offsets. Batches or an
+///   accepted loss therefore never apply to offsets for which they were not checked.
+/// - It is `complete` only when no hole remains and the new segments are durable, and only then can
+///   it be installed. Otherwise intact records would be replaced by a part of them.
 package final class SegmentRepair {
     /// The result of a step.
     package enum Step: Equatable, Sendable {
@@ -15,6 +27,34 @@ package final class SegmentRepair {
         case needs(Range<Offset>, bytes: Int)
         /// The new segments are durable. Call `PartitionLog.install`.
         case complete
+    }
+
+    private enum State {
+        case verifying
+        case planned(Rewrite)
+        case writing(Rewrite)
+        case complete
+    }
+
+    /// The progress through the original file.
+    private struct Rewrite {
+        /// The holes that remain.
+        var holes: ArraySlice<SegmentSurvey.Hole>
+        /// The read position.
+        var position = 0
+        /// The contents for `wanted`.
+        var supply: Supply?
+
+        /// The first hole that has offsets.
+        var wanted: SegmentSurvey.Hole? { holes.first { !$0.offsets.isEmpty } }
+    }
+
+    /// The caller's response to `Step.needs`.
+    private enum Supply {
+        /// Fetched batches, and the offset up to which they fill the hole.
+        case batches([VerifiedBatch], end: Offset)
+        /// The hole's records are lost. The transactions around them are `nil` if unknown.
+        case loss(TransactionOutcomes?)
     }
 
     /// The number of bytes that one step processes.
@@ -43,16 +83,9 @@ package final class SegmentRepair {
     let output: RepairedSegments
     private(set) var survey: SegmentSurvey
 
-    private var isVerified = false
-    private var hasStarted = false
-    /// The holes that remain, and the read position in the original file.
-    private var holes: ArraySlice<SegmentSurvey.Hole> = []
-    private var position = 0
-    /// The batches for the first hole that has offsets, and the offset up to which they fill it.
-    private var fetched: (batches: [VerifiedBatch], end: Offset)?
+    private var state = State.verifying
+    /// Whether a source's batches had gaps, which were attributed to compaction.
     private var hasFetchedGaps = false
-    /// The transactions around the last of `lost`.
-    private var outcomes: TransactionOutcomes?
     private let epochs: LeaderEpochCache
     private let denseFrom: Offset
     private let isCompacted: Bool
@@ -87,6 +120,11 @@ package final class SegmentRepair {
         output = RepairedSegments(replacing: original, of: log, from: offsets.lowerBound)
     }
 
+    /// Whether the whole segment has been read, so that `survey` and `ranges` are final.
+    var isVerified: Bool { if case .verifying = state { false } else { true } }
+    /// Whether the new segments are durable.
+    var isComplete: Bool { if case .complete = state { true } else { false } }
+
     /// The number of bytes that have been verified or, after that, written.
     package var bytesDone: Int { isVerified ? output.byteCount : survey.position }
 
@@ -100,33 +138,55 @@ package final class SegmentRepair {
     /// Does a bounded amount of work.
     package func step() throws(FileError) -> Step {
         defer { survey.file.release() }
-        guard isVerified else { return try verify() }
-        if !hasStarted {
-            // A repair without a source must not take disk space.
-            let mayKeepBatch =
-                isOnlyReplica
-                && (wanted?.isDisputed == true || wanted?.header.map(epochs.matches) == false)
-            if fetched == nil, lost.isEmpty, !mayKeepBatch, let request { return request }
+        let step: Step
+        (state, step) = try advance()
+        return step
+    }
+
+    /// Does the work of the present state, and returns the next one.
+    private func advance() throws(FileError) -> (State, Step) {
+        switch state {
+        case .verifying:
+            guard try survey.advance(by: Self.stepBytes) else { return (state, .again) }
+            return (.planned(plan()), .verified)
+        case .planned(let rewrite):
+            precondition(output.byteCount == 0, "a repair without a source must not take space")
+            if let hole = rewrite.wanted, rewrite.supply == nil, !mayKeepBatch(in: hole) {
+                return (state, request(for: hole))
+            }
             try output.loadProducers(from: producers)
-            hasStarted = true
+            return try write(rewrite)
+        case .writing(let rewrite): return try write(rewrite)
+        case .complete: return (state, .complete)
         }
+    }
+
+    /// Returns whether the hole's own batch may be usable, because no replica can contradict it.
+    private func mayKeepBatch(in hole: SegmentSurvey.Hole) -> Bool {
+        isOnlyReplica && (hole.isDisputed || hole.header.map(epochs.matches) == false)
+    }
+
+    private func write(_ start: Rewrite) throws(FileError) -> (State, Step) {
+        var rewrite = start
         let limit = output.byteCount + Self.stepBytes
-        var isWaiting = false
-        while output.byteCount < limit, !isWaiting {
-            if let hole = holes.first, position >= hole.positions.lowerBound {
-                isWaiting = try !fill(hole)
-            } else if position < survey.file.size {
-                guard let batch = try survey.file.batch(at: position) else {
-                    throw .damage(in: survey.file.path, "two reads at position \(position) differ")
+        var missing: SegmentSurvey.Hole?
+        while output.byteCount < limit, missing == nil {
+            if let hole = rewrite.holes.first, rewrite.position >= hole.positions.lowerBound {
+                if try !fill(hole, &rewrite) { missing = hole }
+            } else if rewrite.position < survey.file.size {
+                guard let batch = try survey.file.batch(at: rewrite.position) else {
+                    let reason = "two reads at position \(rewrite.position) differ"
+                    throw .damage(in: survey.file.path, reason)
                 }
-                try append(batch)
+                try append(batch, &rewrite)
             } else {
+                precondition(rewrite.holes.isEmpty, "a complete repair must have filled every hole")
                 try output.finish(at: offsets.upperBound, old: oldAborts)
-                return .complete
+                return (.complete, .complete)
             }
         }
         try output.writePending()
-        return isWaiting ? request ?? .again : .again
+        return (.writing(rewrite), missing.map(request) ?? .again)
     }
 
     /// Returns whether damage reads differently now, as after a transient fault of the disk.
@@ -139,67 +199,79 @@ package final class SegmentRepair {
         return false
     }
 
-    private func verify() throws(FileError) -> Step {
-        guard try survey.advance(by: Self.stepBytes) else { return .again }
-        isVerified = true
-        holes = survey.holes[...]
+    /// Applies the finished survey.
+    private func plan() -> Rewrite {
+        var holes = survey.holes[...]
         for index in holes.indices {
             if holes[index].offsets.lowerBound < offsets.lowerBound { output.missBatches() }
             holes[index].offsets = holes[index].offsets.clamped(to: offsets)
         }
         ranges = holes.map(\.offsets).filter { !$0.isEmpty }
-        if isWide {
-            position = survey.file.size
-            holes = [.init(offsets: offsets, positions: position..<position)]
-        }
-        return .verified
+        guard isWide else { return Rewrite(holes: holes) }
+        let end = survey.file.size
+        return Rewrite(holes: [.init(offsets: offsets, positions: end..<end)], position: end)
     }
 
-    private func append(_ batch: VerifiedBatch) throws(FileError) {
+    private func append(_ batch: VerifiedBatch, _ rewrite: inout Rewrite) throws(FileError) {
         try output.append(batch)
-        position += batch.bytes.count
+        rewrite.position += batch.bytes.count
     }
 
     /// Advances in the first hole. Returns `false` if that needs more batches.
-    private func fill(_ hole: SegmentSurvey.Hole) throws(FileError) -> Bool {
-        var next = hole.offsets.lowerBound
-        var end = hole.offsets.upperBound
-        if next == end {
-            position = holes.removeFirst().positions.upperBound
+    private func fill(_ hole: SegmentSurvey.Hole, _ rewrite: inout Rewrite) throws(FileError)
+        -> Bool
+    {
+        guard !hole.offsets.isEmpty else {
+            rewrite.position = rewrite.holes.removeFirst().positions.upperBound
             return true
         }
-        if let found = fetched.take() {
-            for batch in found.batches { try append(batch) }
-            next = found.end
-        } else if lost.last == hole.offsets {
+        let next: Offset
+        switch rewrite.supply.take() {
+        case .batches(let batches, let end)?:
+            for batch in batches { try append(batch, &rewrite) }
+            next = end
+        case .loss(let outcomes)?:
+            precondition(lost.last == hole.offsets, "only an accepted loss may be skipped")
             try output.replaceLost(hole.offsets, old: oldAborts, outcomes, epochs)
-            next = end
-        } else if isOnlyReplica, hole.isDisputed, position == hole.positions.lowerBound,
-            let batch = try survey.file.batch(at: position), batch.header == hole.header
-        {
-            try append(batch)
-            next = end
-        } else if let batch = try localBatch(in: hole) {
-            try append(batch)
-            next = batch.header.nextOffset
-        } else {
-            return false
+            next = hole.offsets.upperBound
+        case nil:
+            if let batch = try disputedBatch(in: hole, at: rewrite.position) {
+                try append(batch, &rewrite)
+                next = hole.offsets.upperBound
+            } else if let batch = try localBatch(in: hole, &rewrite) {
+                try append(batch, &rewrite)
+                next = batch.header.nextOffset
+            } else {
+                return false
+            }
         }
-        if PlantedBug.partialRepair.isPlanted { end = next }
-        holes[holes.startIndex].offsets = next..<end
+        let end = PlantedBug.partialRepair.isPlanted ? next : hole.offsets.upperBound
+        rewrite.holes[rewrite.holes.startIndex].offsets = next..<end
         return true
     }
 
+    /// Returns the only replica's batch whose offset conflicts with the index, if it is unchanged.
+    private func disputedBatch(in hole: SegmentSurvey.Hole, at position: Int) throws(FileError)
+        -> VerifiedBatch?
+    {
+        guard isOnlyReplica, hole.isDisputed, position == hole.positions.lowerBound,
+            let batch = try survey.file.batch(at: position), batch.header == hole.header
+        else { return nil }
+        return batch
+    }
+
     /// Returns the batch at the read position, if it can continue the first hole.
-    private func localBatch(in hole: SegmentSurvey.Hole) throws(FileError) -> VerifiedBatch? {
-        let batch = try survey.file.batch(at: position)
-        holes[holes.startIndex].header = batch?.header
+    private func localBatch(in hole: SegmentSurvey.Hole, _ rewrite: inout Rewrite)
+        throws(FileError) -> VerifiedBatch?
+    {
+        let batch = try survey.file.batch(at: rewrite.position)
+        rewrite.holes[rewrite.holes.startIndex].header = batch?.header
         guard let batch, batch.header.baseOffset == hole.offsets.lowerBound,
             batch.header.nextOffset <= hole.offsets.upperBound
         else { return nil }
         // The sizes of the fetched batches may locate one that verification could not find.
         if epochs.matches(batch.header) {
-            return position > hole.positions.lowerBound ? batch : nil
+            return rewrite.position > hole.positions.lowerBound ? batch : nil
         }
         guard isOnlyReplica else { return nil }
         let epoch = max(
@@ -214,12 +286,27 @@ package final class SegmentRepair {
 
     // MARK: Sources
 
-    private var wanted: SegmentSurvey.Hole? { holes.first { !$0.offsets.isEmpty } }
+    private var wanted: SegmentSurvey.Hole? {
+        switch state {
+        case .planned(let rewrite), .writing(let rewrite): rewrite.wanted
+        case .verifying, .complete: nil
+        }
+    }
 
-    private var request: Step? {
-        wanted.map {
-            let isTail = $0.positions.upperBound == survey.file.size
-            return .needs($0.offsets, bytes: isTail ? Self.stepBytes : $0.positions.count)
+    private func request(for hole: SegmentSurvey.Hole) -> Step {
+        let isTail = hole.positions.upperBound == survey.file.size
+        return .needs(hole.offsets, bytes: isTail ? Self.stepBytes : hole.positions.count)
+    }
+
+    private func receive(_ supply: Supply) {
+        switch state {
+        case .planned(var rewrite):
+            rewrite.supply = supply
+            state = .planned(rewrite)
+        case .writing(var rewrite):
+            rewrite.supply = supply
+            state = .writing(rewrite)
+        case .verifying, .complete: preconditionFailure("no records are needed")
         }
     }
 
@@ -245,7 +332,7 @@ package final class SegmentRepair {
             if PlantedBug.partialRepair.isPlanted { break }
         }
         guard next > range.lowerBound else { return reason }
-        fetched = (batches, next)
+        receive(.batches(batches, end: next))
         return nil
     }
 
@@ -282,7 +369,7 @@ package final class SegmentRepair {
     /// Continues without the needed offsets. Unlike the other methods, it needs the lock of `log`.
     package func acceptLoss(in log: PartitionLog) throws(FileError) {
         guard let range = wanted?.offsets, log.isCurrent(self) else { return }
-        outcomes = try TransactionOutcomes(before: range, in: log)
+        receive(.loss(try TransactionOutcomes(before: range, in: log)))
         lost.append(range)
     }
 
