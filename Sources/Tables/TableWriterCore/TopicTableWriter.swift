@@ -10,7 +10,29 @@ import RowConversion
 /// The shell calls `step`, moves its consumer as `takeSeek` requires, and passes it the records of
 /// a `read_committed` consumer while `wantsRecords`. Calls block on the catalog and the store. None
 /// throws: failures are in `status`, and the writer recovers from them by itself.
+///
+/// It is `opening` until it has claimed the table and found its offsets, `indexing` while it reads
+/// the keys of an upsert table, and then `writing` until it is `closed`. A failure pauses it, and
+/// returns it to `opening` unless the batch can still be committed. `enter` checks each transition.
+///
+/// - Uncommitted rows, the positions and the consumer's state belong to one `WriterSession`, and
+///   are dropped together. A new one starts at the table's offsets, so a failure neither skips nor
+///   repeats a record.
+/// - Records are taken only in `writing`, whose key index is complete. With a partial index, an
+///   upsert would leave the key's earlier row in the table.
+/// - Records are taken only from a consumer that is `positioned`. One that is rejected requires a
+///   seek, so its successors cannot be taken without it.
+/// - A `suspect` log is compared with the positions before the next seek. Otherwise the table
+///   would continue with the records of a truncated or recreated topic.
+/// - `closed` is final, so a writer whose table has moved to another node cannot claim it again.
 package final class TopicTableWriter {
+    private enum State {
+        case opening
+        case indexing(WriterSession, LiveKeys)
+        case writing(WriterSession)
+        case closed
+    }
+
     /// The milliseconds between checks of the log, and between attempts of a stopped table.
     static let checkMs: Int64 = 10_000
     /// The milliseconds between reloads of a table that does not commit.
@@ -23,21 +45,17 @@ package final class TopicTableWriter {
 
     private var context: WriterContext
     private let log: any TopicLog
-    /// The tables, which outlive a dropped batch with their caches and their maintenance.
-    private var data: OwnedTable?, errorTable: OwnedTable?
-    /// `nil` until the table is open.
-    private var ingestion: Ingestion?
+    private var state = State.opening
+    /// The time on the environment's `uptime` before which no step runs; `nil` unless it is paused.
+    private var resumeAt: Int64?
+    /// The tables, which outlive a session with their caches and their maintenance.
+    private var data: OwnedTable?
+    private var errorTable: OwnedTable?
     private var extent: TopicExtent?
-    /// The end offsets at the opening. Reaching them commits at once, whatever the interval.
-    private var backlog: TopicExtent?
     private var report: WriterStatus
     private var problem: WriterFailure?
     private var notices: [String] = []
     private var failures = 0
-    private var needsSeek = false, suspectsLog = false, isClosed = false
-    /// Deadlines on the environment's `uptime`.
-    private var resumeAt = Int64.min
-    private var commitAt: Int64 = 0, checkAt: Int64 = 0, reloadAt: Int64 = 0, maintainAt: Int64 = 0
 
     /// Creates a writer, whose first `step` opens or creates the table.
     package init(
@@ -52,6 +70,24 @@ package final class TopicTableWriter {
     }
 
     private var now: Int64 { context.environment.uptime() }
+
+    private var session: WriterSession? {
+        switch state {
+        case .indexing(let session, _), .writing(let session): session
+        case .opening, .closed: nil
+        }
+    }
+
+    private func enter(_ next: State) {
+        switch (state, next) {
+        case (.opening, .indexing), (.indexing, .opening), (.writing, .opening), (_, .closed): break
+        case (.opening, .writing(let session)), (.indexing, .writing(let session)):
+            precondition(
+                session.ingestion.data.keys?.isLoaded != false, "the key index is incomplete")
+        default: preconditionFailure("the writer of \(context.topic) cannot enter this state")
+        }
+        state = next
+    }
 
     // MARK: The shell's calls
 
@@ -68,20 +104,18 @@ package final class TopicTableWriter {
         context.settings = settings
         problem = nil
         failures = 0
-        resumeAt = .min
+        resumeAt = nil
     }
 
     /// Does the work that is due: opening, indexing, checking the log, committing and maintenance.
     package func step() {
-        guard !isClosed, now >= resumeAt else { return }
-        resumeAt = .min
+        if case .closed = state { return }
+        guard now >= resumeAt ?? .min else { return }
+        resumeAt = nil
         do {
-            let ingestion = try ingestion ?? open()
-            guard try loadKeys() else { return }
-            if suspectsLog || now >= checkAt || isCommitDue(ingestion) { try check(ingestion) }
-            if isCommitDue(ingestion) { try commit(ingestion) }
-            if let halt = ingestion.halt { throw halt }
-            if now >= maintainAt { try maintain(ingestion) }
+            if case .opening = state { try open() }
+            if case .indexing(let session, let keys) = state { try load(keys, for: session) }
+            if case .writing(let session) = state { try write(session) }
         } catch {
             fail(WriterFailure(error))
         }
@@ -89,30 +123,29 @@ package final class TopicTableWriter {
 
     /// The time on the environment's `uptime` at which `step` has work. It may be in the past.
     package var nextStepMs: Int64 {
-        guard !isClosed else { return .max }
-        guard resumeAt == .min else { return resumeAt }
-        guard let ingestion, ingestion.isOpen, !suspectsLog, !isCommitDue(ingestion) else {
-            return now
-        }
-        return min(checkAt, maintainAt, ingestion.hasProgress ? commitAt : .max)
+        if case .closed = state { return .max }
+        if let resumeAt { return resumeAt }
+        guard let session = reading, !isCommitDue(session) else { return now }
+        let commitAt = session.ingestion.hasProgress ? session.commitAt : .max
+        return min(session.checkAt, session.maintainAt, commitAt)
     }
 
     /// Returns the positions of all partitions if the consumer must be assigned and moved to them.
     package func takeSeek() -> [LogPosition]? {
-        guard needsSeek, isReading else { return nil }
-        needsSeek = false
-        return ingestion?.positions
+        guard let session = reading, session.consumer == .displaced else { return nil }
+        session.apply(.moved)
+        return session.ingestion.positions
     }
 
     /// Whether the shell should fetch records.
-    package var wantsRecords: Bool { isReading && !needsSeek && ingestion?.isFull == false }
+    package var wantsRecords: Bool { receiving?.isFull == false }
 
     /// Adds the next record of a partition.
     ///
     /// - Returns: false if the record was not taken. The shell drops the records that it has
     ///   fetched, and a seek follows.
     package func append(_ record: Record, partition: Int32, leaderEpoch: Int32) -> Bool {
-        if isReading, !needsSeek, let ingestion {
+        if let ingestion = receiving {
             do {
                 try ingestion.append(record, partition: partition, leaderEpoch: leaderEpoch)
                 if ingestion.halt == nil { return true }
@@ -120,48 +153,46 @@ package final class TopicTableWriter {
                 fail(WriterFailure(error))
             }
         }
-        needsSeek = true
+        session?.apply(.displaced)
         return false
     }
 
     /// Records that every record of a partition below `position` has been appended. The remaining
     /// offsets were transaction markers, or aborted or compacted records.
     package func advance(_ partition: Int32, to position: LogPosition) {
-        if isReading, !needsSeek { ingestion?.advance(partition, to: position) }
+        receiving?.advance(partition, to: position)
     }
 
     /// Reports that the consumer found an offset out of range, a truncation or another topic ID.
     /// A later step finds out which, and stops the table or seeks.
     package func checkLog() {
-        suspectsLog = true
-        needsSeek = true
-        resumeAt = max(resumeAt, now + Self.backoff.delay(after: 1))
+        session?.apply(.suspected)
+        resumeAt = max(resumeAt ?? .min, now + Self.backoff.delay(after: 1))
     }
 
     /// Ends the writer and releases its memory.
     ///
     /// - Parameter committing: whether to attempt a commit of the records that it holds.
     package func close(committing: Bool) {
-        if committing, let ingestion, ingestion.hasProgress {
+        if committing, case .writing(let session) = state, session.ingestion.hasProgress {
             do {
                 // The topic may have been deleted, so these records may exist nowhere else. If the
                 // log cannot be checked now, the next opening compares it with the table.
-                do { try check(ingestion) } catch  where WriterFailure(error).kind == .wait {}
-                try commit(ingestion)
+                do { try check(session) } catch  where WriterFailure(error).kind == .wait {}
+                try commit(session)
             } catch {
                 fail(WriterFailure(error))
             }
         }
         report = status
-        ingestion = nil
+        enter(.closed)
         data = nil
         errorTable = nil
-        isClosed = true
     }
 
     /// The writer's state and progress.
     package var status: WriterStatus {
-        guard !isClosed else { return report }
+        if case .closed = state { return report }
         var status = report
         status.lag = extent?.lag(of: report.committed) ?? 0
         if let problem {
@@ -188,7 +219,18 @@ package final class TopicTableWriter {
 
     // MARK: Steps
 
-    private var isReading: Bool { resumeAt == .min && !suspectsLog && ingestion?.isOpen == true }
+    /// The session, if its batch can take records once the consumer is at its positions.
+    private var reading: WriterSession? {
+        guard case .writing(let session) = state, resumeAt == nil, session.consumer != .suspect,
+            session.ingestion.isOpen
+        else { return nil }
+        return session
+    }
+
+    /// The batch, if it can take the consumer's next record.
+    private var receiving: Ingestion? {
+        reading.flatMap { $0.consumer == .positioned ? $0.ingestion : nil }
+    }
 
     /// A misspelled column is never an error, because a later record may have it.
     private var warning: String? {
@@ -201,7 +243,7 @@ package final class TopicTableWriter {
             + "had. The entry takes effect once a record has it; correct it if it is misspelled."
     }
 
-    private func open() throws -> Ingestion {
+    private func open() throws {
         let settings = context.settings
         let name = TableIdentifier(namespace: settings.namespace, name: settings.name)
         data = try OwnedTable.load(name, known: data, context)
@@ -234,20 +276,20 @@ package final class TopicTableWriter {
         let ingestion = Ingestion(
             data, errors: try openErrors(extent.topicID, start.positions), topicID: extent.topicID,
             start: start.positions, context)
-        self.ingestion = ingestion
         report.committed = start.positions
-        backlog = extent
-        needsSeek = true
-        suspectsLog = false
-        maintainAt = now
-        checkAt = now + Self.checkMs
-        reloadAt = now + Self.reloadMs
-        commitAt = now + settings.commitIntervalMs
-        if extent.lag(of: start.positions) == 0 {
-            backlog = nil
-            if data.keys?.isLoaded != false { recover() }
+        startSession(ingestion, backlog: extent.lag(of: start.positions) == 0 ? nil : extent)
+    }
+
+    private func startSession(_ ingestion: Ingestion, backlog: TopicExtent?) {
+        let session = WriterSession(
+            ingestion, backlog: backlog, maintainAt: now, checkAt: now + Self.checkMs,
+            reloadAt: now + Self.reloadMs, commitAt: now + context.settings.commitIntervalMs)
+        if let keys = ingestion.data.keys, !keys.isLoaded {
+            enter(.indexing(session, keys))
+        } else {
+            enter(.writing(session))
+            if backlog == nil { recover() }
         }
-        return ingestion
     }
 
     private func create(_ name: TableIdentifier) throws -> OwnedTable {
@@ -270,79 +312,92 @@ package final class TopicTableWriter {
             ? nil : try ErrorTable(errorTable, topicID: id, start: start, context)
     }
 
-    /// Continues to build the key index, and returns whether it is complete.
-    private func loadKeys() throws -> Bool {
-        guard let keys = data?.keys, !keys.isLoaded else { return true }
+    /// Continues to build the key index, and starts writing once it is complete.
+    private func load(_ keys: LiveKeys, for session: WriterSession) throws {
         do {
             try keys.load()
         } catch {
-            ingestion = nil
+            enter(.opening)
             data?.keys = nil
             throw error
         }
-        guard keys.isLoaded else { return false }
-        checkAt = now
-        reloadAt = now
-        return true
+        guard keys.isLoaded else { return }
+        session.checkAt = now
+        session.reloadAt = now
+        enter(.writing(session))
+    }
+
+    private func write(_ session: WriterSession) throws {
+        if session.consumer == .suspect || now >= session.checkAt || isCommitDue(session) {
+            try check(session)
+        }
+        if isCommitDue(session) { try commit(session) }
+        if let halt = session.ingestion.halt { throw halt }
+        if now >= session.maintainAt { try maintain(session) }
     }
 
     /// Compares the batch with the log, and now and then with the table.
-    private func check(_ ingestion: Ingestion) throws {
+    private func check(_ session: WriterSession) throws {
+        let ingestion = session.ingestion
         let extent = try log.extent()
         self.extent = extent
         let gap = try LogGap(
             topic: context.topic, id: ingestion.topicID, positions: ingestion.positions,
-            extent: extent, log: suspectsLog ? log : nil)
+            extent: extent, log: session.consumer == .suspect ? log : nil)
         if let gap {
             // The next opening compares the log with the table, and stops if it has the same gap.
             let failure = WriterFailure(.outdated, gap.description)
             if gap.hasDiverged { throw failure }
             ingestion.halt = failure
         } else if !ingestion.isSealed, ingestion.extend(to: extent) {
-            needsSeek = true
+            session.apply(.displaced)
             report.committed = ingestion.committed
         }
-        suspectsLog = false
-        checkAt = now + Self.checkMs
-        if now >= reloadAt, !ingestion.isSealed {
+        session.apply(.checked)
+        session.checkAt = now + Self.checkMs
+        if now >= session.reloadAt, !ingestion.isSealed {
             try ingestion.data.table.reload()
             try ingestion.data.verify()
-            reloadAt = now + Self.reloadMs
+            session.reloadAt = now + Self.reloadMs
         }
         if gap == nil, extent.lag(of: ingestion.committed) == 0 { recover() }
     }
 
-    private func isCommitDue(_ ingestion: Ingestion) -> Bool {
+    private func isCommitDue(_ session: WriterSession) -> Bool {
+        let ingestion = session.ingestion
         guard ingestion.hasProgress else { return false }
-        return !ingestion.isOpen || ingestion.isFull || now >= commitAt || problem != nil && isLate
-            || backlog?.lag(of: ingestion.positions) == 0
+        return !ingestion.isOpen || ingestion.isFull || now >= session.commitAt
+            || problem != nil && isLate(session)
+            || session.backlog?.lag(of: ingestion.positions) == 0
     }
 
     /// Whether a batch is old enough to show that a failure has ended.
-    private var isLate: Bool {
-        now >= commitAt - context.settings.commitIntervalMs + Self.checkMs
+    private func isLate(_ session: WriterSession) -> Bool {
+        now >= session.commitAt - context.settings.commitIntervalMs + Self.checkMs
     }
 
-    private func commit(_ ingestion: Ingestion) throws {
+    private func commit(_ session: WriterSession) throws {
+        let ingestion = session.ingestion
         let started = now
         guard let counts = try ingestion.commit() else { return }
         report.commits += 1
         report.records += counts.records
         report.badRecords += counts.bad
         report.committed = ingestion.committed
-        if backlog?.lag(of: ingestion.committed) == 0 { backlog = nil }
+        if session.backlog?.lag(of: ingestion.committed) == 0 { session.backlog = nil }
         // A commit that takes longer than the interval must not be followed by one of each poll.
         // The pause is limited, because that commit may have waited out a long stall.
         let pause = min((now - started) / 2, Self.checkMs)
-        commitAt = max(started + context.settings.commitIntervalMs, now + pause)
-        reloadAt = now + Self.reloadMs
-        maintainAt = now
+        session.commitAt = max(started + context.settings.commitIntervalMs, now + pause)
+        session.reloadAt = now + Self.reloadMs
+        session.maintainAt = now
         if ingestion.halt == nil { recover() }
         try ingestion.data.verify()
     }
 
     /// Runs a step of each table's maintenance. Short steps get at most half of the time.
-    private func maintain(_ ingestion: Ingestion) throws {
+    private func maintain(_ session: WriterSession) throws {
+        let ingestion = session.ingestion
         let started = now
         errorTable = ingestion.errors?.owned
         var hasMore = false
@@ -350,7 +405,7 @@ package final class TopicTableWriter {
             if table.maintain() { hasMore = true }
             try table.verify()
         }
-        maintainAt = now + max(min(now - started, Self.checkMs), hasMore ? 5 : 1000)
+        session.maintainAt = now + max(min(now - started, Self.checkMs), hasMore ? 5 : 1000)
     }
 
     private func recover() {
@@ -360,7 +415,7 @@ package final class TopicTableWriter {
     }
 
     private func fail(_ failure: WriterFailure) {
-        if failure.kind != .wait || ingestion?.isIntact == false { discard() }
+        if failure.kind != .wait || session?.ingestion.isIntact == false { discard() }
         if failure.kind == .memory { data?.keys = nil }
         failures += 1
         if failure.description != problem?.description { note(failure.description) }
@@ -376,7 +431,7 @@ package final class TopicTableWriter {
     }
 
     private func discard() {
-        ingestion = nil
+        if session != nil { enter(.opening) }
         if data?.keys?.isDirty == true { data?.keys = nil }
     }
 
