@@ -110,7 +110,10 @@ package struct DeadLetterRedrive {
             // A missing permission must fail the run before it produces a record.
             if next < log.upperBound { try await store(next, of: id) }
             while next < log.upperBound {
-                if let deadline, deadline < .now { return outcome.isComplete = false }
+                if let deadline, deadline < .now {
+                    outcome.isComplete = false
+                    return
+                }
                 let (records, end) = try await read(id, next..<log.upperBound)
                 let letters = records.compactMap { Letter($0, of: group) }
                 let missing = omitsMissing ? nil : try await firstMissing(of: letters)
@@ -138,7 +141,10 @@ package struct DeadLetterRedrive {
     private mutating func redrive(_ letters: [Letter]) async throws(ClientError) {
         var counts = outcome
         try await resolve(letters) { _, record, isOriginal throws(ClientError) in
-            guard let record else { return counts.omitted += 1 }
+            guard let record else {
+                counts.omitted += 1
+                return
+            }
             try await producer?.enqueue(record)
             counts.redriven += 1
             if !isOriginal { counts.withoutHeaders += 1 }

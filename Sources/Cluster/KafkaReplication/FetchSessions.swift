@@ -179,7 +179,10 @@ public final class FetchSession {
     }
 
     private func put(_ interest: FetchInterest, at place: inout Place?) {
-        if let place { return slots[place.slot].interest = interest }
+        if let place {
+            slots[place.slot].interest = interest
+            return
+        }
         let vacant = allocateSlot(for: interest)
         link(vacant)
         place = vacant

@@ -167,7 +167,10 @@ public final class PartitionReplica {
     }
 
     private func keepFollowers(of assignment: PartitionAssignment, besides node: BrokerID) {
-        guard assignment.replicas.count > 1 else { return followers = [] }
+        guard assignment.replicas.count > 1 else {
+            followers = []
+            return
+        }
         // Record the epoch now, so that a follower with records of an epoch that this log never had
         // can find where it diverged.
         if !log.config.access.isCopy { log.begin(epoch: assignment.leaderEpoch) }

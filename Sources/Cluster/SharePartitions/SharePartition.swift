@@ -368,7 +368,8 @@ public struct SharePartition {
         for item in acknowledgements.items {
             window.update(item.offsets, in: .only(.acquired)) { run in
                 guard item.kind != .renew else {
-                    return run.timeMs = nowMs + settings.lockDurationMs
+                    run.timeMs = nowMs + settings.lockDurationMs
+                    return
                 }
                 let state = settings.storedState(after: item.kind, deliveryCount: run.deliveryCount)
                 writes.add(

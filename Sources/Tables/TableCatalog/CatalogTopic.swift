@@ -93,7 +93,10 @@ final class CatalogTopic: Sendable {
             // Another thread may have read the topic while this one was waiting.
             if let replay, replay.time > arrival { return }
             let start = ContinuousClock.now
-            guard let topic = try describe() else { return replay = Replay(time: start) }
+            guard let topic = try describe() else {
+                replay = Replay(time: start)
+                return
+            }
             let leader = topic.partitions.first { $0.partitionIndex == 0 }?.leaderID ?? -1
             guard leader >= 0 else { throw .broker(.leaderNotAvailable, message: nil) }
             var current = replay ?? Replay()

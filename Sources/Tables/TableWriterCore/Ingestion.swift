@@ -227,7 +227,8 @@ final class Ingestion {
         do {
             change = try keys.change(by: entry.record, partition: entry.partition)
         } catch {
-            return halt = error
+            halt = error
+            return
         }
         if let change { try keys.apply(change, location: isDelete ? nil : rows.append()) }
     }

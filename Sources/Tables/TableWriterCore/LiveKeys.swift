@@ -162,7 +162,10 @@ final class LiveKeys {
             guard let target = targets[move],
                 let new = moves[move].position(of: Int(row.position), inSource: source),
                 let position = UInt32(exactly: new)
-            else { return isComplete = false }
+            else {
+                isComplete = false
+                return
+            }
             row.file = target
             row.position = position
         }

@@ -74,7 +74,10 @@ struct EventRate {
 
     /// Consumes a token for one event.
     mutating func use(_ rate: Int, _ nowNs: Int64) {
-        guard rate < .max else { return left = nil }
+        guard rate < .max else {
+            left = nil
+            return
+        }
         fill(rate, nowNs)
         left = (left ?? 0) - 1
     }

@@ -65,7 +65,10 @@ struct TrafficCounter {
     mutating func countSent(_ findings: FetchResults, toFollower: Bool) {
         let bytes = findings.bytes
         guard bytes > 0 else { return }
-        guard !toFollower else { return total.replicationBytesOut += bytes }
+        guard !toFollower else {
+            total.replicationBytesOut += bytes
+            return
+        }
         total.bytesOut += bytes
         for records in findings.served {
             guard let cell = records.cell else { continue }

@@ -66,7 +66,10 @@ struct MoveThrottle {
     /// worth of bytes.
     mutating func begin(rate: Int64, now: Int64) {
         self.rate = rate
-        guard rate < .max else { return last = nil }
+        guard rate < .max else {
+            last = nil
+            return
+        }
         guard let last else {
             self.last = now
             balance = rate

@@ -29,7 +29,10 @@ struct DelayReport: Equatable {
 
     private mutating func add(_ key: Int32, ms: Int64) {
         let ms = min(max(0, ms), Int64(Int32.max))
-        if key == Self.diskKey { return diskMs = ms }
+        if key == Self.diskKey {
+            diskMs = ms
+            return
+        }
         if brokerMs.count < Self.maxBrokers { brokerMs[key] = ms }
     }
 

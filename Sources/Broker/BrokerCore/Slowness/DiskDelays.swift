@@ -67,7 +67,10 @@ final class DiskDelays {
         } then: { [self] isWritten, end in
             probeStart = nil
             // A disk that cannot be written provides no evidence.
-            guard isWritten else { return trend = DelayTrend() }
+            guard isWritten else {
+                trend = DelayTrend()
+                return
+            }
             trend.add((end.monotonicMs - now) / Self.probeSyncs, now: end.monotonicMs)
         }
     }

@@ -51,7 +51,10 @@ final class SlowController {
         if isAppend { lastAppendMs = ms }
         let limit = SlownessLimit(metadata.controller.brokerConfigs)
         isSuspect = limit.isEnforced && ms >= limit.ms && incident == nil
-        guard limit.isEnforced, syncs.medianMs >= limit.ms else { return incident = nil }
+        guard limit.isEnforced, syncs.medianMs >= limit.ms else {
+            incident = nil
+            return
+        }
         incident = incident ?? (now, now + DelayTrend.persistenceMs, Self.minTrialPauseMs)
     }
 

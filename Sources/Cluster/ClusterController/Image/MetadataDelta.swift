@@ -76,7 +76,8 @@ public struct MetadataDelta: Equatable, Sendable {
     /// Records clean changes of leaders and ISRs.
     mutating func record(changed numbers: [Int32], topicID: KafkaUUID) {
         guard changedPartitions[topicID] != nil else {
-            return changedPartitions[topicID] = Set(numbers)
+            changedPartitions[topicID] = Set(numbers)
+            return
         }
         changedPartitions[topicID]?.formUnion(numbers)
     }

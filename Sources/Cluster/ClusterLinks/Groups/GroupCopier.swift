@@ -68,7 +68,8 @@ final class GroupCopier {
         let shards = context.groupShards
         let topics = context.topics { $0.copies }
         guard settings.copiesGroups, !settings.isPaused, !shards.isEmpty, !topics.isEmpty else {
-            return findings = []
+            findings = []
+            return
         }
         let round = Round(topics, shards: shards)
         let pass = BrokerLinkStatus.GroupPass(

@@ -63,7 +63,8 @@ final class SourceFetcher {
         }
         guard !items.isEmpty else {
             session.isInvalid = true
-            return isHeld ? wait(Int64(Self.backlogWaitMs)) : ()
+            if isHeld { wait(Int64(Self.backlogWaitMs)) }
+            return
         }
         var (request, versions) = session.request(items)
         request.maxBytes = maxBytes
@@ -151,7 +152,10 @@ final class CopyThrottle {
 
     /// Charges a response. Up to a second of unused time counts, which covers the round trip.
     func use(_ bytes: Int, rate: Int64?, _ now: ClockReading) {
-        guard let rate else { return paidNs = .min }
+        guard let rate else {
+            paidNs = .min
+            return
+        }
         paidNs = max(paidNs, now.monotonicNs - 1_000_000_000) + Int64(bytes) * 1_000_000_000 / rate
     }
 }

@@ -16,7 +16,10 @@ final class LocalTransitions {
     func startIfDue() {
         checkpoint()
         let topics = context.topics { [.aligning, .stopping, .sealing, .finishing].contains($0) }
-        guard !topics.isEmpty else { return findings = [] }
+        guard !topics.isEmpty else {
+            findings = []
+            return
+        }
         guard schedule.start(context.host.now, pauseMs: 0) else { return }
         let needsGroups = topics.contains(where: \.state.needsClamp)
         let awaited = topics.filter { $0.state.phase != .stopping }

@@ -23,7 +23,10 @@ final class SourceFollower {
 
     func startIfDue() {
         let settings = context.settings
-        guard !settings.isPaused else { return findings = [] }
+        guard !settings.isPaused else {
+            findings = []
+            return
+        }
         let isUrgent = hasProgressed || !draining.isEmpty
         let pauseMs = isUrgent ? RoundSchedule.urgentMs : settings.syncIntervalMs
         guard schedule.start(context.host.now, pauseMs: pauseMs) else { return }

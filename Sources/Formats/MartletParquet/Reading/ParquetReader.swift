@@ -115,7 +115,10 @@ package struct ParquetReader {
             throw DataError("invalid Parquet footer length \(length) at byte \(size - 8)")
         }
         let start = size - 8 - length
-        guard start >= tailStart else { return tailStart = start }
+        guard start >= tailStart else {
+            tailStart = start
+            return
+        }
         try readFooter(ByteCursor(Array(tail.suffix(length + 8).dropLast(8)), origin: start))
     }
 

@@ -110,7 +110,10 @@ struct ColumnStatistics {
     }
 
     private mutating func extendBytes(_ low: [UInt8], _ high: [UInt8]) {
-        guard let known = bytes else { return bytes = (low, high) }
+        guard let known = bytes else {
+            bytes = (low, high)
+            return
+        }
         bytes = (
             precedes(low, low.indices, known.low, known.low.indices) ? low : known.low,
             precedes(known.high, known.high.indices, high, high.indices) ? high : known.high

@@ -41,7 +41,10 @@ public struct ConsumedRecords: Sendable {
     }
 
     private mutating func append(_ data: [UInt8]?) throws(RESTError) {
-        guard let data else { return bytes += "null".utf8 }
+        guard let data else {
+            bytes += "null".utf8
+            return
+        }
         guard format != .binary else {
             bytes.append(UInt8(ascii: "\""))
             Base64.encode(data, into: &bytes)

@@ -102,7 +102,10 @@ public enum ProduceReply {
 extension [UInt8] {
     /// Appends the digits of a number.
     mutating func append(number: Int64) {
-        guard number >= 0, number < 10 else { return self += String(number).utf8 }
+        guard number >= 0, number < 10 else {
+            self += String(number).utf8
+            return
+        }
         append(UInt8(ascii: "0") + UInt8(number))
     }
 }

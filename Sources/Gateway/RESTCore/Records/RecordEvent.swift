@@ -102,7 +102,10 @@ public struct RecordEvent: Sendable {
 
     private static func append(_ name: String, _ data: [UInt8]?, to bytes: inout [UInt8]) {
         bytes += ",\"\(name)\":".utf8
-        guard let data else { return bytes += "null".utf8 }
+        guard let data else {
+            bytes += "null".utf8
+            return
+        }
         if let json = EmbeddedJSON.valid(data) {
             bytes += json
         } else if let text = String(validating: data, as: UTF8.self) {

@@ -71,7 +71,8 @@ final class HealingScenario: Scenario {
         checker.checkStart(start, on: node.id)
         DamageReader(checker.ledger, checker, client, replica: node.id) { [self] position in
             guard position < checker.ledger.end, world.violations.isEmpty else {
-                return readers -= 1
+                readers -= 1
+                return
             }
             world.scheduler.after(HealingStep.pollNs) { [self] in readToEnd(on: node, client) }
         }

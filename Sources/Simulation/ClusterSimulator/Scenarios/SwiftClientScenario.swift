@@ -128,7 +128,10 @@ final class SwiftClientScenario: Scenario {
     private func checked(_ key: PartitionKey) {
         unchecked.remove(key)
         guard unchecked.isEmpty else { return }
-        guard !counters.isEmpty else { return isChecked = true }
+        guard !counters.isEmpty else {
+            isChecked = true
+            return
+        }
         checkCounts(0, [:])
     }
 
@@ -147,7 +150,8 @@ final class SwiftClientScenario: Scenario {
                     "the count of key \(wrong) is \(counted[wrong] ?? 0), expected "
                         + "\(expected[wrong] ?? 0)")
             }
-            return isChecked = true
+            isChecked = true
+            return
         }
         let key = PartitionKey(topic: SwiftCountWorkload.results, partition: partition)
         CommittedReadWorkload(world, key) { [self] found in

@@ -86,7 +86,8 @@ final class ConfigWorkload {
         let keys = acknowledged.keys.sorted()
         let brokers = world.options.topology.brokers
         guard !keys.isEmpty, let broker = world.operators.pick(brokers) else {
-            return isChecked = true
+            isChecked = true
+            return
         }
         let resources = [(Int8(2), "log"), (4, "\(broker)")].map { type, name in
             DescribeConfigsRequest.DescribeConfigsResource(

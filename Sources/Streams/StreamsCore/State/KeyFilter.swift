@@ -71,11 +71,17 @@
 
     /// Adds the pending keys to the layers. Disables the filter if it would exceed `memory` bytes.
     @usableFromInline mutating func trim(to memory: Int) {
-        guard size <= memory else { return self = KeyFilter(isEmpty: false) }
+        guard size <= memory else {
+            self = KeyFilter(isEmpty: false)
+            return
+        }
         while let mark = arrivals.popLast() {
             if anyLayerContains(mark) { continue }
             if room == 0 {
-                guard size + 8 * words <= memory else { return self = KeyFilter(isEmpty: false) }
+                guard size + 8 * words <= memory else {
+                    self = KeyFilter(isEmpty: false)
+                    return
+                }
                 layers.append([UInt64](repeating: 0, count: words))
                 room = words * Self.keysOfWord
                 size = size + 8 * words

@@ -96,7 +96,10 @@ extension KeyValueStore {
 
     /// Updates the index once the changed rows have been flushed.
     @usableFromInline func indexFlushedRows() throws {
-        guard keyspace == nil else { return index = nil }
+        guard keyspace == nil else {
+            index = nil
+            return
+        }
         for row in changed {
             let bytes = try keys.bytes(row.key)
             if row.value == nil { index?.remove(bytes) } else { index?.insert(row.key, bytes) }

@@ -23,7 +23,10 @@
     }
 
     @inlinable mutating func insert(_ element: Element, at index: Int) {
-        if isEmpty, index == 0 { return one = element }
+        if isEmpty, index == 0 {
+            one = element
+            return
+        }
         if let first = one.take() {
             many.reserveCapacity(2)
             many.append(first)

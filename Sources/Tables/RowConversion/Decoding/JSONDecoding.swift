@@ -82,7 +82,10 @@ extension Values {
             bytes.append(quoted: text)
         case .bytes: bytes.append(quoted: Base64.encode(Array(bytes[value.range])))
         case .integer where shape.kind == .enumeration:
-            if shape.meaning == .json { return bytes += "null".utf8 }
+            if shape.meaning == .json {
+                bytes += "null".utf8
+                return
+            }
             bytes.append(quoted: shapes.symbol(value.bits, of: shape))
         case .float where !value.real.isFinite, .double where !value.real.isFinite:
             bytes.append(quoted: describe(value))

@@ -61,7 +61,8 @@ final class ClusterSchemas: SchemaSource {
         do { view = try queries.view(of: Self.topic) } catch let error as ClientError {
             guard error.kafkaError == .unknownTopicOrPartition, try queries.isMissing(Self.topic)
             else { throw error }
-            return copy = Copy(completeMs: startMs)
+            copy = Copy(completeMs: startMs)
+            return
         }
         var cursor = try copy.cursor ?? start(view)
         if !cursor.isWithin(view) {
@@ -78,7 +79,10 @@ final class ClusterSchemas: SchemaSource {
                 }
                 return true
             }
-            if outcome == .atEnd { return copy.completeMs = startMs }
+            if outcome == .atEnd {
+                copy.completeMs = startMs
+                return
+            }
             if outcome == .diverged {
                 cursor = try start(view)
                 copy = Copy()

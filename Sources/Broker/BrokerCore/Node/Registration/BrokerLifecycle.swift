@@ -115,7 +115,10 @@ final class BrokerLifecycle {
 
     /// Ends the node if a known controller stays unreachable, as a failing registration does.
     private func awaitHistoryCheck(now: Int64) {
-        guard channel.knowsController else { return historyDeadline = nil }
+        guard channel.knowsController else {
+            historyDeadline = nil
+            return
+        }
         let deadline = historyDeadline ?? now + registrationTimeoutMs
         historyDeadline = deadline
         guard now >= deadline else { return }

@@ -133,7 +133,10 @@ final class ControllerUpdates {
         }
         channel.send(request, checking: \.errorCode) { [unowned self] response in
             isAssigningDirectories = false
-            guard response == nil else { return failures = 0 }
+            guard response == nil else {
+                failures = 0
+                return
+            }
             backOff()
             // Retry only the assignments that still differ from the image.
             assignments += batch.filter { item in
@@ -171,7 +174,10 @@ final class ControllerUpdates {
         isRecovering = true
         channel.send(request, checking: \.errorCode) { [unowned self] response in
             isRecovering = false
-            guard response == nil else { return failures = 0 }
+            guard response == nil else {
+                failures = 0
+                return
+            }
             backOff()
             recoveries += batch
         }

@@ -147,7 +147,10 @@ final class LogReporter {
         isInFlight = true
         channel.send(request, checking: \.errorCode) { [unowned self] response in
             isInFlight = false
-            guard response == nil else { return failures = 0 }
+            guard response == nil else {
+                failures = 0
+                return
+            }
             failures += 1
             nextAttempt = context.nextUpdateAttempt(after: failures)
             controllerEpoch = nil
