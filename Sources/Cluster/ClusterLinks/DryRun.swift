@@ -59,6 +59,7 @@ package final class DryRun {
 
     private static func effect(of step: LinkStep) -> String {
         switch step.state?.alignment {
+        case nil where step.partitions == 1: "It would be copied, with 1 partition."
         case nil: "It would be copied, with \(step.partitions) partitions."
         case .requireEmpty: "It would be copied if the local topic is empty."
         case .truncate, .recopy: "It would follow the source, and set aside what that lacks."
