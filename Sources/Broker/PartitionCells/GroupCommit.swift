@@ -145,8 +145,14 @@ package final class GroupCommit {
     /// to the journal. The pauses last a third of the time in which the journal filled, and get
     /// shorter as its free space does.
     package var checkpointPause: Int64 {
-        Int64(Double(fullPause) * max(0, min(1, 3 - 4 * (journal?.usage ?? 0))))
+        let start = Self.hurryUsage.lowerBound
+        let end = Self.hurryUsage.upperBound
+        let share = (end - (journal?.usage ?? 0)) / (end - start)
+        return Int64(Double(fullPause) * max(0, min(1, share)))
     }
+
+    /// The used fractions of the journal over which the pauses shrink from their full length to 0.
+    private static let hurryUsage = 0.5...0.75
 
     /// Starts a checkpoint if one is due, or removes a journal that is idle. The caller passes each
     /// returned partition to `PartitionCell.checkpoint`, and calls `completeCheckpoint` only if all

@@ -14,6 +14,14 @@ public struct WaitTicket: Hashable, Sendable {
         self.request = request
     }
 
+    /// Starts the first loop's checks for replicas to withdraw. A loop numbers its requests from 1.
+    package static let withdrawals = WaitTicket(loop: 0, request: 0)
+    /// Starts the queued repairs. No loop has enough requests to reach this number.
+    package static let repairs = WaitTicket(loop: 0, request: .max)
+    /// Passes messages to the agent that compares replicas. With the index of another loop, it
+    /// starts the truncations for that loop.
+    package static let comparisons = WaitTicket(loop: 0, request: .max - 1)
+
     /// Returns the hash that `Set` and `Dictionary` use.
     public func _rawHashValue(seed: Int) -> Int {
         (request &+ UInt64(truncatingIfNeeded: loop) << 48).quickHash(seed: seed)

@@ -168,7 +168,9 @@ public final class PartitionLog {
     public func retire() {
         isRetired = true
         markFailed(
-            FileError(operation: "use", path: directory, code: 9, message: "the log is deleted"))
+            FileError(
+                operation: "use", path: directory, code: ErrorNumber.badDescriptor,
+                message: "the log is deleted"))
     }
 
     /// Releases all file descriptors. Files are reopened on demand.

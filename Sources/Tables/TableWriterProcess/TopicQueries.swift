@@ -104,7 +104,7 @@ package final class TopicQueries: Sendable {
                 throw ClientError.broker(.leaderNotAvailable, message: "\(id) has a new leader")
             }
         }
-        var request = OffsetForLeaderEpochRequest(replicaID: -1)
+        var request = OffsetForLeaderEpochRequest(replicaID: SpecialReplicaID.consumer)
         let asked = OffsetForLeaderEpochRequest.OffsetForLeaderPartition(
             partition: partition, currentLeaderEpoch: current, leaderEpoch: epoch)
         request.topics = [.init(topic: topic.name, partitions: [asked])]

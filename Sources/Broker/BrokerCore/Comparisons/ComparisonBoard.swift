@@ -13,10 +13,6 @@ import ReplicaComparison
 final class ComparisonBoard: @unchecked Sendable {
     // Sendable: the variables are accessed only with `lock` held.
 
-    /// Waking this ticket passes the messages to the agent. With the index of another loop, it
-    /// starts the truncations for that loop.
-    static let ticket = WaitTicket(loop: 0, request: .max - 73)
-
     /// Work for the agent.
     enum Message {
         case resume
@@ -114,7 +110,7 @@ final class ComparisonBoard: @unchecked Sendable {
     /// Queues a message. Returns the tickets to wake.
     func post(_ message: Message) -> [WaitTicket] {
         lock.locked { messages.append(message) }
-        return [Self.ticket]
+        return [WaitTicket.comparisons]
     }
 
     /// Passes the queued messages to `body`. They count as work until it has returned.
@@ -137,7 +133,7 @@ final class ComparisonBoard: @unchecked Sendable {
     /// Queues a truncation for a loop. Returns the tickets to wake.
     func post(_ truncation: Truncation, to loop: Int32) -> [WaitTicket] {
         lock.locked { truncations[loop, default: []].append(truncation) }
-        return [WaitTicket(loop: loop, request: Self.ticket.request)]
+        return [WaitTicket(loop: loop, request: WaitTicket.comparisons.request)]
     }
 
     /// Dequeues the truncations of a loop.

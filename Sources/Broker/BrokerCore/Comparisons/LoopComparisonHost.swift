@@ -27,7 +27,7 @@ final class LoopComparisonHost: ComparisonHost {
         for order in board.takeTruncations(of: loop.index) {
             loop.fetchers.truncate(order.key, of: order.fetcher, to: order.offset, on: loop)
         }
-        guard loop.index == ComparisonBoard.ticket.loop else { return }
+        guard loop.index == WaitTicket.comparisons.loop else { return }
         self.now = now
         board.deliver { message in
             switch message {

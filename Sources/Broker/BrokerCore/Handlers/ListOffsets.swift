@@ -15,10 +15,9 @@ extension API {
 
 /// ListOffsets (key 2): returns the offset for a timestamp or a sentinel value.
 ///
-/// The sentinels are -1 latest, -2 earliest, -3 largest timestamp (KIP-734), -4 earliest local, -5
-/// last tiered (KIP-1005) and -6 earliest pending upload (KIP-1023). Without tiered storage, -4
-/// equals the earliest offset, and -5 and -6 return no offset. A timestamp lookup reads the log, so
-/// it runs off the event loop, and it covers both tiers.
+/// Without tiered storage, `SpecialTimestamp.earliestLocal` equals the earliest offset, and
+/// `latestTiered` and `earliestPendingUpload` return no offset. A timestamp lookup reads the log,
+/// so it runs off the event loop, and it covers both tiers.
 ///
 /// As in Apache Kafka, the result includes records that the client wrote with `acks=1` before the
 /// request.
@@ -71,9 +70,9 @@ private struct ListOffsetsHandler {
         let timeoutMs =
             timeoutMs > 0 ? timeoutMs : configs.number(.remoteListOffsetsRequestTimeoutMs)
         for (index, lookup) in all.enumerated() {
-            for (cell, timestamp) in lookup.tieredPartitions {
+            for (cell, requested) in lookup.tieredPartitions {
                 let partition = cell.topicPartition.partition
-                if timestamp == -5 || timestamp == -6 {
+                if requested.concernsUploads {
                     // Without the catalog the result is -1, so a follower need not wait for it.
                     if !lookup.isReplica { pending += 1 }
                     loop.withDownloads(
@@ -87,7 +86,9 @@ private struct ListOffsetsHandler {
                 }
                 pending += 1
                 loop.findOffset(
-                    in: cell, timestamp: timestamp == -3 ? nil : timestamp, timeoutMs: timeoutMs,
+                    in: cell,
+                    timestamp: requested.special == .maxTimestamp ? nil : requested.timestamp,
+                    timeoutMs: timeoutMs,
                     now: context.now
                 ) { found, _ in
                     lookups[index].searched[partition] = found
@@ -96,6 +97,14 @@ private struct ListOffsetsHandler {
             }
         }
         finish()
+    }
+}
+
+extension ListOffsetsRequest.ListOffsetsPartition {
+    fileprivate var special: SpecialTimestamp? { SpecialTimestamp(rawValue: timestamp) }
+    fileprivate var searchesLog: Bool { timestamp >= 0 || special == .maxTimestamp }
+    fileprivate var concernsUploads: Bool {
+        special == .latestTiered || special == .earliestPendingUpload
     }
 }
 
@@ -110,30 +119,26 @@ private struct OffsetLookup: Sendable {
     /// The results of the timestamp lookups that covered both tiers, by partition.
     var searched: [Int32: Downloads.Found] = [:]
 
-    /// The replica id with which a tool queries any replica for its offsets.
-    private static let debuggingID: Int32 = -2
-    /// Whether the requester is a follower or such a tool, which reads up to the log end offset.
-    var isReplica: Bool { replicaID >= 0 || replicaID == Self.debuggingID }
+    /// Whether the requester is a follower or a tool, which reads up to the log end offset.
+    var isReplica: Bool { replicaID >= 0 || replicaID == SpecialReplicaID.debugging }
 
     /// Whether any timestamp has to be looked up in the log.
-    var readsLog: Bool { topic.partitions.contains { $0.timestamp == -3 || $0.timestamp >= 0 } }
+    var readsLog: Bool { topic.partitions.contains(where: \.searchesLog) }
 
     /// The partitions that this node leads and whose results depend on the remote store, each once.
-    var tieredPartitions: [(cell: PartitionCell, timestamp: Int64)] {
+    var tieredPartitions: [(PartitionCell, ListOffsetsRequest.ListOffsetsPartition)] {
         var seen: Set<Int32> = []
         return topic.partitions.compactMap { requested in
-            let timestamp = requested.timestamp
-            let searches = timestamp == -3 || timestamp >= 0
-            guard searches || timestamp == -5 || timestamp == -6,
+            guard requested.searchesLog || requested.concernsUploads,
                 let cell = found[requested.partitionIndex],
                 seen.insert(requested.partitionIndex).inserted
             else { return nil }
             let isTiered = cell.locked { replica in
                 guard replica.leaderEpoch != nil, let mode = replica.log.config.tiering?.mode
                 else { return false }
-                return searches ? mode != .backup : cell.remote == nil
+                return requested.searchesLog ? mode != .backup : cell.remote == nil
             }
-            return isTiered ? (cell, timestamp) : nil
+            return isTiered ? (cell, requested) : nil
         }
     }
 
@@ -142,15 +147,9 @@ private struct OffsetLookup: Sendable {
     var endDependentCells: [PartitionCell] {
         if isReplica { return [] }
         return topic.partitions.compactMap {
-            $0.timestamp == -1 || $0.timestamp == -3 || $0.timestamp >= 0
-                ? found[$0.partitionIndex] : nil
+            $0.special == .latest || $0.searchesLog ? found[$0.partitionIndex] : nil
         }
     }
-
-    /// The first API version that supports each sentinel timestamp.
-    private static let firstVersions: [Int64: Int16] = [
-        -1: 1, -2: 1, -3: 7, -4: 8, -5: 9, -6: 11,
-    ]
 
     func makeResponse() -> ListOffsetsResponse.ListOffsetsTopicResponse {
         var uses: [Int32: Int] = [:]
@@ -177,7 +176,7 @@ private struct OffsetLookup: Sendable {
             response.errorCode = KafkaError.invalidRequest.rawValue
             return response
         }
-        guard requested.timestamp >= 0 || version >= Self.firstVersions[requested.timestamp] ?? .max
+        guard requested.timestamp >= 0 || version >= requested.special?.firstVersion ?? .max
         else {
             response.errorCode = KafkaError.unsupportedVersion.rawValue
             return response
@@ -218,7 +217,9 @@ private struct OffsetLookup: Sendable {
     ) throws(LogError) -> Result<TimestampedOffset?, KafkaError> {
         let known = LeaderEpoch(requested.currentLeaderEpoch)
         let epoch: LeaderEpoch
-        switch replica.lookupEpoch(known: known, allowsFollower: replicaID == Self.debuggingID) {
+        switch replica.lookupEpoch(
+            known: known, allowsFollower: replicaID == SpecialReplicaID.debugging)
+        {
         case .success(let current): epoch = current
         case .failure(let error): return .failure(error)
         }
@@ -234,16 +235,19 @@ private struct OffsetLookup: Sendable {
             return isEndUnknown ? .failure(unknownEnd) : .success(nil)
         }
         if let result = searched[requested.partitionIndex] { return result.flatMap(below) }
-        switch requested.timestamp {
-        case -1: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
-        case -4 where log.hasRemoteHead: return .success(at(log.localStartOffset, in: log))
-        case -2, -4: return .success(at(log.logStartOffset, replica.earliestEpoch))
-        case -3 where log.hasRemoteHead, 0... where log.hasRemoteHead:
+        switch requested.special {
+        case .latest: return isEndUnknown ? .failure(unknownEnd) : .success(at(end, epoch))
+        case .earliestLocal where log.hasRemoteHead:
+            return .success(at(log.localStartOffset, in: log))
+        case .earliest, .earliestLocal:
+            return .success(at(log.logStartOffset, replica.earliestEpoch))
+        case .maxTimestamp where log.hasRemoteHead, nil where log.hasRemoteHead:
             // The partition's leader or configs changed while other lookups waited for the store.
             return .failure(unknownEnd)
-        case -3: return below(try log.maxTimestampOffset())
-        case -5, -6: return .success(uploaded(isLast: requested.timestamp == -5, replica, remote))
-        default: return below(try log.offset(forTimestamp: requested.timestamp, upTo: end))
+        case .maxTimestamp: return below(try log.maxTimestampOffset())
+        case .latestTiered: return .success(uploaded(isLast: true, replica, remote))
+        case .earliestPendingUpload: return .success(uploaded(isLast: false, replica, remote))
+        case nil: return below(try log.offset(forTimestamp: requested.timestamp, upTo: end))
         }
     }
 

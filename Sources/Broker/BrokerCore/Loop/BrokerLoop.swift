@@ -361,13 +361,13 @@ public final class BrokerLoop {
         if let operation = delayed.removeOperation(ticket) {
             return operation.resume(on: self, now: now)
         }
-        if ticket.request == WithdrawalDriver.ticket.request {
-            if ticket == WithdrawalDriver.ticket { withdrawalDriver.start(on: self, now: now) }
+        if ticket.request == WaitTicket.withdrawals.request {
+            if ticket == WaitTicket.withdrawals { withdrawalDriver.start(on: self, now: now) }
             return followBlockedMetadata()
         }
         guard let request = delayed[ticket] else {
-            if ticket == ReplicaRepairs.ticket { repairs.startQueued(on: self) }
-            if ticket.request == ComparisonBoard.ticket.request { comparisons?.wake(now: now) }
+            if ticket == WaitTicket.repairs { repairs.startQueued(on: self) }
+            if ticket.request == WaitTicket.comparisons.request { comparisons?.wake(now: now) }
             return
         }
         switch request.kind {

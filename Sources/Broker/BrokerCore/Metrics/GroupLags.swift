@@ -208,7 +208,7 @@ extension BrokerLoop {
     ) {
         guard let endpoint = view.endpoint(of: broker) else { return then([:], now) }
         let request = ListOffsetsRequest(
-            replicaID: -1,
+            replicaID: SpecialReplicaID.consumer,
             topics: partitions.byTopic.map { topic in
                 .init(
                     name: topic.topic,

@@ -83,7 +83,7 @@ struct MoveStep {
         guard action.bytes == 0 || space.permits(action.bytes, in: move.target, for: .move) else {
             throw .target(
                 FileError(
-                    operation: "write", path: move.target, code: 28,
+                    operation: "write", path: move.target, code: ErrorNumber.noSpace,
                     message: "the copy would fill the disk (martlet.disk.min.free.bytes)"))
         }
         switch action {

@@ -57,11 +57,11 @@ final class DamageReports: @unchecked Sendable {
             return reported.insert(reason).inserted
         }
         if isNew { report(.log(.damaged(partition, reason: reason))) }
-        return [ReplicaRepairs.ticket]
+        return [WaitTicket.repairs]
     }
 
     /// The tickets to wake, for a caller that could not pass on the result of `readFailed`.
-    var pendingWakes: [WaitTicket] { lock.locked { queued.isEmpty } ? [] : [ReplicaRepairs.ticket] }
+    var pendingWakes: [WaitTicket] { lock.locked { queued.isEmpty } ? [] : [WaitTicket.repairs] }
 
     /// Reports damage that no read of `log` has thrown; see `PartitionLog.suspect`. Returns the
     /// tickets to wake. The caller holds the partition's lock.

@@ -7,8 +7,6 @@ import PartitionCells
 /// Runs a `RepairJob` for each damaged segment of the node, on its first event loop (ADR 55).
 /// Without damage, it has no timer.
 final class ReplicaRepairs {
-    /// Waking this ticket starts the repairs that `DamageReports` has queued.
-    static let ticket = WaitTicket(loop: 0, request: .max - 55)
     /// The number of jobs that may use a disk or a source at once.
     private static let maxRunning = 2
 
@@ -22,7 +20,7 @@ final class ReplicaRepairs {
 
     /// Handles a new view, which may have a damaged replica or a new role for one.
     func viewChanged(on loop: BrokerLoop) {
-        guard loop.index == Self.ticket.loop else { return }
+        guard loop.index == WaitTicket.repairs.loop else { return }
         for partition in jobs.keys.sorted() { update(partition, on: loop) }
         startQueued(on: loop)
         reductions.viewChanged(on: loop)

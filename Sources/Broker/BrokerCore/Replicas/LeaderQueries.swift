@@ -7,14 +7,6 @@ struct LeaderQueries {
     /// An offset of the leader's log, with a leader epoch.
     typealias Found = (offset: Offset, epoch: LeaderEpoch)
 
-    /// The special timestamps of ListOffsets.
-    enum Position: Int64 {
-        case latest = -1
-        case earliest = -2
-        case earliestLocal = -4
-        case earliestPendingUpload = -6
-    }
-
     let partition: TopicPartition
     let leader: BrokerID
     let epoch: LeaderEpoch
@@ -25,10 +17,10 @@ struct LeaderQueries {
     ///
     /// - Parameter then: receives those that the leader returned.
     func offsets(
-        _ positions: [Position], on loop: BrokerLoop,
-        then: @escaping ([Position: Found], ClockReading) -> Void
+        _ positions: [SpecialTimestamp], on loop: BrokerLoop,
+        then: @escaping ([SpecialTimestamp: Found], ClockReading) -> Void
     ) {
-        var found: [Position: Found] = [:]
+        var found: [SpecialTimestamp: Found] = [:]
         var outstanding = positions.count
         for position in positions {
             let requested = ListOffsetsRequest.ListOffsetsPartition(

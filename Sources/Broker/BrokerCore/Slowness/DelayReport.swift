@@ -104,7 +104,7 @@ extension FetchHandler {
         }
         let own = loop.view.withdrawals.delays.swap(
             DelayReport(request), of: broker.rawValue, now: context.now.monotonicMs)
-        loop.emit(.wake([WithdrawalDriver.ticket]))
+        loop.emit(.wake([WaitTicket.withdrawals]))
         loop.respond(own.response, to: context)
     }
 }

@@ -59,7 +59,7 @@ package struct BlockedBroker {
                 return .response($0)
             }
             // No request has this ticket, so the first loop ignores the result.
-            effects.job = ControllerJob(ticket: WithdrawalDriver.ticket, work: work)
+            effects.job = ControllerJob(ticket: WaitTicket.withdrawals, work: work)
         }
         var voters = view.otherVoters
         if case .at(let id, let endpoint) = view.activeController { voters.append((id, endpoint)) }

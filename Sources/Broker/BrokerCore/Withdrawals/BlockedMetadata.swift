@@ -29,7 +29,7 @@ struct BlockedMetadata {
         else { return false }
         if exchange(&loop.view.withdrawals.outdatedOffset, with: outdated.offset) != outdated.offset
         {
-            let number = WithdrawalDriver.ticket.request
+            let number = WaitTicket.withdrawals.request
             loop.emit(
                 .wake((0..<loop.limits.loopCount).map { WaitTicket(loop: $0, request: number) }))
         }

@@ -43,6 +43,6 @@ extension NodeEnvironment {
     /// Records that a file could not be opened although the idle ones were closed. Returns the
     /// tickets that the caller must wake.
     package func recordDescriptorFailure(now: ClockReading) -> [WaitTicket] {
-        withdrawals.descriptors.record(now: now.monotonicMs) ? [WithdrawalDriver.ticket] : []
+        withdrawals.descriptors.record(now: now.monotonicMs) ? [WaitTicket.withdrawals] : []
     }
 }

@@ -134,7 +134,7 @@ struct FollowerSilence {
         if silentMs >= limitMs / 2,
             view.withdrawals.contacts.recordSilence(since: now - limitMs / 2, now: now)
         {
-            loop.emit(.wake([WithdrawalDriver.ticket]))
+            loop.emit(.wake([WaitTicket.withdrawals]))
         }
         if silentMs >= limitMs {
             loop.emit(.wake(view.withdrawals.set(.unreachable, isOn: true, for: key)))

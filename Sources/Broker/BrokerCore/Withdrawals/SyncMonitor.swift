@@ -41,13 +41,13 @@ package final class SyncMonitor: @unchecked Sendable {
         let token = Token(began: now, directory: directory)
         return lock.locked {
             running.append(token)
-            return (token, exchange(&isWatched, with: true) ? [] : [WithdrawalDriver.ticket])
+            return (token, exchange(&isWatched, with: true) ? [] : [WaitTicket.withdrawals])
         }
     }
 
     /// Returns the tickets to wake so that `WithdrawalDriver` runs a check.
     func requestCheck() -> [WaitTicket] {
-        lock.locked { exchange(&isWatched, with: true) ? [] : [WithdrawalDriver.ticket] }
+        lock.locked { exchange(&isWatched, with: true) ? [] : [WaitTicket.withdrawals] }
     }
 
     /// Records the end of a sync, whether or not it has succeeded.

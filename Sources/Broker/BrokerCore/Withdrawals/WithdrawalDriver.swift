@@ -8,8 +8,6 @@ import KafkaWire
 /// It runs on the first event loop, because the controller thread and the maintenance thread may be
 /// blocked on a hung disk. If that loop is blocked too, `BlockedBroker` takes over.
 final class WithdrawalDriver: Resumable {
-    /// Starts the driver when it is woken. No other waiter has this number.
-    static let ticket = WaitTicket(loop: 0, request: 0)
     /// The time between two checks, in ms.
     static let intervalMs: Int64 = 500
     /// The least time for which an unreachable replica stays withdrawn, in ms.

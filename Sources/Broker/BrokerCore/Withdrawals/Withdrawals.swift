@@ -88,7 +88,7 @@ final class Withdrawals: @unchecked Sendable {
         guard isOn != (reasons?.contains(reason) == true) else { return [] }
         let changed = (reasons ?? []).symmetricDifference([reason])
         reasons = changed.isEmpty ? nil : changed
-        return isOn ? [WithdrawalDriver.ticket] : []
+        return isOn ? [WaitTicket.withdrawals] : []
     }
 }
 

@@ -33,8 +33,8 @@ extension ConsumerCore {
     /// unknown.
     private func timestamp(of search: OffsetSearch, _ now: ClientInstant) -> Int64? {
         switch search {
-        case .latest: return -1
-        case .earliest: return -2
+        case .latest: return SpecialTimestamp.latest.rawValue
+        case .earliest: return SpecialTimestamp.earliest.rawValue
         case .age(let age):
             guard let timeOfDay else { return nil }
             let milliseconds = ((now - timeOfDay.at) - age).wholeNanoseconds / 1_000_000

@@ -53,7 +53,9 @@ extension ListOffsetsRequest {
         _ items: [OffsetRequest.Item], _ isolation: IsolationLevel, version: Int16,
         epochs: (TopicPartition) -> LeaderEpoch
     ) {
-        self.init(replicaID: -1, isolationLevel: version >= 2 ? isolation.rawValue : 0)
+        self.init(
+            replicaID: SpecialReplicaID.consumer,
+            isolationLevel: version >= 2 ? isolation.rawValue : 0)
         for item in items {
             let part = ListOffsetsPartition(
                 partitionIndex: item.partition.partition,

@@ -30,12 +30,12 @@ public enum OffsetSpec: Sendable, Hashable {
 
     var wireValue: Int64 {
         switch self {
-        case .latest: -1
-        case .earliest: -2
-        case .maxTimestamp: -3
-        case .earliestLocal: -4
-        case .latestTiered: -5
-        case .earliestPendingUpload: -6
+        case .latest: SpecialTimestamp.latest.rawValue
+        case .earliest: SpecialTimestamp.earliest.rawValue
+        case .maxTimestamp: SpecialTimestamp.maxTimestamp.rawValue
+        case .earliestLocal: SpecialTimestamp.earliestLocal.rawValue
+        case .latestTiered: SpecialTimestamp.latestTiered.rawValue
+        case .earliestPendingUpload: SpecialTimestamp.earliestPendingUpload.rawValue
         case .timestamp(let milliseconds): milliseconds
         }
     }
@@ -80,7 +80,7 @@ extension Admin {
             }
             topics.append(asked)
         }
-        var request = ListOffsetsRequest(replicaID: -1)
+        var request = ListOffsetsRequest(replicaID: SpecialReplicaID.consumer)
         request.topics = topics
         let plain = request
         let timeout = timeoutMs

@@ -22,7 +22,7 @@ extension SourceClient {
                 return then(result.map { SourceBounds(start: .zero, end: $0.1) })
             }
             // The start is read last, so that records which expire meanwhile count as expired.
-            offset(-2, of: partition, at: leader) { start in
+            offset(.earliest, of: partition, at: leader) { start in
                 then(start.map { SourceBounds(start: $0, epoch: epoch, end: max(end, $0)) })
             }
         }
@@ -32,9 +32,11 @@ extension SourceClient {
         of epoch: LeaderEpoch, in partition: TopicPartition, at leader: SourceCluster.Leader,
         then: @escaping Then<(LeaderEpoch, Offset)>
     ) {
-        func latest() { offset(-1, of: partition, at: leader) { then($0.map { (.none, $0) }) } }
+        func latest() {
+            offset(.latest, of: partition, at: leader) { then($0.map { (.none, $0) }) }
+        }
         guard epoch != .none else { return latest() }
-        var request = OffsetForLeaderEpochRequest(replicaID: -1)
+        var request = OffsetForLeaderEpochRequest(replicaID: SpecialReplicaID.consumer)
         request.topics = [.init(topic: partition.topic)]
         request.topics[0].partitions = [
             .init(
@@ -48,17 +50,18 @@ extension SourceClient {
                 guard found.endOffset >= 0 else { return latest() }
                 then(.success((LeaderEpoch(found.leaderEpoch), Offset(found.endOffset))))
             case .success(let found):
-                let error = KafkaError(code: found?.errorCode ?? -1)
+                let error = found.map { KafkaError(code: $0.errorCode) } ?? .unknownServerError
                 then(.failure(LinkFinding(error, "\(partition)", "OffsetForLeaderEpoch")))
             }
         }
     }
 
     private func offset(
-        _ timestamp: Int64, of partition: TopicPartition, at leader: SourceCluster.Leader,
+        _ timestamp: SpecialTimestamp, of partition: TopicPartition,
+        at leader: SourceCluster.Leader,
         then: @escaping Then<Offset>
     ) {
-        offsets(of: [partition: leader], at: timestamp) { found in
+        offsets(of: [partition: leader], at: timestamp.rawValue) { found in
             let unknown = LinkFinding(.offsetNotAvailable, "\(partition)", "ListOffsets")
             let result = found[partition] ?? .failure(unknown)
             then(result.flatMap { $0 < 0 ? .failure(unknown) : .success(Offset($0)) })

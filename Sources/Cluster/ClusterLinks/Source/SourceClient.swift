@@ -1,3 +1,4 @@
+import ClusterController
 import KafkaProtocol
 import KafkaText
 import KafkaWire
@@ -110,7 +111,8 @@ final class SourceClient {
         let groups = Dictionary(grouping: leaders.sorted { $0.key < $1.key }, by: \.value.address)
         let sorted = groups.sorted { $0.key.description < $1.key.description }
         gather(sorted) { [self] (group, done: @escaping (()) -> Void) in
-            var request = ListOffsetsRequest(replicaID: -1, isolationLevel: isStable ? 1 : 0)
+            var request = ListOffsetsRequest(
+                replicaID: SpecialReplicaID.consumer, isolationLevel: isStable ? 1 : 0)
             for (name, leader) in group.value {
                 if request.topics.last?.name != name.topic {
                     request.topics.append(.init(name: name.topic))
@@ -182,7 +184,9 @@ final class SourceClient {
         gather(topics.chunks(of: 500), limit: 2) { [self] (names, done: @escaping (()) -> Void) in
             let request = DescribeConfigsRequest(
                 resources: names.map {
-                    .init(resourceType: 2, resourceName: $0, configurationKeys: nil)
+                    .init(
+                        resourceType: ConfigResourceType.topic.rawValue, resourceName: $0,
+                        configurationKeys: nil)
                 })
             send(request) { result in
                 if case .failure(let error) = result {

@@ -1,4 +1,5 @@
 import ClusterController
+import KafkaProtocol
 import KafkaWire
 import NodeStatus
 
@@ -15,6 +16,8 @@ final class SourceFollower {
     private var hasProgressed = false
     /// The source's end offsets of each promoted topic, summed, when they were first seen.
     private var promotedEnds: [KafkaUUID: Int64] = [:]
+
+    private static let latest = SpecialTimestamp.latest.rawValue
 
     init(_ context: LinkContext) {
         self.context = context
@@ -113,7 +116,8 @@ final class SourceFollower {
         let names = steps.filter { $0.action == .create && $0.topic != TopicName.schemas }.map(
             \.topic)
         // The last stable offset is never within a transaction.
-        client.offsets(ofTopics: names, in: cluster, at: -1, isStable: true) { [self] ends in
+        client.offsets(ofTopics: names, in: cluster, at: Self.latest, isStable: true) {
+            [self] ends in
             client.offsets(ofTopics: timestamp < 0 ? [] : names, in: cluster, at: timestamp) {
                 [self] found in
                 then(
@@ -146,8 +150,9 @@ final class SourceFollower {
     private func promote(_ topics: [LinkContext.Topic], _ cluster: SourceCluster) {
         let names = topics.map(\.image.name)
         context.statuses(of: topics, coordinators: true) { [self] progress in
-            client.offsets(ofTopics: names, in: cluster, at: -1, isStable: true) { [self] stable in
-                client.offsets(ofTopics: names, in: cluster, at: -1) { [self] ends in
+            client.offsets(ofTopics: names, in: cluster, at: Self.latest, isStable: true) {
+                [self] stable in
+                client.offsets(ofTopics: names, in: cluster, at: Self.latest) { [self] ends in
                     let settings = context.settings
                     let shards = settings.copiesGroups ? max(1, context.groupShardCount) : 0
                     let (steps, waiting) = drain.check(
@@ -177,7 +182,8 @@ final class SourceFollower {
                 && upstream?.generation ?? 0 > state.generation
             return !isReversed && (try? cluster.topic(topic.name, copiedAs: state).get()) != nil
         }
-        client.offsets(ofTopics: topics.map(\.image.name), in: cluster, at: -1) { [self] found in
+        client.offsets(ofTopics: topics.map(\.image.name), in: cluster, at: Self.latest) {
+            [self] found in
             var written: [LinkFinding] = []
             for (topic, _) in topics {
                 guard let sum = (try? found[topic.name]?.get())?.reduce(0, &+) else { continue }

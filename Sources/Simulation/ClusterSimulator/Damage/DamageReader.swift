@@ -37,9 +37,11 @@ final class DamageReader {
             return retry(again)
         }
         let query = ListOffsetsRequest.ListOffsetsPartition(
-            partitionIndex: key.partition, currentLeaderEpoch: image.leaderEpoch, timestamp: -2)
+            partitionIndex: key.partition, currentLeaderEpoch: image.leaderEpoch,
+            timestamp: SpecialTimestamp.earliest.rawValue)
         let request = ListOffsetsRequest(
-            replicaID: -1, topics: [.init(name: key.topic, partitions: [query])])
+            replicaID: SpecialReplicaID.consumer,
+            topics: [.init(name: key.topic, partitions: [query])])
         client.call(request, version: 6, to: .node(image.leader)) { [self] response in
             let result = response?.message.topics.first?.partitions.first
             guard let result, result.errorCode == 0 else { return retry(again) }

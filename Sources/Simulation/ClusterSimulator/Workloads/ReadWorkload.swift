@@ -161,14 +161,15 @@ final class ReadWorkload {
     /// loss.
     private func findStart() {
         let request = ListOffsetsRequest(
-            replicaID: -1,
+            replicaID: SpecialReplicaID.consumer,
             topics: [
                 .init(
                     name: key.topic,
                     partitions: [
                         .init(
                             partitionIndex: key.partition,
-                            currentLeaderEpoch: client.leaderEpoch(of: key), timestamp: -2)
+                            currentLeaderEpoch: client.leaderEpoch(of: key),
+                            timestamp: SpecialTimestamp.earliest.rawValue)
                     ])
             ])
         client.call(request, version: 6, to: .leader(key)) { [self] response in

@@ -42,7 +42,7 @@ extension FileSystem {
         let size = try file.size
         guard size <= limit else {
             throw FileError(
-                operation: "read", path: path, code: 27,
+                operation: "read", path: path, code: ErrorNumber.fileTooLarge,
                 message: "the file has \(size) bytes, but the limit is \(limit)")
         }
         return try file.readBytes(at: 0, count: size)

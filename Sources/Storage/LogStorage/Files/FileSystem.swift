@@ -16,14 +16,16 @@ public struct FileError: Error, Sendable, Equatable {
     }
 
     /// Whether the file or a parent directory does not exist (ENOENT).
-    public var isNotFound: Bool { code == 2 }
+    public var isNotFound: Bool { code == ErrorNumber.notFound }
     /// Whether the disk or the quota is full (ENOSPC, EDQUOT).
-    public var isDiskFull: Bool { code == 28 || code == 122 }
+    public var isDiskFull: Bool { code == ErrorNumber.noSpace || code == ErrorNumber.quotaExceeded }
     /// Whether the call lacked space and was not a sync, whose failure may lose earlier writes.
     package var isWriteWithoutSpace: Bool { isDiskFull && !operation.hasPrefix("sync") }
     /// Whether the process or the system has no free file descriptor (EMFILE, ENFILE). The disk is
     /// healthy, and the call can be retried.
-    public var isOutOfDescriptors: Bool { code == 24 || code == 23 }
+    public var isOutOfDescriptors: Bool {
+        code == ErrorNumber.processFileLimit || code == ErrorNumber.systemFileLimit
+    }
 }
 
 extension FileError: CustomStringConvertible {

@@ -50,7 +50,7 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
 
         public init(
             after: Int = 0, operation: String? = nil, suffix: String = "",
-            prefix: String = "", code: Int32 = 5, isPermanent: Bool = false,
+            prefix: String = "", code: Int32 = ErrorNumber.inputOutput, isPermanent: Bool = false,
             partialBytes: Int = 0
         ) {
             self.after = after
@@ -200,13 +200,16 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
         let part = Array(bytes.dropLast(growth - Int(usable)))
         if !part.isEmpty { node.apply(.write(part, at: position)) }
         throw FileError(
-            operation: "write", path: path, code: 28, message: "no space left on device")
+            operation: "write", path: path, code: ErrorNumber.noSpace,
+            message: "no space left on device")
     }
 
     // MARK: Lookup
 
     private static func missing(_ operation: String, _ path: String) -> FileError {
-        FileError(operation: operation, path: path, code: 2, message: "no such file or directory")
+        FileError(
+            operation: operation, path: path, code: ErrorNumber.notFound,
+            message: "no such file or directory")
     }
 
     private static func split(_ path: String) -> (parent: String, name: String) {
@@ -301,7 +304,8 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
             guard let node = find(path) else { throw Self.missing("remove", path) }
             guard node.names.isEmpty else {
                 throw FileError(
-                    operation: "remove", path: path, code: 39, message: "directory not empty")
+                    operation: "remove", path: path, code: ErrorNumber.notEmpty,
+                    message: "directory not empty")
             }
             let (parent, name) = Self.split(path)
             try willCall("remove", path)
@@ -371,7 +375,9 @@ public final class MemoryFileSystem: FileSystem, @unchecked Sendable {
             let count = max(0, min(buffer.count, node.bytes.count - position))
             guard count > 0 else { return 0 }
             if node.badBlock.overlaps(position..<position + count) {
-                throw FileError(operation: "read", path: path, code: 5, message: "bad block")
+                throw FileError(
+                    operation: "read", path: path, code: ErrorNumber.inputOutput,
+                    message: "bad block")
             }
             // `count` bytes fit into the buffer.
             unsafe buffer.copyBytes(from: node.bytes[position..<position + count])

@@ -65,11 +65,11 @@ extension RecordBatchHeader {
 extension FileError {
     /// Returns the error for a file that is readable but has wrong contents.
     static func damage(in path: String, _ reason: String) -> FileError {
-        FileError(operation: "verify", path: path, code: 0, message: reason)
+        FileError(operation: "verify", path: path, code: ErrorNumber.none, message: reason)
     }
 
     /// Whether the error reports a file's contents instead of a failed system call.
-    var isDamage: Bool { code == 0 && operation == "verify" }
+    var isDamage: Bool { code == ErrorNumber.none && operation == "verify" }
 }
 
 extension PartitionLog {

@@ -203,7 +203,7 @@ package final class Journal {
         journal?.hasFailed = true
         journal?.isReplaced = true
         return FileError(
-            operation: "check", path: path, code: 17,
+            operation: "check", path: path, code: ErrorNumber.exists,
             message: "\(reason); restart the node to replay it")
     }
 

@@ -125,6 +125,8 @@ extension PartitionLog {
         }
         closeIdleFiles()
         markFailed(
-            FileError(operation: "use", path: directory, code: 9, message: "the log is closed"))
+            FileError(
+                operation: "use", path: directory, code: ErrorNumber.badDescriptor,
+                message: "the log is closed"))
     }
 }

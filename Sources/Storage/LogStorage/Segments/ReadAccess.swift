@@ -48,7 +48,8 @@ final class ReadAccess {
         missed = slice
         // EAGAIN
         return FileError(
-            operation: "read", path: path, code: 11, message: "the data is not in the page cache")
+            operation: "read", path: path, code: ErrorNumber.wouldBlock,
+            message: "the data is not in the page cache")
     }
 }
 

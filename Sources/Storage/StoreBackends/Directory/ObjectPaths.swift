@@ -144,5 +144,5 @@ struct ObjectPaths: Sendable {
 
 extension FileError {
     /// Whether the path does not exist, or passes through a file (ENOENT, ENOTDIR).
-    var isAbsent: Bool { isNotFound || code == 20 }
+    var isAbsent: Bool { isNotFound || code == ErrorNumber.notDirectory }
 }

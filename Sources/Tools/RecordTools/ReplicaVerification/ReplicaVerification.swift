@@ -93,7 +93,8 @@ final class ReplicaVerification {
     private func request(_ partitions: [TopicPartition]) -> FetchRequest {
         FetchRequest(
             // The replica ID for debugging consumers, which followers also serve.
-            replicaID: -2, maxWaitMs: settings.waitMilliseconds, minBytes: 1,
+            replicaID: SpecialReplicaID.debugging, maxWaitMs: settings.waitMilliseconds,
+            minBytes: 1,
             topics: partitions.grouped.map { topic, numbers in
                 .init(
                     topic: topic,
