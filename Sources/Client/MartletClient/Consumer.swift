@@ -22,9 +22,9 @@ public final class Consumer: Sendable {
     static let closeTimeout = Duration.seconds(30)
     private static let cancelledCloseTimeout = Duration.seconds(5)
 
-    let link: ConsumerLink
+    let runner: ConsumerRunner
     let reader: ConsumerReader
-    var loop: ClientLoop<ConsumerCore> { link.loop }
+    var loop: ClientLoop<ConsumerCore> { runner.loop }
 
     /// Creates a consumer with Kafka's default settings, as modified by `configure`.
     ///
@@ -56,9 +56,9 @@ public final class Consumer: Sendable {
             interceptors,
             ClientTracing(
                 tracer, clientID: settings.network.clientID, groupID: settings.group?.id))
-        link = try ConsumerLink(
+        runner = try ConsumerRunner(
             settings, log: logger, metrics: metrics, interceptors: interceptors, group: group)
-        reader = ConsumerReader(link, settings, hooks)
+        reader = ConsumerReader(runner, settings, hooks)
     }
 
     // MARK: Subscription and assignment
@@ -69,7 +69,7 @@ public final class Consumer: Sendable {
     ///
     /// - Throws: `invalidState` if the consumer has a subscription.
     public func assign(_ partitions: [TopicPartition]) throws(ClientError) {
-        try link.move { core, now throws(ClientError) in
+        try runner.move { core, now throws(ClientError) in
             try core.assign(partitions, now: now)
         }
     }
@@ -89,38 +89,38 @@ public final class Consumer: Sendable {
     ///
     /// - Throws: `invalidState` if the partition is not assigned.
     public func seek(_ partition: TopicPartition, to offset: Offset) throws(ClientError) {
-        try link.move { core, _ throws(ClientError) in try core.seek(partition, to: offset) }
+        try runner.move { core, _ throws(ClientError) in try core.seek(partition, to: offset) }
     }
 
     /// Continues after the input, unless the consumer no longer `owns` it.
     package func seek(after input: ConsumedInput) throws(ClientError) {
-        try link.move { core, _ throws(ClientError) in try core.seek(after: input) }
+        try runner.move { core, _ throws(ClientError) in try core.seek(after: input) }
     }
 
     /// Returns whether the input's offset still refers to a partition of this consumer. It does not
     /// after a rebalance, a `rewind`, or the recreation of the topic.
-    package func owns(_ input: ConsumedInput) -> Bool { link.read { $0.owns(input) } }
+    package func owns(_ input: ConsumedInput) -> Bool { runner.read { $0.owns(input) } }
 
     /// Returns the processed records of a partition; `nil` if it has no position.
     package func processed(_ id: TopicPartition) -> ConsumedInput? {
-        link.read { $0.processed(id) }
+        runner.read { $0.processed(id) }
     }
 
     /// Returns the IDs of the topics that these partitions were read from, where known.
     package func topicIDs(of ids: [TopicPartition]) -> [TopicPartition: KafkaUUID] {
-        link.read { $0.topicIDs(of: ids) }
+        runner.read { $0.topicIDs(of: ids) }
     }
 
     /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {
-        try link.move { core, _ throws(ClientError) in
+        try runner.move { core, _ throws(ClientError) in
             for id in partitions { try core.seek(id, toBeginning: true) }
         }
     }
 
     /// Seeks to the end of each partition.
     public func seekToEnd(_ partitions: [TopicPartition]) throws(ClientError) {
-        try link.move { core, _ throws(ClientError) in
+        try runner.move { core, _ throws(ClientError) in
             for id in partitions { try core.seek(id, toBeginning: false) }
         }
     }
@@ -128,20 +128,20 @@ public final class Consumer: Sendable {
     /// Stops returning records from these partitions, also those already fetched, until `resume` is
     /// called. Their positions are kept.
     public func pause(_ partitions: [TopicPartition]) throws(ClientError) {
-        try link.move { core, _ throws(ClientError) in
+        try runner.move { core, _ throws(ClientError) in
             for id in partitions { try core.setPaused(true, id) }
         }
     }
 
     /// Resumes paused partitions.
     public func resume(_ partitions: [TopicPartition]) throws(ClientError) {
-        try link.change { core, _ throws(ClientError) in
+        try runner.change { core, _ throws(ClientError) in
             for id in partitions { try core.setPaused(false, id) }
         }
     }
 
     /// The paused partitions.
-    public var paused: [TopicPartition] { link.read(\.paused) }
+    public var paused: [TopicPartition] { runner.read(\.paused) }
 
     /// Reads again from the partitions that an error has stopped, without moving their positions.
     package func retryFailedPartitions() {
@@ -151,15 +151,15 @@ public final class Consumer: Sendable {
     /// Returns the offset after the last processed record. A record counts as processed once the
     /// next one is requested. Returns `nil` while the initial position is being looked up.
     public func position(of partition: TopicPartition) throws(ClientError) -> Offset? {
-        try link.change { core, _ throws(ClientError) in try core.position(partition) }
+        try runner.change { core, _ throws(ClientError) in try core.position(partition) }
     }
 
     /// Returns the number of records after the position, or `nil` before the broker's first
     /// response.
-    public func lag(of partition: TopicPartition) -> Int64? { link.read { $0.lag(partition) } }
+    public func lag(of partition: TopicPartition) -> Int64? { runner.read { $0.lag(partition) } }
 
     /// The size in bytes of the fetched records that have not been fully consumed.
-    public var bufferedBytes: Int { link.read(\.bufferedBytes) }
+    public var bufferedBytes: Int { runner.read(\.bufferedBytes) }
 
     // MARK: Queries
 
@@ -168,7 +168,7 @@ public final class Consumer: Sendable {
     /// - Throws: `broker` with `unknownTopicOrPartition`; `timedOut` if no broker responds within
     ///   `default.api.timeout.ms`.
     public func partitions(of topic: String) async throws(ClientError) -> [TopicPartition] {
-        let found = try await link.waiters.partitions.run(on: loop) { core, id, now in
+        let found = try await runner.waiters.partitions.run(on: loop) { core, id, now in
             core.findPartitions(of: topic, waiter: id, now: now)
         }
         return found.map { TopicPartition(topic: topic, partition: $0) }
@@ -204,7 +204,7 @@ public final class Consumer: Sendable {
     public func offsets(
         for timestamps: [TopicPartition: Int64]
     ) async throws(ClientError) -> [TopicPartition: FoundOffset] {
-        try await link.waiters.offsets.run(on: loop) { core, id, now in
+        try await runner.waiters.offsets.run(on: loop) { core, id, now in
             core.lookUp(timestamps, waiter: id, now: now)
         }
     }
@@ -249,11 +249,11 @@ public final class Consumer: Sendable {
     }
 
     /// Whether `close` has been called.
-    public var isClosed: Bool { link.isClosed }
+    public var isClosed: Bool { runner.isClosed }
 
     /// Makes a waiting `poll` return `nil` immediately. If none is waiting, it applies to the next
     /// `poll` that would wait.
-    package func interrupt() { link.waiters.interrupt() }
+    package func interrupt() { runner.waiters.interrupt() }
 
     /// Closes the consumer. It revokes the group's partitions (notifying the rebalance handler),
     /// commits if auto-commit is enabled, leaves the group, and closes the fetch sessions and
@@ -267,5 +267,5 @@ public final class Consumer: Sendable {
 
     /// Closes the consumer like `close()`, but waits for at most `timeout`, also in a cancelled
     /// task. If that is too short for the commit, it logs a warning.
-    public func close(timeout: Duration) async { await link.close(timeout: timeout) }
+    public func close(timeout: Duration) async { await runner.close(timeout: timeout) }
 }

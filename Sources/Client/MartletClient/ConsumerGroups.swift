@@ -31,15 +31,15 @@ extension Consumer {
     private func subscribe(
         _ subscription: Subscription, _ handler: (@Sendable (RebalanceEvent) async -> Void)?
     ) throws(ClientError) {
-        link.setHandler(handler)
-        try link.change { core, now throws(ClientError) in
+        runner.setHandler(handler)
+        try runner.change { core, now throws(ClientError) in
             core.awaitsHandler = handler != nil
             try core.subscribe(subscription, now: now)
         }
     }
 
     /// The topics or the pattern of the last `subscribe`; `nil` without a subscription.
-    public var subscription: Subscription? { link.read(\.subscription) }
+    public var subscription: Subscription? { runner.read(\.subscription) }
 
     /// Releases all partitions. A subscribed consumer notifies its rebalance handler, commits if
     /// auto-commit is enabled, and leaves its group. It can then subscribe or be assigned
@@ -48,15 +48,15 @@ extension Consumer {
     /// - Throws: `timedOut` after `default.api.timeout.ms`, in which case the consumer keeps trying
     ///   to leave; `closed`; `invalidState` in the rebalance handler.
     public func unsubscribe() async throws(ClientError) {
-        guard !link.isInHandler else {
+        guard !runner.isInHandler else {
             throw .invalidState("a rebalance handler cannot unsubscribe; use a task of its own")
         }
         var deadline = ClientLoop<ConsumerCore>.now
-        let (_, call) = link.waiters.commits.start(on: loop) { core, id, now in
+        let (_, call) = runner.waiters.commits.start(on: loop) { core, id, now in
             deadline = now + core.settings.apiTimeout
             core.unsubscribe(waiter: id)
         }
-        link.progress.invalidate()
+        runner.progress.invalidate()
         loop.at(deadline) { [weak call] in call?.end(.failure(.timedOut("leaving the group"))) }
         try await call.value(on: loop)
     }
@@ -70,8 +70,8 @@ extension Consumer {
     public func commit(
         _ offsets: [TopicPartition: CommittedOffset]? = nil
     ) async throws(ClientError) {
-        try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
-            link.progress.apply(to: &core)
+        try await runner.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
+            runner.progress.apply(to: &core)
             try core.commit(offsets, waiter: id, now: now)
         }
     }
@@ -80,7 +80,7 @@ extension Consumer {
     package func commit(
         _ offsets: [TopicPartition: CommittedOffset], topicIDs: [TopicPartition: KafkaUUID]
     ) async throws(ClientError) {
-        try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
+        try await runner.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
             try core.checkUnchanged(topicIDs)
             try core.commit(offsets, waiter: id, now: now)
         }
@@ -104,14 +104,14 @@ extension Consumer {
     }
 
     private func commit(after input: ConsumedInput) async throws(ClientError) -> Bool {
-        let settings = link.read(\.settings)
+        let settings = runner.read(\.settings)
         let deadline = ClientLoop<ConsumerCore>.now + settings.apiTimeout
         // A rebalance also rejects the commits of partitions that stay, which no one repeats.
         var retry = ConsumerCore.CommitRetry.now
         while retry != .never, ClientLoop<ConsumerCore>.now < deadline {
             if retry == .now, try await tryCommit(after: input) { return true }
             do { try await Task.sleep(for: settings.network.retryBackoff) } catch { return false }
-            retry = link.read { $0.retryOfCommit(after: input) }
+            retry = runner.read { $0.retryOfCommit(after: input) }
         }
         return false
     }
@@ -119,7 +119,7 @@ extension Consumer {
     /// Returns `false` if a rebalance has prevented the commit.
     private func tryCommit(after input: ConsumedInput) async throws(ClientError) -> Bool {
         do throws(ClientError) {
-            try await link.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
+            try await runner.waiters.commits.run(on: loop) { core, id, now throws(ClientError) in
                 try core.commit(after: input, waiter: id, now: now)
             }
             return true
@@ -135,7 +135,7 @@ extension Consumer {
     ///
     /// - Throws: `invalidState` if `group.id` is not set.
     public func rewind() throws(ClientError) {
-        try link.move { core, now throws(ClientError) in try core.rewind(nil, now: now) }
+        try runner.move { core, now throws(ClientError) in try core.rewind(nil, now: now) }
     }
 
     /// Returns the group's committed offsets. Partitions without one are omitted.
@@ -144,7 +144,7 @@ extension Consumer {
     public func committed(
         _ partitions: [TopicPartition]
     ) async throws(ClientError) -> [TopicPartition: CommittedOffset] {
-        try await link.waiters.committed.run(on: loop) { core, id, now throws(ClientError) in
+        try await runner.waiters.committed.run(on: loop) { core, id, now throws(ClientError) in
             try core.fetchCommitted(partitions, waiter: id, now: now)
         }
     }
@@ -158,6 +158,6 @@ extension Consumer {
     /// The position of each assigned partition: the offset after the last record that the
     /// application has processed.
     public var positions: [TopicPartition: CommittedOffset] {
-        link.read(\.positions)
+        runner.read(\.positions)
     }
 }

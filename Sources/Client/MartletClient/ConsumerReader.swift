@@ -10,7 +10,7 @@ import Synchronization
 @usableFromInline final class ConsumerReader: @unchecked Sendable {
     // Sendable: the properties marked below are accessed only by the reading task, and `isReading`
     // ensures that there is only one.
-    private let link: ConsumerLink
+    private let runner: ConsumerRunner
     private let progress: ReadProgress
     private let settings: ConsumerSettings
     private let hooks: ConsumerHooks?
@@ -25,19 +25,19 @@ import Synchronization
     private var serial: UInt64 = 0
     private var seenChanges = 0
 
-    private var loop: ClientLoop<ConsumerCore> { link.loop }
+    private var loop: ClientLoop<ConsumerCore> { runner.loop }
 
-    init(_ link: ConsumerLink, _ settings: ConsumerSettings, _ hooks: ConsumerHooks?) {
-        self.link = link
-        progress = link.progress
+    init(_ runner: ConsumerRunner, _ settings: ConsumerSettings, _ hooks: ConsumerHooks?) {
+        self.runner = runner
+        progress = runner.progress
         self.settings = settings
         self.hooks = hooks
     }
 
     // The loop's timer and connections retain it, so it would remain a member of its group.
     deinit {
-        guard !link.isClosed else { return }
-        Task { [link] in await link.close(timeout: Consumer.closeTimeout) }
+        guard !runner.isClosed else { return }
+        Task { [runner] in await runner.close(timeout: Consumer.closeTimeout) }
     }
 
     // MARK: Reading
@@ -100,7 +100,7 @@ import Synchronization
     /// Returns whether reading continues, and releases any records that must not be handed out.
     private func mayContinue(isSequence: Bool) -> Bool {
         // A cancellation may have interrupted the work on the last record, so it stays unprocessed.
-        if Task.isCancelled || link.isClosed { return false }
+        if Task.isCancelled || runner.isClosed { return false }
         if isSequence, Task.isShuttingDownGracefully {
             progress.setProcessed(given, serial: serial)
             return false
@@ -140,7 +140,7 @@ import Synchronization
     {
         loop.enter { core, now in (core.readerWaits(now), core.hasLeftForStall) }
         defer { loop.enter { core, now in (core.readerStoppedWaiting(now), false) } }
-        let waiters = link.waiters
+        let waiters = runner.waiters
         guard deadline == nil else { return await waiters.waitReadable(loop, until: deadline) }
         return await withGracefulShutdownHandler {
             await waiters.waitReadable(loop, until: nil)

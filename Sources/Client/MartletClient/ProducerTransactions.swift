@@ -62,7 +62,7 @@ public struct Transaction: Sendable {
     public func sendOffsets(
         after batches: ConsumerBatch..., of consumer: Consumer
     ) async throws(ClientError) {
-        try await sendOffsets(after: batches.map { ConsumedInput(after: $0) }, of: consumer.link)
+        try await sendOffsets(after: batches.map { ConsumedInput(after: $0) }, of: consumer.runner)
     }
 
     /// Adds the consumer's current positions to the transaction. **They exclude the record or batch
@@ -71,11 +71,11 @@ public struct Transaction: Sendable {
     ///
     /// - Throws: the same errors as `sendOffsets(after:of:)`.
     public func sendOffsets(of consumer: Consumer) async throws(ClientError) {
-        try await sendOffsets(after: nil, of: consumer.link)
+        try await sendOffsets(after: nil, of: consumer.runner)
     }
 
     private func sendOffsets(
-        after inputs: [ConsumedInput]?, of consumer: ConsumerLink
+        after inputs: [ConsumedInput]?, of consumer: ConsumerRunner
     ) async throws(ClientError) {
         try scope?.checkOpen()
         let claim: ConsumerCore.Claim

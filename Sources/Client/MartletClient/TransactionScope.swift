@@ -6,7 +6,7 @@ import Synchronization
 final class TransactionScope: Sendable {
     private struct State {
         /// `nil` inputs stand for all partitions of the consumer.
-        var parts: [(consumer: ConsumerLink, inputs: [ConsumedInput]?)] = []
+        var parts: [(consumer: ConsumerRunner, inputs: [ConsumedInput]?)] = []
         var rebalance: ClientError?
     }
     private let state = Mutex(State())
@@ -31,7 +31,8 @@ final class TransactionScope: Sendable {
     var rebalance: ClientError? { state.withLock { $0.rebalance } }
 
     /// Adds records of a consumer, and any rebalance error for their offsets.
-    func add(_ inputs: [ConsumedInput]?, of consumer: ConsumerLink, rebalance: ClientError? = nil) {
+    func add(_ inputs: [ConsumedInput]?, of consumer: ConsumerRunner, rebalance: ClientError? = nil)
+    {
         state.withLock { state in
             state.parts.append((consumer, inputs))
             state.rebalance = state.rebalance ?? rebalance

@@ -26,7 +26,7 @@ final class LinkContext {
 
     /// The current settings, or the last ones of a deleted link.
     var settings: LinkSettings {
-        if let current = host.catalog.links[lastSettings.name], current.id == lastSettings.id {
+        if let current = host.configured.links[lastSettings.name], current.id == lastSettings.id {
             lastSettings = current
         }
         return lastSettings
@@ -35,7 +35,7 @@ final class LinkContext {
     var image: MetadataImage { host.controller.image }
     var nodeID: Int32 { host.controller.settings.nodeID }
     /// The link's topics, by name.
-    var states: [String: LinkedTopic] { host.catalog.topics(of: settings) }
+    var states: [String: LinkedTopic] { host.configured.topics(of: settings) }
 
     /// Whether the link still takes new topics, ACLs and offsets from the source.
     var follows: Bool {

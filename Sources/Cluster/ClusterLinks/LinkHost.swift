@@ -14,7 +14,7 @@ package protocol LinkHost: AnyObject {
     /// The committed metadata, and this node's settings.
     var controller: Controller { get }
     /// The links of that metadata.
-    var catalog: LinkCatalog { get }
+    var configured: ConfiguredLinks { get }
 
     /// Runs `body` after a delay.
     func after(ms: Int64, _ body: @escaping () -> Void)

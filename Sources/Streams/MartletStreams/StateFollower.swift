@@ -26,7 +26,7 @@ final class StateFollower {
     }
 
     let reader: StateReader
-    private let member: MemberLink
+    private let member: MemberRunner
     private var tasks: [TaskID: RunningTask] = [:]
     private var owners: [TopicPartition: RunningTask] = [:]
     private var wanted: [TaskID: PendingTask] = [:]
@@ -41,7 +41,8 @@ final class StateFollower {
     static let progressInterval = Duration.seconds(5)
 
     init(
-        _ settings: StreamsSettings, _ member: MemberLink, _ metrics: StreamsMetrics, _ log: Logger
+        _ settings: StreamsSettings, _ member: MemberRunner, _ metrics: StreamsMetrics,
+        _ log: Logger
     ) throws(ClientError) {
         reader = try StateReader(settings, log)
         self.member = member

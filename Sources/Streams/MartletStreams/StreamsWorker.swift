@@ -17,7 +17,7 @@ final class StreamsWorker {
     private let number: Int
     private let generation: Int
     let watch = WorkerWatch()
-    let member: MemberLink
+    let member: MemberRunner
     let consumer: Consumer
     let follower: StateFollower
     /// The tasks that are visible to queries.
@@ -79,7 +79,7 @@ final class StreamsWorker {
         self.number = number
         globals = GlobalStates(topology)
         globalReader = globals.topics.isEmpty ? nil : try StateReader(settings, log)
-        member = try MemberLink(
+        member = try MemberRunner(
             topology, settings.network, processID: processID, endpoint: peers.own, log)
         follower = try StateFollower(settings, member, metrics, log)
         var reading = ConsumerSettings(network: settings.network)

@@ -7,7 +7,7 @@ import StreamsCore
 extension StreamsWorker {
     /// Reconciles with the coordinator's assignment. Revoked tasks are released and acknowledged
     /// first; only then can other members receive them.
-    func follow(_ membershipChanges: MemberLink.MembershipChanges) async throws {
+    func follow(_ membershipChanges: MemberRunner.MembershipChanges) async throws {
         if let failure = membershipChanges.failure { throw failure }
         if membershipChanges.isEvicted {
             // Abort and close all tasks: other members own them now and will reprocess the

@@ -118,7 +118,7 @@ package struct CatalogSettings: Codable, Sendable, Equatable {
         -> BuiltInCatalog
     {
         do {
-            let writer = CatalogWriter(try CatalogTopic(network, log), log)
+            let writer = CatalogTopicWriter(try CatalogTopic(network, log), log)
             return BuiltInCatalog(writer, storage(log)) { log.warning("\($0)") }
         } catch { throw CatalogError(.rejected, "\(error); check \(TableConfigs.clientPrefix)*") }
     }

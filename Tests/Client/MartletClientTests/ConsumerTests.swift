@@ -145,7 +145,7 @@ import Testing
             }
             return nil
         }
-        while consumer.link.waiters.state.withLock({ $0.deadline }) == nil { await Task.yield() }
+        while consumer.runner.waiters.state.withLock({ $0.deadline }) == nil { await Task.yield() }
         first.cancel()
         #expect(try await first.value == nil)
         let begun = ContinuousClock.now
@@ -239,7 +239,7 @@ import Testing
         let consumer = try Consumer(bootstrap: cluster.bootstrap) {
             $0.group = GroupSettings(id: cluster.group())
         }
-        let waiters = consumer.link.waiters
+        let waiters = consumer.runner.waiters
         // The handler keeps the consumer in its group until both calls are waiting.
         try consumer.subscribe(to: [topic]) { event in
             guard case .revoked = event else { return }

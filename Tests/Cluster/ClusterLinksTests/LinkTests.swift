@@ -217,7 +217,7 @@ import Testing
         let leader = LocalLeader(
             partition: .init(topic: "orders", partition: 0), topicID: broker.source.topicID,
             epoch: LeaderEpoch(140))
-        let context = LinkContext(try #require(broker.catalog.links["east"]), host: broker)
+        let context = LinkContext(try #require(broker.configured.links["east"]), host: broker)
         let partition = CopiedPartition(leader, state, context)
         partition.route(to: .failure(LinkFinding(.unavailable, "", "It has no leader.")))
         let status = try #require(partition.maintain())
@@ -245,12 +245,12 @@ import Testing
         try broker.controller.image.replay([
             .configRecord(ConfigRecord(.allBrokers, "martlet.link.east.acls", "newer"))
         ])
-        #expect(broker.catalog.unreadable["east"]?.message.contains("newer") == true)
+        #expect(broker.configured.unreadable["east"]?.message.contains("newer") == true)
         #expect(broker.command(.create, ["bootstrap.servers": "other:1"]) == .duplicateResource)
         #expect(broker.command(.delete) == .invalidConfig)
         #expect(broker.command(.failover, ["acls": "none"]) == .none)
         broker.run(ms: 5000)
-        #expect(broker.catalog.unreadable.isEmpty && broker.state?.phase == .promoted)
+        #expect(broker.configured.unreadable.isEmpty && broker.state?.phase == .promoted)
     }
 
     @Test func rejectsSecretsStaleStepsAndOtherWriters() throws {
@@ -262,7 +262,7 @@ import Testing
         let topic = try #require(controller.image.topics["orders"])
         let step = LinkStep((topic, try #require(broker.state)), to: .promoted)
         let response = broker.decide(
-            LinkStep.request([step], of: try #require(broker.catalog.links["east"])))
+            LinkStep.request([step], of: try #require(broker.configured.links["east"])))
         #expect(response.responses.map(\.errorCode) == [KafkaError.invalidUpdateVersion.rawValue])
         let wipe = AlterConfigsRequest(resources: [.init(resourceType: 2, resourceName: "orders")])
         var image = controller.image

@@ -14,7 +14,7 @@ import Testing
 final class LinkedBroker: LinkHost {
     var now = ClockReading(wallMs: 1_000_000, monotonicMs: 0)
     var controller = Controller(image: .empty, settings: .init(nodeID: 1, clusterID: "here"))
-    var catalog: LinkCatalog { LinkCatalog(controller.image) }
+    var configured: ConfiguredLinks { ConfiguredLinks(controller.image) }
     var source = ScriptedSource()
     var latencyMs: Int64 = 80
     /// Any but the first are absent.
@@ -51,7 +51,7 @@ final class LinkedBroker: LinkHost {
     func restartAgent() {
         timers = []
         published = BrokerLinkStatus(link: "")
-        agent = catalog.links["east"].map { LinkAgent($0, host: self) { self.published = $0 } }
+        agent = configured.links["east"].map { LinkAgent($0, host: self) { self.published = $0 } }
     }
 
     @discardableResult

@@ -24,7 +24,7 @@ private final class MemoryLog: CatalogLog {
 
     func write(_ change: @escaping Change) throws(CatalogError) {
         try interference.withLock { $0.take() }?()
-        let (records, outcomes) = CatalogWriter.decide([change], read())
+        let (records, outcomes) = CatalogTopicWriter.decide([change], read())
         state.withLock { state in
             for record in records { state.replay(key: record.key, value: record.value) }
         }

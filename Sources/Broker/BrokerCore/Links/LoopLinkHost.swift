@@ -19,7 +19,7 @@ final class LoopLinkHost: LinkHost {
     init(_ loop: BrokerLoop) { self.loop = loop }
 
     var controller: Controller { loop.view.controller }
-    var catalog: LinkCatalog { loop.view.links }
+    var configured: ConfiguredLinks { loop.view.links }
 
     func after(ms: Int64, _ body: @escaping () -> Void) {
         loop.after(ms, now: now) { [self] _, now in

@@ -46,10 +46,10 @@ final class LinkBoard: @unchecked Sendable {
     }
 
     /// Returns the statuses of the links that exist, in order of name.
-    func statuses(in catalog: LinkCatalog) -> [BrokerLinkStatus] {
-        var found = lock.locked { statuses }.filter { catalog.links[$0.key]?.id == $0.value.id }
+    func statuses(in configured: ConfiguredLinks) -> [BrokerLinkStatus] {
+        var found = lock.locked { statuses }.filter { configured.links[$0.key]?.id == $0.value.id }
             .map(\.value.status)
-        for (name, finding) in catalog.unreadable {
+        for (name, finding) in configured.unreadable {
             var status = BrokerLinkStatus(link: name)
             status.findings = [finding]
             found.append(status)

@@ -71,7 +71,7 @@ public final class BrokerView: Sendable {
     /// The transaction coordinator's configs and the `transaction.version` feature level.
     let transactionSettings: TransactionSettings
     /// The links to other clusters, and this broker's status of them once there has been one.
-    let links: LinkCatalog
+    let links: ConfiguredLinks
     let linkBoard: LinkBoard?
     private let idsByName: UTF8Dictionary<KafkaUUID>
 
@@ -96,7 +96,7 @@ public final class BrokerView: Sendable {
         tieringMetrics: TieringMetrics? = nil, history: HistoryPosition = HistoryPosition(),
         topicChanges: GroupTopicChanges = GroupTopicChanges(since: .max),
         metadataCache: MetadataCache? = nil,
-        coordination: CoordinationSettings? = nil, links: LinkCatalog = LinkCatalog(),
+        coordination: CoordinationSettings? = nil, links: ConfiguredLinks = ConfiguredLinks(),
         linkBoard: LinkBoard? = nil
     ) {
         self.controller = controller

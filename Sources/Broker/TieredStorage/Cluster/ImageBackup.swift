@@ -24,7 +24,7 @@ extension ClusterBackup {
             }
         }
         // A restored cluster must not contact a source before an operator has looked at it.
-        for link in LinkCatalog(image).links.keys.sorted() {
+        for link in ConfiguredLinks(image).links.keys.sorted() {
             let key = LinkConfigs.name(of: "paused", in: link)
             let type = ConfigResourceType.broker.rawValue
             records.append(

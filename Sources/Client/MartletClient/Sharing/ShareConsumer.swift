@@ -20,7 +20,7 @@ import NIOPosix
 /// An unreachable broker or a missing topic is logged as a warning, and retried. Once the consumer,
 /// its iterators and its deliveries have all been deallocated, it closes in the background.
 public final class ShareConsumer: Sendable {
-    let link: ShareLink
+    let runner: ShareConsumerRunner
 
     /// Creates a member of `group` with the default settings, as modified by `configure`.
     ///
@@ -56,12 +56,12 @@ public final class ShareConsumer: Sendable {
         ) { outputs in
             for output in outputs { waiters.emit(output) }
         }
-        link = ShareLink(loop, waiters, settings)
+        runner = ShareConsumerRunner(loop, waiters, settings)
         loop.enter { _, _ in ((), true) }
     }
 
-    // The remembered deliveries retain the link, which would never close otherwise.
-    deinit { link.takePolled() }
+    // The remembered deliveries retain the runner, which would never close otherwise.
+    deinit { runner.takePolled() }
 
     private static func check(_ topics: [String]) throws(ClientError) {
         guard topics.isEmpty else { return }
@@ -73,12 +73,12 @@ public final class ShareConsumer: Sendable {
     /// - Throws: `invalidState` if `topics` is empty.
     public func subscribe(to topics: [String]) throws(ClientError) {
         try Self.check(topics)
-        link.loop.enter { core, _ in (core.subscribe(to: topics), true) }
+        runner.loop.enter { core, _ in (core.subscribe(to: topics), true) }
     }
 
     /// The partitions that this member fetches from. Other members may fetch from them too.
     public var assignment: [TopicPartition] {
-        link.loop.enter { core, _ in (core.assignment, false) }
+        runner.loop.enter { core, _ in (core.assignment, false) }
     }
 
     /// Returns up to `maxRecords` deliveries, by default `max.poll.records`, as soon as there are
@@ -89,10 +89,10 @@ public final class ShareConsumer: Sendable {
     public func poll(
         maxRecords: Int? = nil, timeout: Duration
     ) async throws(ClientError) -> [ShareDelivery] {
-        link.acceptPolled()
-        let count = Swift.max(1, maxRecords ?? link.settings.maxRecords)
-        let deliveries = try await link.read(count: count, renews: false, timeout: timeout)
-        link.rememberPolled(deliveries)
+        runner.acceptPolled()
+        let count = Swift.max(1, maxRecords ?? runner.settings.maxRecords)
+        let deliveries = try await runner.read(count: count, renews: false, timeout: timeout)
+        runner.rememberPolled(deliveries)
         return deliveries
     }
 
@@ -101,7 +101,7 @@ public final class ShareConsumer: Sendable {
     /// Sets the function that receives the result of every acknowledgement. It runs on an event
     /// loop and must not block. Without one, failures are logged.
     public func onAcknowledgement(_ handler: @escaping @Sendable (AcknowledgementResult) -> Void) {
-        link.waiters.setHandler(handler)
+        runner.waiters.setHandler(handler)
     }
 
     /// Waits for the results of all earlier acknowledgements. In the implicit mode, it first
@@ -109,35 +109,35 @@ public final class ShareConsumer: Sendable {
     ///
     /// - Throws: the first failure of an enqueued acknowledgement since the last call.
     public func flush() async throws(ClientError) {
-        link.acceptPolled()
-        try await link.call { core, id, _ in core.flush(id: id) }
+        runner.acceptPolled()
+        try await runner.call { core, id, _ in core.flush(id: id) }
     }
 
     // MARK: Shutdown
 
     /// Stops acquiring records, and ends all iterations and `process`. Deliveries that the
     /// application has received can still be acknowledged. It may be called from a handler.
-    public func stop() { link.loop.enter { core, _ in (core.stop(), true) } }
+    public func stop() { runner.loop.enter { core, _ in (core.stop(), true) } }
 
     /// Sends the enqueued acknowledgements, releases all other records, leaves the group and closes
     /// the connections.
     ///
     /// - Throws: the same errors as `flush`. The consumer is closed in any case.
     public func close() async throws(ClientError) {
-        defer { link.takePolled() }
-        try await link.loop.close(link.waiters)
+        defer { runner.takePolled() }
+        try await runner.loop.close(runner.waiters)
     }
 
     // MARK: Telemetry
 
     /// Returns the client's metrics, named as those of a `Consumer`.
     public func metrics() -> [ClientMetric] {
-        link.loop.enter { core, now in (core.metrics(now: now), true) }
+        runner.loop.enter { core, now in (core.metrics(now: now), true) }
     }
 
     /// Returns the client instance id, like ``Consumer/clientInstanceID(timeout:)``.
     public func clientInstanceID(timeout: Duration) async throws(ClientError) -> KafkaUUID {
-        try await link.loop.clientInstanceID(timeout: timeout)
+        try await runner.loop.clientInstanceID(timeout: timeout)
     }
 }
 
@@ -146,10 +146,10 @@ public final class ShareConsumer: Sendable {
 extension ShareConsumer: AsyncSequence {
     public typealias Element = ShareDelivery
 
-    public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(link: link) }
+    public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(runner: runner) }
 
     public struct AsyncIterator: AsyncIteratorProtocol {
-        let link: ShareLink
+        let runner: ShareConsumerRunner
         /// The delivery that the next call accepts, in the implicit mode.
         var previous: ShareDelivery?
 
@@ -160,8 +160,8 @@ extension ShareConsumer: AsyncSequence {
             isolation actor: isolated (any Actor)?
         ) async throws(ClientError) -> ShareDelivery? {
             previous.take()?.enqueueUnlessFinished(.accept)
-            let delivery = try await link.read(count: 1, renews: false, timeout: nil).first
-            if link.settings.acknowledgementMode == .implicit { previous = delivery }
+            let delivery = try await runner.read(count: 1, renews: false, timeout: nil).first
+            if runner.settings.acknowledgementMode == .implicit { previous = delivery }
             return delivery
         }
     }

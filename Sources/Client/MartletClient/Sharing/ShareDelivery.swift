@@ -12,12 +12,12 @@ import Synchronization
 @dynamicMemberLookup
 public final class ShareDelivery: Sendable {
     private let acquired: AcquiredRecord
-    private let link: ShareLink
+    private let runner: ShareConsumerRunner
     private let isFinished = Atomic(false)
 
-    init(_ acquired: AcquiredRecord, _ link: ShareLink) {
+    init(_ acquired: AcquiredRecord, _ runner: ShareConsumerRunner) {
         self.acquired = acquired
-        self.link = link
+        self.runner = runner
     }
 
     /// The record.
@@ -55,7 +55,7 @@ public final class ShareDelivery: Sendable {
     @discardableResult
     func enqueueUnlessFinished(_ outcome: DeliveryOutcome) -> Bool {
         guard begin(outcome) else { return false }
-        link.loop.enter { core, now in
+        runner.loop.enter { core, now in
             core.acknowledge(acquired, outcome, id: nil, now: now)
             return ((), core.hasWork(now: now))
         }
@@ -65,7 +65,7 @@ public final class ShareDelivery: Sendable {
     private func acknowledge(_ outcome: DeliveryOutcome) async throws(ClientError) {
         guard begin(outcome) else { throw alreadyFinished }
         let acquired = acquired
-        try await link.call { core, id, now in
+        try await runner.call { core, id, now in
             core.acknowledge(acquired, outcome, id: id, now: now)
         }
     }

@@ -47,7 +47,8 @@ extension ShareConsumer {
     ) async -> ClientError? {
         while true {
             do throws(ClientError) {
-                guard let delivery = try await link.read(count: 1, renews: true, timeout: nil).first
+                guard
+                    let delivery = try await runner.read(count: 1, renews: true, timeout: nil).first
                 else { return nil }
                 await handle(delivery, with: handler)
             } catch {
@@ -55,7 +56,7 @@ extension ShareConsumer {
                     stop()
                     return error
                 }
-                link.waiters.log.error(
+                runner.waiters.log.error(
                     "releasing records that cannot be decoded", metadata: ["error": "\(error)"])
             }
         }
@@ -70,7 +71,7 @@ extension ShareConsumer {
         } catch {
             delivery.enqueueUnlessFinished(.release)
             let record = delivery.record
-            link.waiters.log.warning(
+            runner.waiters.log.warning(
                 "the handler of a delivery failed",
                 metadata: [
                     "partition": "\(record.topic)-\(record.partition)",

@@ -19,7 +19,7 @@ extension Controller {
     ) -> Decision<IncrementalAlterConfigsResponse> {
         var decision = Decision(IncrementalAlterConfigsResponse())
         var current = self
-        var links = LinkCatalog.settings(in: image).valid
+        var links = ConfiguredLinks.settings(in: image).valid
         for resource in request.resources {
             var result = IncrementalAlterConfigsResponse.AlterConfigsResourceResponse(
                 errorMessage: nil, resourceType: resource.resourceType,
@@ -28,7 +28,9 @@ extension Controller {
                 var change = LinkChange(current, nowMs: context.now, seed: random.next())
                 try change.perform(resource, links, context.allows)
                 current.image = try change.resultingImage()
-                if change.changesSettings { links = LinkCatalog.settings(in: current.image).valid }
+                if change.changesSettings {
+                    links = ConfiguredLinks.settings(in: current.image).valid
+                }
                 decision.records += change.records
             } catch {
                 result.errorCode = error.error.rawValue

@@ -17,7 +17,7 @@ package struct LogManifest: Equatable, Sendable {
     }
 
     /// Selects the journal entries that replay applies to the log (ADR 54).
-    struct JournalLink: Equatable, Sendable {
+    struct JournalScope: Equatable, Sendable {
         /// A random number. It changes before batches are removed from the end of the log.
         var incarnation: Int64
         /// The segments below this base offset are synced, and may have been compacted or deleted.
@@ -31,7 +31,7 @@ package struct LogManifest: Equatable, Sendable {
     var segments: [Segment] = []
     /// A cleaned segment that may have replaced the segments in its range.
     var swap: Segment?
-    var journal: JournalLink?
+    var journal: JournalScope?
 
     /// The file's name: that of unfinished cleaner output at an offset that no segment has.
     package static let name = SegmentFileName(
@@ -155,7 +155,7 @@ extension LogManifest {
         case ("segment", 3): segments.append(segment)
         case ("swap", 3): swap = segment
         case ("journal", 2):
-            journal = JournalLink(incarnation: numbers[0], firstSegment: Offset(numbers[1]))
+            journal = JournalScope(incarnation: numbers[0], firstSegment: Offset(numbers[1]))
         case ("crc32c", 1): break
         default: return false
         }

@@ -6,7 +6,7 @@ struct JournalEntry: Equatable {
     var partition: TopicPartition
     /// Zero if the log has no topic ID.
     var topicID: KafkaUUID
-    /// See `LogManifest.JournalLink`.
+    /// See `LogManifest.JournalScope`.
     var incarnation: Int64
     /// The base offset of the segment, and the offset after the last batch.
     var segment: Offset

@@ -112,8 +112,8 @@ package struct JournalReplay {
             if found != batches { try keep(batches, as: name, beside: replica) }
             return
         }
-        guard let link = manifest.journal, link.incarnation == entry.incarnation,
-            entry.segment >= link.firstSegment || PlantedBug.replayedClosedSegment.isPlanted
+        guard let scope = manifest.journal, scope.incarnation == entry.incarnation,
+            entry.segment >= scope.firstSegment || PlantedBug.replayedClosedSegment.isPlanted
         else { return }
         let segment = try existing(path)
         if segment == nil, entry.endOffset <= manifest.logStartOffset { return }
@@ -125,7 +125,9 @@ package struct JournalReplay {
         // Equal bytes are written too: after a failed sync, they may exist only in the page cache.
         try write(batches, at: entry.position, of: path)
         result.bytes += entry.count
-        if segment == nil || entry.segment > link.firstSegment { changed.insert(replica.directory) }
+        if segment == nil || entry.segment > scope.firstSegment {
+            changed.insert(replica.directory)
+        }
     }
 
     private mutating func keep(

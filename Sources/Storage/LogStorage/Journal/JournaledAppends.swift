@@ -3,7 +3,7 @@ package import KafkaWire
 /// The part of a log that its directory's journal makes durable. Byte counts are values of
 /// `PartitionLog.appendedBytes`.
 struct JournaledAppends {
-    /// See `LogManifest.JournalLink`; `nil` until the journal assigns one.
+    /// See `LogManifest.JournalScope`; `nil` until the journal assigns one.
     private(set) var incarnation: Int64?
     /// The incarnation of the last entry.
     private var lastUsed: Int64?
@@ -34,9 +34,9 @@ struct JournaledAppends {
         incarnation = Int64(random.next() >> 1)
     }
 
-    /// Returns whether a manifest with `link` makes replay apply the log's last entry.
-    func hasEntries(selectedBy link: LogManifest.JournalLink?) -> Bool {
-        lastUsed != nil && lastUsed == link?.incarnation
+    /// Returns whether a manifest with `scope` makes replay apply the log's last entry.
+    func hasEntries(selectedBy scope: LogManifest.JournalScope?) -> Bool {
+        lastUsed != nil && lastUsed == scope?.incarnation
     }
 
     /// Records that a frame has an entry of the current incarnation.
@@ -102,14 +102,14 @@ extension PartitionLog {
 
     /// The batches that are not durable; `nil` if recovery needs more than them.
     var unjournaledRange: TailRange? {
-        guard let durable = journaled.durableBytes, let link = manifest.stored?.journal,
-            link.incarnation == journaled.incarnation, failure == nil, !moving.isActive,
+        guard let durable = journaled.durableBytes, let scope = manifest.stored?.journal,
+            scope.incarnation == journaled.incarnation, failure == nil, !moving.isActive,
             !unsynced.directory, !unsynced.metadata, !tier.isStartUnsynced, !hasUnrecordedGaps
         else { return nil }
         let bytes = appendedBytes - durable
         var position = -bytes
         for index in segments.indices.reversed()
-        where segments[index].baseOffset >= link.firstSegment {
+        where segments[index].baseOffset >= scope.firstSegment {
             position += segments[index].size
             if position >= 0 { return (bytes, segments.count - index, position) }
         }

@@ -29,7 +29,7 @@ final class ViewBuilder {
     private var kraftVersion: Int16 = 0
     private var lingering = LingeringBrokers()
     /// The parsed links; `nil` until the first view.
-    private var links: LinkCatalog?
+    private var links: ConfiguredLinks?
     private var linkBoard: LinkBoard?
 
     init(
@@ -96,7 +96,7 @@ final class ViewBuilder {
         settings.broker.isIsolated = isIsolated
         let table = logs.table
         let environment = context.environment
-        let links = self.links ?? LinkCatalog(metadata.image)
+        let links = self.links ?? ConfiguredLinks(metadata.image)
         self.links = links
         if linkBoard == nil, !links.links.isEmpty || !links.unreadable.isEmpty {
             linkBoard = LinkBoard(lock: environment.makeLock())

@@ -31,7 +31,7 @@ protocol CatalogLog: Sendable {
 /// several times a second. So a process first waits until the ID has no open transaction, or until
 /// that has made no progress for a second. It sends the requests itself, because a `Producer`
 /// would need new connections for each turn.
-final class CatalogWriter: CatalogLog {
+final class CatalogTopicWriter: CatalogLog {
     static let transactionalID = "martlet-tables"
     /// The time after which an operation fails.
     private static let timeout = Duration.seconds(30)
@@ -42,7 +42,7 @@ final class CatalogWriter: CatalogLog {
 
     private final class Job: Sendable {
         let change: Change
-        let deadline = ContinuousClock.now + CatalogWriter.timeout
+        let deadline = ContinuousClock.now + CatalogTopicWriter.timeout
         let outcome = Mutex<Outcome?>(nil)
 
         init(_ change: @escaping Change) { self.change = change }

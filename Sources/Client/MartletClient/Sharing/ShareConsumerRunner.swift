@@ -4,7 +4,7 @@ import Logging
 import Synchronization
 
 /// Connects tasks to a share consumer's state machine. The consumer and its deliveries share it.
-final class ShareLink: Sendable {
+final class ShareConsumerRunner: Sendable {
     let loop: ClientLoop<ShareConsumerCore>
     let waiters: ShareWaiters
     let settings: ShareConsumerSettings

@@ -4,7 +4,7 @@ import KafkaWire
 import NodeStatus
 
 /// The parsed links of an image, and their topics.
-package struct LinkCatalog: Sendable {
+package struct ConfiguredLinks: Sendable {
     /// The links, by name.
     package private(set) var links: [String: LinkSettings] = [:]
     /// The links that cannot run because this version rejects their configs, by name.
@@ -12,7 +12,7 @@ package struct LinkCatalog: Sendable {
     /// The topics of each link ID, by name.
     private var topics: [KafkaUUID: [String: LinkedTopic]] = [:]
 
-    /// Creates the catalog of a cluster without links.
+    /// Creates the value for a cluster without links.
     package init() {}
 
     package init(_ image: MetadataImage) {

@@ -7,7 +7,7 @@ import Synchronization
 
 /// Runs a worker's streams group member (`StreamsMember`) on an event loop, and buffers assignments
 /// and other membership changes until the worker takes them.
-final class MemberLink: Sendable {
+final class MemberRunner: Sendable {
     /// Membership changes that the worker must handle.
     struct MembershipChanges {
         /// The target assignment; `nil` if unchanged.
@@ -144,7 +144,7 @@ final class MemberLink: Sendable {
     }
 }
 
-extension MemberLink.Box {
+extension MemberRunner.Box {
     fileprivate func take(_ output: StreamsMember.Output, _ log: Logger) {
         switch output {
         case .assigned(let tasks): state.withLock { $0.membershipChanges.target = tasks }
@@ -173,7 +173,7 @@ extension MemberLink.Box {
         }
     }
 
-    private func take(_ id: UInt64) -> MemberLink.Waiter? {
+    private func take(_ id: UInt64) -> MemberRunner.Waiter? {
         state.withLock { $0.waiters.removeValue(forKey: id) }
     }
 

@@ -6,7 +6,7 @@ import Synchronization
 
 /// Connects tasks to a consumer's state machine, and delivers its rebalance events. Nothing in it
 /// retains the `Consumer`, except a rebalance handler that captures it.
-final class ConsumerLink: Sendable {
+final class ConsumerRunner: Sendable {
     typealias Handler = @Sendable (RebalanceEvent) async -> Void
 
     let loop: ClientLoop<ConsumerCore>
