@@ -16,7 +16,7 @@
 
 static const unsigned char host[] = {
 #embed "Host/Host.java" suffix(,)
-#embed "Host/Link.java" suffix(,)
+#embed "Host/WorkerChannel.java" suffix(,)
 #embed "Host/Watchdog.java" suffix(,)
 #embed "Host/WorkerOffsets.java" suffix(,)
 #embed "Host/Run.java" suffix(,)
@@ -40,7 +40,7 @@ static void start_guard(void) {
     if (guard < 0) _exit(126);
     if (guard > 0) return;
     if (prctl(PR_SET_PDEATHSIG, SIGUSR1) != 0 || getppid() != jvm) _exit(126);
-    // The worker detects the JVM's exit by the end of the link, so the guard must not keep it open.
+    // The worker detects the JVM's exit by the end of the channel, so the guard must close it.
     if (dup2(STDERR_FILENO, STDIN_FILENO) < 0) _exit(126);
     closefrom(MT_JAVA_SOURCE_DESCRIPTOR);
     execl("/bin/sh", "martlet-java-guard", "-c",

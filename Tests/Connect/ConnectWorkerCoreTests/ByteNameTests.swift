@@ -18,10 +18,11 @@ import Testing
             .commit(decomposed, tasks: 1),
         ]
         for record in records { cluster.read(record, at: 0, &worker) }
-        #expect(cluster.catalog.all.connectors.count == 2 && cluster.catalog.all.tasks.count == 2)
+        #expect(
+            cluster.configured.all.connectors.count == 2 && cluster.configured.all.tasks.count == 2)
         cluster.read(.connector(decomposed, nil), at: 1, &worker)
         #expect(worker.config(of: composed) == ["n": "1"] && worker.config(of: decomposed) == nil)
-        #expect(cluster.catalog.all.tasks == [TaskID(composed, 0)])
+        #expect(cluster.configured.all.tasks == [TaskID(composed, 0)])
     }
 
     @Test func offsetsAreSeparateAndSurviveAReload() {

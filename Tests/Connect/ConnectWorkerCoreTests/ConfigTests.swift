@@ -75,7 +75,7 @@ private struct SampleSettings: ConnectorSettings {
         func fromConnect(topic: String, _ data: SchemaAndValue) -> [UInt8]? { nil }
         func toConnect(topic: String, _ bytes: [UInt8]?) -> SchemaAndValue { .null }
     }
-    private static let catalog = PluginCatalog(
+    private static let catalog = RecordPlugins(
         converters: PluginTable(
             [
                 Plugin(

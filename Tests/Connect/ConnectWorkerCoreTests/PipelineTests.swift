@@ -45,7 +45,7 @@ private struct IsOdd: Predicate {
 }
 
 @Suite struct RecordPipelineTests {
-    private static let catalog = PluginCatalog(
+    private static let catalog = RecordPlugins(
         converters: PluginTable(
             [
                 Plugin("org.example.TextConverter") { config in

@@ -116,7 +116,7 @@ struct SharedWork {
             worker.cluster.read(again, at: Int64(worker.position), &worker.core)
             worker.position += 1
         }
-        worker.group.catalog = worker.cluster.catalog
+        worker.group.configured = worker.cluster.configured
         worker.cluster.begin()
         workers[id] = worker
     }
@@ -132,7 +132,7 @@ struct SharedWork {
                     workers[other]?.cluster.statuses.read(record)
                 }
                 worker.cluster.statuses.read(record)
-            case .updateCatalog, .publish, .setLevel: break
+            case .updateConfigured, .publish, .setLevel: break
             }
         }
         for effect in worker.core.takeEffects() { perform(effect, &worker) }

@@ -105,7 +105,7 @@ import Testing
         }
         if work.alive.isEmpty { work.start() }
         for _ in 0..<12 { work.pass(.seconds(31)) }
-        let all = work.workers[work.alive[0]]?.cluster.catalog.all
+        let all = work.workers[work.alive[0]]?.cluster.configured.all
         #expect(Set(work.runs.keys) == all?.tasks, "\(work.log.suffix(12))")
         let loads = Self.loads(work)
         #expect((loads.max() ?? 0) - (loads.min() ?? 0) <= 1, "\(loads)")

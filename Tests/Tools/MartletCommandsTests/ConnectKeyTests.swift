@@ -37,7 +37,7 @@ import Testing
         if let connector = connectors.first(where: { $0.className == name }) {
             return connector.keys + ConfigCheck.declaredKeys(connector.kind)
         }
-        let catalog = PluginCatalog.builtIn
+        let catalog = RecordPlugins.builtIn
         if let keys = catalog.converters[name]?.keys ?? catalog.headerConverters[name]?.keys {
             return keys
         }

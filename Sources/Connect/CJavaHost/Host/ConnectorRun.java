@@ -53,7 +53,7 @@ final class ConnectorRun extends Run implements ConnectorStatus.Listener, Closea
     @Override
     void fail(Throwable error) {
         cancelStartLimit();
-        host.link.send("failed", "run", number, "error", trace(error));
+        host.channel.send("failed", "run", number, "error", trace(error));
         Watchdog.haltIfOutOfMemory(error);
     }
 
@@ -82,7 +82,7 @@ final class ConnectorRun extends Run implements ConnectorStatus.Listener, Closea
         var tasks = AbstractHerder.reverseTransform(
             name, clusterState(0, Map.of()), worker.connectorTaskConfigs(name, parsed));
         cancelStartLimit();
-        host.link.send("tasks", "run", number, "configs", tasks);
+        host.channel.send("tasks", "run", number, "configs", tasks);
     }
 
     @Override

@@ -25,7 +25,7 @@ final class Host {
 
     static final ScheduledExecutorService TIMER = Executors.newSingleThreadScheduledExecutor();
 
-    final Link link;
+    final WorkerChannel channel;
     final Plugins plugins;
     final Worker worker;
     /** Never started. It validates configs, describes plugins and sets log levels. */
@@ -42,16 +42,16 @@ final class Host {
             error.printStackTrace();
         });
         configureLogging();
-        Link link = new Link();
-        JsonNode start = link.read();
+        WorkerChannel channel = new WorkerChannel();
+        JsonNode start = channel.read();
         try {
-            Host host = new Host(link, start);
-            link.reply(start, host::catalog);
+            Host host = new Host(channel, start);
+            channel.reply(start, host::catalog);
             host.serve(new Watchdog(start.get("leaseMs").asLong()));
         } catch (Throwable error) {
             Watchdog.haltIfOutOfMemory(error);
             error.printStackTrace();
-            link.fail(start, error);
+            channel.fail(start, error);
         } finally {
             Runtime.getRuntime().halt(1);
         }
@@ -73,10 +73,10 @@ final class Host {
         System.getProperties().putIfAbsent("log4j2.configurationFile", LOG_CONFIG);
     }
 
-    private Host(Link link, JsonNode start) throws Exception {
-        this.link = link;
+    private Host(WorkerChannel channel, JsonNode start) throws Exception {
+        this.channel = channel;
         interruptAfterMs = start.get("interruptAfterMs").asLong();
-        Map<String, String> properties = Link.strings(start.get("properties"));
+        Map<String, String> properties = WorkerChannel.strings(start.get("properties"));
         boolean isDistributed = start.get("distributed").asBoolean();
         // Apache Kafka would pass it as a topic config when it creates a connector's offsets topic.
         if (isDistributed) properties.remove("offset.storage.file.filename");
@@ -92,7 +92,8 @@ final class Host {
             config.getString(WorkerConfig.CONNECTOR_CLIENT_POLICY_CLASS_CONFIG), config,
             ConnectorClientConfigOverridePolicy.class);
         worker = new Worker(
-            start.get("workerId").asText(), Time.SYSTEM, plugins, config, new WorkerOffsets(link),
+            start.get("workerId").asText(), Time.SYSTEM, plugins, config,
+            new WorkerOffsets(channel),
             policy);
         herder = new StandaloneHerder(worker, clusterId, policy);
         set(Worker.class, "herder", worker, herderOfTasks());
@@ -140,7 +141,7 @@ final class Host {
                 var config = new HashMap<String, Object>(Map.of("raw", raw, "resolved", resolved));
                 config.put("connector", connector);
                 try {
-                    link.call("secrets", "config", config);
+                    channel.call("secrets", "config", config);
                 } catch (InterruptedException | ExecutionException error) {
                     throw new ConnectException("Cannot report secrets to the worker", error);
                 }
@@ -180,16 +181,16 @@ final class Host {
             .toList();
     }
 
-    /** Dispatches messages until the worker closes the link. Plugins never run on this thread. */
+    /** Dispatches messages until the channel is closed. Plugins never run on this thread. */
     private void serve(Watchdog watchdog) throws IOException {
         ExecutorService requests = Executors.newCachedThreadPool();
-        for (JsonNode next; (next = link.read()) != null; ) {
+        for (JsonNode next; (next = channel.read()) != null; ) {
             watchdog.renewLease();
             JsonNode message = next;
             Run run = runs.get(message.path("run").asLong());
             switch (message.path("op").asText()) {
-                case "reply" -> link.complete(message);
-                case "ping" -> link.reply(message, () -> setLevels(message.get("levels")));
+                case "reply" -> channel.complete(message);
+                case "ping" -> channel.reply(message, () -> setLevels(message.get("levels")));
                 case "startConnector" -> new ConnectorRun(this, message).begin();
                 case "startTask" -> new TaskRun(this, message).begin();
                 case "pause" -> {
@@ -198,7 +199,7 @@ final class Host {
                 case "stop" -> {
                     if (run != null) run.requestStop();
                 }
-                default -> requests.execute(() -> link.reply(message, () -> respond(message)));
+                default -> requests.execute(() -> channel.reply(message, () -> respond(message)));
             }
         }
     }
@@ -207,12 +208,12 @@ final class Host {
         String op = request.get("op").asText();
         if (op.equals("metrics")) return metrics();
         if (op.equals("keys")) return herder.connectorPluginConfig(request.get("class").asText());
-        Map<String, String> raw = Link.strings(request.get("config"));
+        Map<String, String> raw = WorkerChannel.strings(request.get("config"));
         Map<String, String> config = worker.configTransformer().transform(raw);
         try {
             return respond(op, request, raw, config);
         } catch (Exception | LinkageError error) {
-            throw new Link.Failure(error, text -> Run.hide(text, raw, config));
+            throw new WorkerChannel.Failure(error, text -> Run.hide(text, raw, config));
         }
     }
 
@@ -230,7 +231,8 @@ final class Host {
             case "setOffsets":
                 // Without offsets, the request is a reset.
                 var changed = request.has("body")
-                    ? Link.JSON.treeToValue(request.get("body"), ConnectorOffsets.class).toMap()
+                    ? WorkerChannel.JSON.treeToValue(request.get("body"), ConnectorOffsets.class)
+                        .toMap()
                     : null;
                 var outcome = new FutureCallback<Message>();
                 worker.modifyConnectorOffsets(name, config, changed, outcome);

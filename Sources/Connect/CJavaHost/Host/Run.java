@@ -37,7 +37,7 @@ abstract class Run {
         worker = host.worker;
         number = request.get("run").asLong();
         name = request.get("name").asText();
-        raw = Link.strings(request.get("config"));
+        raw = WorkerChannel.strings(request.get("config"));
         config = raw;
         initialState = state(request.get("paused").asBoolean());
     }
@@ -113,12 +113,12 @@ abstract class Run {
         hasEnded = true;
         host.runs.remove(number);
         if (isExiting) return;
-        host.link.send("ended", "run", number, "error", error == null ? null : trace(error));
+        host.channel.send("ended", "run", number, "error", error == null ? null : trace(error));
         Watchdog.haltIfOutOfMemory(error);
     }
 
     final void send(String event) {
-        host.link.send(event, "run", number);
+        host.channel.send(event, "run", number);
     }
 
     final String trace(Throwable error) {
@@ -128,7 +128,7 @@ abstract class Run {
                 + "martlet.connect.java.options, then restart the task.\n");
         }
         error.printStackTrace(new PrintWriter(text));
-        return Link.shorten(hide(text.toString(), raw, config));
+        return WorkerChannel.shorten(hide(text.toString(), raw, config));
     }
 
     /** Returns the part of the cluster's state that Apache Kafka reads for this connector. */

@@ -23,7 +23,7 @@ final class TaskRun extends Run implements TaskStatus.Listener {
         public void put(TopicStatus status) {
             super.put(status);
             TaskRun task = tasks.get(new ConnectorTaskId(status.connector(), status.task()));
-            task.host.link.send("topic", "run", task.number, "topic", status.topic());
+            task.host.channel.send("topic", "run", task.number, "topic", status.topic());
         }
     }
 
@@ -31,7 +31,8 @@ final class TaskRun extends Run implements TaskStatus.Listener {
         super(host, request);
         id = new ConnectorTaskId(name, request.get("task").asInt());
         cluster = clusterState(
-            request.get("taskCount").asInt(), Map.of(id, Link.strings(request.get("taskConfig"))));
+            request.get("taskCount").asInt(),
+            Map.of(id, WorkerChannel.strings(request.get("taskConfig"))));
     }
 
     @Override
@@ -56,7 +57,7 @@ final class TaskRun extends Run implements TaskStatus.Listener {
     /** Has the worker perform a step of zombie fencing (KIP-618). */
     private void await(String step) {
         try {
-            host.link.call(step, "run", number);
+            host.channel.call(step, "run", number);
         } catch (InterruptedException | ExecutionException error) {
             throw new ConnectException("Cannot take over from the earlier tasks", error);
         }

@@ -43,7 +43,7 @@ final class Validation {
     }
 
     private JsonNode describe(ConfigInfos result, Connector connector) {
-        JsonNode body = Link.JSON.valueToTree(result);
+        JsonNode body = WorkerChannel.JSON.valueToTree(result);
         body.get("configs").forEach(entry -> complete((ObjectNode) entry));
         if (connector instanceof SourceConnector source) checkExactlyOnce(source);
         hideSecrets();

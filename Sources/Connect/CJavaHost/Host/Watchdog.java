@@ -110,7 +110,7 @@ final class Watchdog {
 
     static boolean isOutOfMemory(Throwable error) {
         return error instanceof OutOfMemoryError
-            || Link.causes(error).stream().anyMatch(OutOfMemoryError.class::isInstance);
+            || WorkerChannel.causes(error).stream().anyMatch(OutOfMemoryError.class::isInstance);
     }
 
     /** After an OutOfMemoryError any thread may have died, so no task can be trusted. */

@@ -11,12 +11,12 @@ import org.apache.kafka.connect.util.Callback;
 
 /** The worker's offsets file or topic, which Martlet reads and writes for both runtimes. */
 final class WorkerOffsets implements OffsetBackingStore {
-    private final Link link;
+    private final WorkerChannel channel;
     /** One thread, so that requests take effect in the order of the calls. */
     private final ExecutorService requests = Executors.newSingleThreadExecutor();
 
-    WorkerOffsets(Link link) {
-        this.link = link;
+    WorkerOffsets(WorkerChannel channel) {
+        this.channel = channel;
     }
 
     @Override
@@ -24,7 +24,8 @@ final class WorkerOffsets implements OffsetBackingStore {
         List<ByteBuffer> wanted = new ArrayList<>(keys);
         return requests.submit(() -> {
             JsonNode values =
-                link.call("getOffsets", "keys", wanted.stream().map(WorkerOffsets::text).toList());
+                channel.call(
+                    "getOffsets", "keys", wanted.stream().map(WorkerOffsets::text).toList());
             Map<ByteBuffer, ByteBuffer> found = new HashMap<>();
             for (int i = 0; i < wanted.size(); i++) {
                 JsonNode value = values.get(i);
@@ -40,7 +41,7 @@ final class WorkerOffsets implements OffsetBackingStore {
         offsets.forEach((key, value) -> entries.add(new String[] {text(key), text(value)}));
         Future<Void> write = requests.submit(() -> {
             try {
-                link.call("storeOffsets", "entries", entries);
+                channel.call("storeOffsets", "entries", entries);
             } catch (Exception error) {
                 if (callback != null) callback.onCompletion(error, null);
                 throw error;
@@ -67,7 +68,8 @@ final class WorkerOffsets implements OffsetBackingStore {
         Map<String, Set<Map<String, Object>>> found = new HashMap<>();
         try (JsonConverter json = new JsonConverter()) {
             json.configure(Map.of("schemas.enable", "false"), true);
-            var entries = requests.submit(() -> link.call("listOffsets", "connector", connector));
+            var entries = requests.submit(
+                () -> channel.call("listOffsets", "connector", connector));
             for (JsonNode entry : entries.get()) {
                 OffsetUtils.processPartitionKey(
                     bytes(entry.get(0)), bytes(entry.get(1)), json, found);

@@ -16,7 +16,7 @@ public struct ClusterCore: Sendable {
         /// this number have stopped, so that it may rejoin.
         case released(UInt64)
         /// Pass the current connectors, tasks and config topic offset to the group member.
-        case updateCatalog(ClusterCatalog)
+        case updateConfigured(ConfiguredWork)
         /// Write a connector's task configs to the config topic through the leader. Retry until
         /// they are applied, or the connector start `number` that generated them is superseded.
         case publish(String, [[String: String]], number: UInt64)
@@ -26,7 +26,7 @@ public struct ClusterCore: Sendable {
 
     /// The worker's id in statuses: `HOST:PORT`.
     private let workerID: String
-    public private(set) var catalog = ClusterCatalog()
+    public private(set) var configured = ConfiguredWork()
     public private(set) var sessionKey: SessionKey?
     /// The statuses of all connectors and tasks in the group.
     public var statuses = StatusStore()
@@ -45,7 +45,7 @@ public struct ClusterCore: Sendable {
     private var targets = UTF8Dictionary<TargetState>()
     private var isLive = false
     /// The connectors, tasks and config topic offset that were last passed to the group member.
-    private var lastCatalog: ClusterCatalog?
+    private var lastConfigured: ConfiguredWork?
     private var writtenConnectors = UTF8Dictionary<RunStatus>()
     private var writtenTasks: [TaskID: RunStatus] = [:]
     private var effects: [Effect] = []
@@ -63,20 +63,20 @@ public struct ClusterCore: Sendable {
     public mutating func read(
         _ record: ConfigRecord?, at offset: Int64, _ worker: inout WorkerCore
     ) {
-        let before = catalog.all
+        let before = configured.all
         if let record { read(record, &worker) }
-        catalog.offset = offset + 1
-        if catalog.all != before { catalog.changedAt = offset + 1 }
+        configured.offset = offset + 1
+        if configured.all != before { configured.changedAt = offset + 1 }
     }
 
     private mutating func read(_ record: ConfigRecord, _ worker: inout WorkerCore) {
         switch record {
         case .connector(let name, let config?):
-            catalog.all.connectors.insert(name)
+            configured.all.connectors.insert(name)
             let target = targets[name] ?? .started
             worker.apply(.connector(name, config: config, target: target))
         case .connector(let name, nil):
-            catalog.all.connectors.remove(name)
+            configured.all.connectors.remove(name)
             setTasks(name, 0)
             uncommitted[name] = nil
             worker.apply(.removed(name))
@@ -115,23 +115,24 @@ public struct ClusterCore: Sendable {
     }
 
     private mutating func setTasks(_ name: String, _ count: Int) {
-        catalog.all.tasks = catalog.all.tasks.filter { !$0.belongs(to: name) }
-        for number in 0..<count { catalog.all.tasks.insert(TaskID(name, number)) }
+        configured.all.tasks = configured.all.tasks.filter { !$0.belongs(to: name) }
+        for number in 0..<count { configured.all.tasks.insert(TaskID(name, number)) }
     }
 
     /// Returns which producers of earlier tasks the leader must fence before an exactly-once
     /// source's tasks may start, or nil if no fencing is pending.
     public func fencing(of name: String) -> FencingRound? {
-        fencings.round(for: name, tasks: catalog.all.tasks.count { $0.belongs(to: name) })
+        fencings.round(for: name, tasks: configured.all.tasks.count { $0.belongs(to: name) })
     }
 
     /// Returns the status of a connector and its tasks across the group, or nil if none has been
     /// published.
     public func status(of name: String) -> ConnectorStatus? {
-        guard catalog.all.connectors.contains(name), var status = statuses.status(of: name) else {
+        guard configured.all.connectors.contains(name), var status = statuses.status(of: name)
+        else {
             return nil
         }
-        status.tasks.removeAll { !catalog.all.tasks.contains(TaskID(name, $0.number)) }
+        status.tasks.removeAll { !configured.all.tasks.contains(TaskID(name, $0.number)) }
         return status
     }
 
@@ -183,7 +184,7 @@ public struct ClusterCore: Sendable {
 
     /// Returns the effects to perform, in order. Call it after every change to the worker.
     public mutating func update(_ worker: inout WorkerCore) -> [Effect] {
-        if let new = next, catalog.offset >= new.configOffset || new.share.isEmpty {
+        if let new = next, configured.offset >= new.configOffset || new.share.isEmpty {
             next = nil
             assignment = new
             if new.generation >= 0 { lastGeneration = new.generation }
@@ -191,9 +192,9 @@ public struct ClusterCore: Sendable {
             worker.own(new.share)
             if let leadership = new.leadership { lead(leadership, new) }
         }
-        if isLive, lastCatalog != catalog {
-            lastCatalog = catalog
-            effects.append(.updateCatalog(catalog))
+        if isLive, lastConfigured != configured {
+            lastConfigured = configured
+            effects.append(.updateConfigured(configured))
         }
         publishStatuses(worker)
         if let number = releasing, worker.hasReleasedUnassigned {
@@ -207,7 +208,7 @@ public struct ClusterCore: Sendable {
     /// As the leader, deletes the statuses of removed connectors and tasks, and marks as UNASSIGNED
     /// those that are waiting for a departed worker to return.
     private mutating func lead(_ leadership: WorkerGroup.Leadership, _ new: GroupAssignment) {
-        effects += statuses.leftovers(of: catalog.all).map { .write($0) }
+        effects += statuses.leftovers(of: configured.all).map { .write($0) }
         let trace =
             "The assigned worker has left the group. The work is reassigned in \(new.delayMs) ms "
             + "unless that worker rejoins first (scheduled.rebalance.max.delay.ms)"

@@ -81,8 +81,8 @@ package struct ConnectMember: MemberMachine {
     // MARK: Owner operations
 
     /// Updates the config topic's contents and read offset. The first call lets the member join.
-    package mutating func updateCatalog(_ catalog: ClusterCatalog) {
-        group.catalog = catalog
+    package mutating func updateConfigured(_ configured: ConfiguredWork) {
+        group.configured = configured
         isReady = true
     }
 
@@ -148,7 +148,7 @@ package struct ConnectMember: MemberMachine {
         // If the leader assigned nothing because it was behind in the config topic, do not rejoin
         // before this worker has read up to the offset that the leader reported.
         if let assignment = group.assignment, assignment.isOutdated,
-            group.catalog.offset < assignment.configOffset
+            group.configured.offset < assignment.configOffset
         {
             return
         }

@@ -42,7 +42,7 @@ public struct WorkSet: Sendable, Hashable {
 }
 
 /// The connectors and tasks in the config topic, which the group distributes among its workers.
-public struct ClusterCatalog: Sendable, Equatable {
+public struct ConfiguredWork: Sendable, Equatable {
     /// All connectors and tasks.
     public var all: WorkSet
     /// The offset after the last record read, or -1 before the first.

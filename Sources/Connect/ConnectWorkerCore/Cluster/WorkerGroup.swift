@@ -32,7 +32,7 @@ package struct WorkerGroup: Sendable {
     }
 
     package let settings: Settings
-    package var catalog = ClusterCatalog()
+    package var configured = ConfiguredWork()
     /// The work that the group has assigned to this worker.
     package private(set) var share = WorkSet()
     package private(set) var assignment: WorkerAssignment?
@@ -56,7 +56,7 @@ package struct WorkerGroup: Sendable {
         allocation?.revoked = WorkSet()
         allocation?.delayMs = 0
         let metadata = WorkerMetadata(
-            url: settings.url, configOffset: catalog.offset, allocation: allocation)
+            url: settings.url, configOffset: configured.offset, allocation: allocation)
         return try settings.kind.offered.map { kind throws(WireError) in
             (kind.name, try metadata.encoded(for: kind))
         }
@@ -92,8 +92,8 @@ package struct WorkerGroup: Sendable {
         var common = WorkerAssignment()
         common.leaderID = leaderID
         common.leaderURL = settings.url
-        common.configOffset = max(newest, catalog.offset)
-        guard catalog.offset >= newest else {
+        common.configOffset = max(newest, configured.offset)
+        guard configured.offset >= newest else {
             guard !mayWait else { return nil }
             common.isOutdated = true
             leadership = Leadership()
@@ -107,7 +107,7 @@ package struct WorkerGroup: Sendable {
                 share: kind == .eager ? .init() : one.metadata.allocation?.given ?? .init())
         }
         if kind == .eager { assignor.forget() }
-        let plan = assignor.assign(workers, all: catalog.all, now: now)
+        let plan = assignor.assign(workers, all: configured.all, now: now)
         lead(waiting: plan.waiting)
         if plan.delay > .zero { common.delayMs = max(1, plan.delay.wholeMilliseconds) }
         return try workers.map { worker throws(WireError) in
@@ -141,7 +141,7 @@ package struct WorkerGroup: Sendable {
     /// was behind in the config topic.
     package var isOutdated: Bool {
         guard let assignment else { return true }
-        return catalog.changedAt > assignment.configOffset || !assignment.revoked.isEmpty
+        return configured.changedAt > assignment.configOffset || !assignment.revoked.isEmpty
             || assignment.isOutdated
     }
 }

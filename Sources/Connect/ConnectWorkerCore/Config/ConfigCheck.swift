@@ -44,7 +44,7 @@ public struct ConfigCheck: Sendable {
     ///   - together: called only if every value is individually valid.
     public init(
         _ config: [String: String?], resolved: [String: String], _ kind: ConnectorKind,
-        own: [PluginKey], catalog: PluginCatalog, worker: [String: String],
+        own: [PluginKey], catalog: RecordPlugins, worker: [String: String],
         together: ConnectorValidation
     ) {
         let secrets = Secrets(config.compactMapValues { $0 }, resolved: resolved)
@@ -88,7 +88,7 @@ public struct ConfigCheck: Sendable {
     }
 
     /// Returns the keys common to all connectors of a kind.
-    public static func commonKeys(_ kind: ConnectorKind, catalog: PluginCatalog) -> [ConfigKeyInfo]
+    public static func commonKeys(_ kind: ConnectorKind, catalog: RecordPlugins) -> [ConfigKeyInfo]
     {
         ConnectorKeys(catalog: catalog, worker: [:]).keys(kind)
     }
@@ -100,7 +100,7 @@ public struct ConfigCheck: Sendable {
     }
 
     private static func entry(
-        _ key: ConfigKeyInfo, _ config: [String: String], _ catalog: PluginCatalog
+        _ key: ConfigKeyInfo, _ config: [String: String], _ catalog: RecordPlugins
     ) -> Entry {
         var entry = Entry(key: key, name: key.name)
         do throws(ConfigError) {
@@ -176,7 +176,7 @@ extension ConfigError {
     }
 }
 
-extension PluginCatalog {
+extension RecordPlugins {
     /// Resolves an alias to its full class name. Unknown names are returned unchanged.
     func className(_ name: String) -> String {
         converters[name]?.className ?? headerConverters[name]?.className

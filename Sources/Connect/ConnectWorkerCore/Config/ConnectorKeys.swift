@@ -7,7 +7,7 @@ struct ConnectorKeys {
     private static let common = CommonKeys.commonGroup
     private static let errors = CommonKeys.errorGroup
 
-    let catalog: PluginCatalog
+    let catalog: RecordPlugins
     /// The worker's properties, which provide the default converters.
     let worker: [String: String]
 

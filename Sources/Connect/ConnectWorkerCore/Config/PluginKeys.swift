@@ -4,7 +4,7 @@ import KafkaConfig
 /// The keys of the transforms, predicates and converters that a config names.
 struct PluginKeys {
     let config: [String: String]
-    let catalog: PluginCatalog
+    let catalog: RecordPlugins
 
     var transforms: [ConfigKeyInfo] {
         let extra: [PluginKey] = [

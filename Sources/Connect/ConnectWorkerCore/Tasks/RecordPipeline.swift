@@ -48,7 +48,7 @@ public struct RecordPipeline: Sendable {
     ///     own.
     /// - Throws: `ConfigError` naming the invalid key.
     public init(
-        _ config: [String: String], worker: [String: String], _ catalog: PluginCatalog
+        _ config: [String: String], worker: [String: String], _ catalog: RecordPlugins
     ) throws(ConfigError) {
         keys = try Self.converter("key", config, worker, catalog.converters)
         values = try Self.converter("value", config, worker, catalog.converters)

@@ -55,9 +55,9 @@ final class GroupMemberRunner: Sendable {
 
     /// Passes the config topic's contents and read offset to the member. The first call joins the
     /// group.
-    func updateCatalog(_ catalog: ClusterCatalog) {
+    func updateConfigured(_ configured: ConfiguredWork) {
         loop.enter { member, _ in
-            member.updateCatalog(catalog)
+            member.updateConfigured(configured)
             return ((), true)
         }
     }

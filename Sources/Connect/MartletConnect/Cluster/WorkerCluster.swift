@@ -24,7 +24,7 @@ final class WorkerCluster: Sendable {
     let tls: TLSSettings
     private let offsets: TopicOffsetStorage
     private let statuses: SharedTopic
-    private let link: GroupMemberRunner
+    private let runner: GroupMemberRunner
     /// Signals changes of the worker's assignment and of the leader.
     let assignments = AsyncCondition()
     /// The transactional producer with which the leader writes to the config topic. Nil if
@@ -84,7 +84,7 @@ final class WorkerCluster: Sendable {
         }
         var network = NetworkSettings(bootstrap: [])
         try network.apply(clients.shared(["client.id": id]))
-        link = try GroupMemberRunner(.init(settings, url: url), network, log) { assignment in
+        runner = try GroupMemberRunner(.init(settings, url: url), network, log) { assignment in
             worker.updateCluster { cluster, _ in cluster.assigned(assignment) }
         }
     }
@@ -105,7 +105,7 @@ final class WorkerCluster: Sendable {
         worker.join(self)
         worker.updateCluster { cluster, _ in cluster.begin() }
         Task { await self.run() }
-        link.updateCatalog(worker.updateCluster { cluster, _ in cluster.catalog })
+        runner.updateConfigured(worker.updateCluster { cluster, _ in cluster.configured })
     }
 
     /// Stops all local connectors and tasks, and leaves the group.
@@ -118,7 +118,7 @@ final class WorkerCluster: Sendable {
 
     private func close() async {
         await worker.stopJava()
-        await link.leave()
+        await runner.leave()
         worker.finish()
         await leader?.close()
         await ownTopics.close()
@@ -138,10 +138,10 @@ final class WorkerCluster: Sendable {
             case .released(Self.lastNumber): allStopped.continuation.yield()
             case .released(let number):
                 reportAssignment()
-                link.released(number)
+                runner.released(number)
                 keepKey()
                 assignments.announce()
-            case .updateCatalog(let catalog): link.updateCatalog(catalog)
+            case .updateConfigured(let configured): runner.updateConfigured(configured)
             case .publish(let name, let configs, let number):
                 Task { await self.publish(name, configs, number) }
             case .setLevel(let name, let level): _ = levels.set(name, level)

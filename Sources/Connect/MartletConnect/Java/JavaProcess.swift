@@ -198,7 +198,7 @@ final class JavaProcess: Sendable {
         do throws(RunFailure) { try read(errors.own, pid, respond) } catch {
             kill(because: "\(error)")
         }
-        // A JVM without its link must not continue. The signal does not affect one that exited.
+        // A JVM without its channel must not continue. The signal does not affect one that exited.
         let reason = state.withLock { state in
             Glibc.kill(-pid, SIGKILL)
             state.pid = nil
@@ -209,7 +209,7 @@ final class JavaProcess: Sendable {
         return Self.exit(status: status, killReason: reason)
     }
 
-    /// Dispatches messages and logs standard error, until the JVM has exited or closed its link.
+    /// Dispatches messages and logs standard error, until the JVM has exited or closed its channel.
     private func read(_ errors: Int32, _ pid: pid_t, _ respond: @escaping Responder)
         throws(RunFailure)
     {
@@ -219,7 +219,7 @@ final class JavaProcess: Sendable {
         var watched = [socket, errors].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
         while true {
             let ready = poll(&watched, 2, 1000)
-            // A process that a plugin started may keep the link open after the JVM has exited.
+            // A process that a plugin started may keep the channel open after the JVM has exited.
             if ready == 0, Self.hasExited(pid) { return }
             guard ready > 0 else { continue }
             if watched[1].revents != 0 {

@@ -377,7 +377,7 @@ final class Worker: Sendable {
 struct WorkerEnvironment: Sendable {
     let settings: WorkerSettings
     let plugins: PluginTable<ConnectorPlugin>
-    let catalog: PluginCatalog
+    let catalog: RecordPlugins
     let offsets: any OffsetStorage
     let variables: ConfigVariables
     /// Nil unless Java plugins are enabled.

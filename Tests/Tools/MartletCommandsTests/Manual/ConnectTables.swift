@@ -17,7 +17,7 @@ enum ConnectTables {
         let source = ConfigCheck.declaredKeys(.source)
         let sink = ConfigCheck.declaredKeys(.sink)
         let connectors = StandaloneWorker.connectors + BuiltInConnectors.all
-        let catalog = PluginCatalog.builtIn
+        let catalog = RecordPlugins.builtIn
         let ofHeaders = declared(catalog.headerConverters)
             .filter { catalog.converters[$0.name] == nil }
         return [

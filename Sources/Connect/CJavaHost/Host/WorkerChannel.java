@@ -12,7 +12,7 @@ import org.apache.kafka.connect.errors.NotFoundException;
 import org.apache.kafka.connect.runtime.rest.errors.ConnectRestException;
 
 /** The connection to the worker: one JSON object on each line. See HostMessage.swift. */
-final class Link {
+final class WorkerChannel {
     static final ObjectMapper JSON = new ObjectMapper();
     /** The worker's limit for a line. */
     private static final int MAX_BYTES = 32 << 20;
@@ -52,11 +52,11 @@ final class Link {
         }
     }
 
-    Link() {
+    WorkerChannel() {
         System.setIn(InputStream.nullInputStream());
     }
 
-    /** Returns the next message, or null once the worker has closed the link. */
+    /** Returns the next message, or null once the worker has closed the channel. */
     JsonNode read() throws IOException {
         String line = input.readLine();
         return line == null ? null : JSON.readTree(line);
