@@ -207,7 +207,8 @@ let swiftTargets: [Target] = [
             "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
             "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix", "NIOSSL", "NodeStatus",
         ]),
-    core("Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "Yams"]),
+    core(
+        "Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "NodeStatus", "Yams"]),
     shell("Client/CommandBasics", ["KafkaTLS"]),
     shell(
         "Client/MartletClient",

@@ -1,6 +1,7 @@
 import KafkaConfig
 import KafkaSecurity
 import KafkaText
+import NodeStatus
 
 /// The topics, broker configs, users, ACLs and quotas that a file describes or a cluster has. The
 /// line of an item that was read from a cluster is 0.
@@ -102,8 +103,8 @@ package struct ClusterSpec: Sendable {
     static func isManaged(_ key: String) -> Bool {
         key.hasPrefix("martlet.link.")
             || key.hasPrefix("martlet.") && BrokerConfigs.dynamicOnly.contains(key)
-            || ["martlet.remote.recovery.step", "martlet.remote.restore", "martlet.scrub.status"]
-                .contains(key)
+            || key == "martlet.remote.restore"
+            || [.pointStep, .scrub].contains(StatusKey(rawValue: key))
     }
 
     /// Returns whether a config is neither exported nor pruned. Throttles belong to a reassignment,

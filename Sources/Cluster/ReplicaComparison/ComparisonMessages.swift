@@ -21,8 +21,6 @@ package struct ComparisonRequest: Equatable, Sendable {
         case end(ComparisonVerdict?)
     }
 
-    /// The first configuration key. An incompatible digest or message needs another one.
-    package static let configKey = "martlet.scrub.compare"
     /// The maximum size of a request or a reply, in bytes, which a key in any version can hold.
     package static let maxBytes = 32_767
     /// How long a replica holds a request for digests, in ms.

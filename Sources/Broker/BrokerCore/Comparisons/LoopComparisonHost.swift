@@ -171,7 +171,7 @@ final class LoopComparisonHost: ComparisonHost {
         let message = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
-                configurationKeys: [ComparisonRequest.configKey, text])
+                configurationKeys: StatusKey.comparison.keys([text]))
         ])
         loop.sendRequest(
             broker, at: endpoint, lane: .comparison, message, timeoutMs: ComparisonRequest.timeoutMs

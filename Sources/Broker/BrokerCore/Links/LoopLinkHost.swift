@@ -90,16 +90,17 @@ final class LoopLinkHost: LinkHost {
             let status = isOwn ? view.linkStatuses(link: link, topics: topics).first : nil
             return after(ms: 0) { then(status) }
         }
+        let query = StatusQuery.links(named: link, topics: topics)
         let request = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: ConfigResourceType.broker.rawValue, resourceName: "\(broker)",
-                configurationKeys: BrokerLinkStatus.keys(link: link, topics: topics))
+                configurationKeys: query.keys)
         ])
         let handle = timed { (outcome: PeerOutcome) in
             // The caller reports a missing status as the reason why it waits.
             let response = try? outcome.decoded(DescribeConfigsResponse.self).get()
             let entries = response?.results.first?.configs ?? []
-            then(BrokerLinkStatus.parse(entries.compactMap(\.value)).first)
+            then(query.decode(entries.compactMap(\.value))?.first)
         }
         loop.sendRequest(BrokerID(broker), at: endpoint, request, timeoutMs: 5000, then: handle)
     }

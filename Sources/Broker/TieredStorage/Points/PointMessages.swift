@@ -32,8 +32,6 @@ package struct PointStep: Equatable, Sendable {
         case hasten
     }
 
-    /// The first configuration key.
-    package static let configKey = "martlet.remote.recovery.step"
     /// The timeout of a step, in ms.
     package static let timeoutMs: Int64 = 10_000
 
@@ -44,7 +42,7 @@ package struct PointStep: Equatable, Sendable {
     var argument: Int64 = 0
 
     var keys: [String] {
-        [Self.configKey, kind.rawValue, "\(coordinator)", "\(round)", "\(argument)"]
+        StatusKey.pointStep.keys([kind.rawValue, "\(coordinator)", "\(round)", "\(argument)"])
     }
 }
 

@@ -13,14 +13,11 @@ extension Admin {
         guard !stored.isEmpty else { return [] }
         let topics = try await linkedTopics()
         let brokers = try await describeCluster().nodes.map(\.id).sorted()
-        let keys = BrokerLinkStatus.keys(link: name)
-        let results = await brokers.concurrentMap(limit: BulkLimits.brokers) {
-            await self.statusEntries(keys, at: $0).map(BrokerLinkStatus.parse)
-        }
+        let results = await status(.links(named: name), of: brokers, limit: BulkLimits.brokers)
         return stored.sorted { $0.key < $1.key }.map { name, values in
             var link = LinkOverview(name: name, values: values)
             link.topics = topics.filter { "\($0.state.linkID)" == values["id"] }
-            link.apply(Array(zip(brokers, results)))
+            link.apply(results, of: brokers)
             return link
         }
     }
@@ -32,9 +29,7 @@ extension Admin {
     package func dryRun(
         ofLink name: String, _ values: [String: String], at broker: BrokerID
     ) async throws(ClientError) -> [LinkFinding] {
-        let keys = BrokerLinkStatus.dryRunKeys(link: name, values: values)
-        let entries = try await statusEntries(keys, at: broker).get()
-        guard let status = BrokerLinkStatus.parse(entries).first else {
+        guard let status = try await status(.dryRun(link: name, values: values), at: broker) else {
             throw .broker(
                 .unsupportedVersion,
                 message: "Broker \(broker) does not support links. --bootstrap-server must name "
@@ -82,17 +77,17 @@ extension Admin {
 
 extension LinkOverview {
     fileprivate mutating func apply(
-        _ results: [(BrokerID, Result<[BrokerLinkStatus], ClientError>)]
+        _ results: Admin.BrokerStatuses<[BrokerLinkStatus]>, of brokers: [BrokerID]
     ) {
         let indices = Dictionary(topics.enumerated().map { ($1.name, $0) }) { $1 }
         var reports: [(broker: Int32, finding: LinkFinding)] = []
         var unread: Set<String> = []
-        for (broker, result) in results {
-            if case .failure(let error) = result {
+        for broker in brokers {
+            if let error = results.errors[broker] {
                 let message = "Its progress is unknown: \(error.cause)"
                 reports.append((broker.rawValue, LinkFinding(.unavailable, "", message)))
             }
-            guard let status = (try? result.get())?.first(where: { $0.link == name }) else {
+            guard let status = results.statuses[broker]?.first(where: { $0.link == name }) else {
                 continue
             }
             reports += status.findings.map { (broker.rawValue, $0) }

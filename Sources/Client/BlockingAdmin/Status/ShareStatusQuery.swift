@@ -1,4 +1,3 @@
-import KafkaProtocol
 import KafkaWire
 import MartletClient
 import NodeStatus
@@ -18,36 +17,15 @@ extension Admin {
                 .compactMapValues { try? $0.get() }.byPartition
         } catch { return ([:], error) }
         var statuses: [TopicPartition: SharePartitionStatus] = [:]
-        var failure: ClientError?
         let leaders = Set(partitions.compactMap { known[$0]?.leader }).sorted()
-        let results = await each(leaders) { leader throws(ClientError) in
-            try await self.shareStatus(group, at: leader)
+        let found = await status(.shares(of: group), of: leaders)
+        for (leader, reported) in found.statuses {
+            for status in reported {
+                let id = TopicPartition(topic: status.topic, partition: status.partition)
+                if known[id]?.leader == leader { statuses[id] = status }
+            }
         }
-        for leader in leaders {
-            do throws(ClientError) {
-                for status in try results[leader]?.get() ?? [] {
-                    let id = TopicPartition(topic: status.topic, partition: status.partition)
-                    if known[id]?.leader == leader { statuses[id] = status }
-                }
-            } catch { failure = failure ?? error }
-        }
-        return (statuses, failure)
-    }
-
-    private func shareStatus(
-        _ group: String, at broker: BrokerID
-    ) async throws(ClientError) -> [SharePartitionStatus] {
-        let request = DescribeConfigsRequest(resources: [
-            .init(
-                resourceType: ConfigResource.Kind.group.rawValue, resourceName: group,
-                configurationKeys: [SharePartitionStatus.configKey])
-        ])
-        guard let result = try await send(request, to: .broker(broker)).response.results.first
-        else { throw .malformedResponse("the DescribeConfigs response contains no resource") }
-        guard result.errorCode == 0 else {
-            throw .broker(KafkaError(code: result.errorCode), message: result.errorMessage)
-        }
-        return result.configs.compactMap { $0.value.flatMap { SharePartitionStatus(json: $0) } }
+        return (statuses, found.errors.min { $0.key < $1.key }?.value)
     }
 }
 

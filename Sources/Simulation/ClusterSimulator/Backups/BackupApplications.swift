@@ -104,7 +104,7 @@ final class BackupApplications {
             let request = DescribeConfigsRequest(resources: [
                 .init(
                     resourceType: 4, resourceName: "\(broker)",
-                    configurationKeys: [RecoveryPointStatus.backupKey, "backup"])
+                    configurationKeys: StatusKey.backup.keys(["backup"]))
             ])
             client.repeatCall(request, version: 4, to: .node(broker)) { response in
                 let json = response.message.results.first?.configs.first?.value

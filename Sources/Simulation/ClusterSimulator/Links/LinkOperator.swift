@@ -305,7 +305,7 @@ final class LinkOperator {
             let request = DescribeConfigsRequest(resources: [
                 .init(
                     resourceType: 4, resourceName: "\(broker.id)",
-                    configurationKeys: BrokerLinkStatus.keys())
+                    configurationKeys: StatusKey.link.keys())
             ])
             site.client.call(request, version: 4, to: .node(broker.id)) { response in
                 let entries = response?.message.results.first?.configs ?? []

@@ -33,7 +33,7 @@ final class ShareOperator {
         let request = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: 32, resourceName: SharePlan.group,
-                configurationKeys: [SharePartitionStatus.configKey])
+                configurationKeys: StatusKey.share.keys())
         ])
         client.call(request, version: 4, to: .leader(key)) { [self] response in
             let status = response?.message.results.flatMap(\.configs)

@@ -1,6 +1,7 @@
 import BlockingAdmin
 import KafkaText
 import MartletClient
+import NodeStatus
 import ToolSupport
 
 /// The scrubbers and repairs of all brokers at one moment.

@@ -1,4 +1,5 @@
 import BlockingAdmin
+import KafkaConfig
 import MartletClient
 import ToolSupport
 
@@ -30,8 +31,8 @@ enum ScrubTool: Tool {
     ]
 
     private static let json = OptionSpec.flag("--json", help: "Print the status as JSON.")
-    private static let requestKey = "martlet.scrub.request"
-    private static let lossKey = "martlet.repair.accepted.loss"
+    private static let requestKey = ConfigKey.martletScrubRequest.name
+    private static let lossKey = ConfigKey.martletRepairAcceptedLoss.name
     private static let pollMs = 250
     /// How long a broker may take to accept a request, in ms.
     private static let acceptanceMs = 60_000

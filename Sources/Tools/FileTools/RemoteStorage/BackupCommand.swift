@@ -22,9 +22,6 @@ enum BackupCommand {
         }
     }
 
-    /// The coordinator's status, and the description of a partition whose upload is pending.
-    private typealias Response = (status: RecoveryPointStatus, waitingFor: String?)
-
     static let verb = Verb(
         name: "backup",
         summary: "Upload everything now, and wait until a recovery point covers it.",
@@ -96,7 +93,7 @@ enum BackupCommand {
         try cluster.call { try await $0.describeCluster().nodes }.map(\.id).sorted()
     }
 
-    private static func waiting(because problem: String) -> Response {
+    private static func waiting(because problem: String) -> BackupStatus {
         var status = RecoveryPointStatus()
         status.problem = problem
         return (status, nil)
@@ -109,18 +106,14 @@ enum BackupCommand {
     /// - Parameter brokers: the last known brokers, which are updated if none is the coordinator.
     private static func request(
         _ id: String, _ cluster: AdminSession, brokers: inout [BrokerID]
-    ) throws -> Response? {
+    ) throws -> BackupStatus? {
         let deadline = Deadline(milliseconds: handoverMs)
         repeat {
             var problem: String?
             for broker in brokers {
-                let keys = [RecoveryPointStatus.backupKey, id]
-                switch try cluster.call({ await $0.statusEntries(keys, at: broker) }) {
-                case .success(let entries):
-                    if let status = entries.first.flatMap(RecoveryPointStatus.init) {
-                        return (status, entries.dropFirst().first)
-                    }
-                case .failure(let error):
+                let found = try cluster.call { await $0.status(.backup(id: id), of: [broker]) }
+                if let response = found.statuses[broker] { return response }
+                if let error = found.errors[broker] {
                     if case .broker(.clusterAuthorizationFailed, _) = error { throw error }
                     problem = "broker \(broker): \(error)"
                 }

@@ -2,14 +2,8 @@ import KafkaText
 
 /// One broker's part of a link's status.
 ///
-/// A client queries it with DescribeConfigs for that broker and the keys from `keys` or
-/// `dryRunKeys`, and passes the response's entries to `parse`. Apache Kafka returns no entries.
+/// It is the result of `StatusQuery.links` and of `StatusQuery.dryRun`.
 package struct BrokerLinkStatus: Equatable, Sendable {
-    /// The first configuration key of a request for the status.
-    package static let configKey = "martlet.link.status"
-    /// The first configuration key of a request for a dry run.
-    package static let dryRunKey = "martlet.link.dry-run"
-
     /// A pass of a broker over the groups that it coordinates.
     package struct GroupPass: Equatable, Sendable {
         /// Identifies the topics, and their revisions, for which the pass was complete.
@@ -47,30 +41,18 @@ package struct BrokerLinkStatus: Equatable, Sendable {
 
     package init(link: String) { self.link = link }
 
-    /// Returns the configuration keys that request the status.
-    ///
-    /// - Parameters:
-    ///   - link: `nil` for all links.
-    ///   - topics: the topics of `link` whose partitions are listed; empty for all.
-    package static func keys(link: String? = nil, topics: [String] = []) -> [String] {
-        [configKey] + (link.map { [$0] + topics } ?? [])
-    }
-
-    /// Returns the configuration keys that request the findings for a link that is not stored.
-    package static func dryRunKeys(link: String, values: [String: String]) -> [String] {
-        [dryRunKey, link] + values.map { "\($0.key)=\($0.value)" }.sorted()
-    }
-
     /// The entries of a DescribeConfigs response: the link's, and then one for each finding and
     /// partition. Each value is a JSON object.
-    package var entries: [(name: String, value: String)] {
+    package var entries: [StatusEntry] {
         let head = JSONValue.members([
             "link": .string(link), "isSupervisor": .boolean(isSupervisor),
             "groupsCopiedMs": groupsCopiedMs.map { .integer($0) }, "finalCopy": finalCopy?.value,
             "finalClamp": finalClamp?.value,
         ])
         let values = [head] + findings.map(\.value) + partitions.map(\.value)
-        return values.enumerated().map { ("\(Self.configKey).\(link).\($0)", $1.description) }
+        return values.enumerated().map {
+            StatusKey.link.entry(link, "\($0)", value: $1.description)
+        }
     }
 
     /// Parses the values of a response's entries, in order, and skips those that are malformed.

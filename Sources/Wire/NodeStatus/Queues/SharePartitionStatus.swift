@@ -2,9 +2,7 @@ import KafkaText
 
 /// The delivery state of one share-partition, as its leader holds it in memory (ADR 39).
 ///
-/// A client queries it with DescribeConfigs for the group resource and the single key `configKey`,
-/// sent to each leader. The response has one entry for each loaded share-partition, whose value is
-/// `json`. Apache Kafka returns no entries.
+/// It is the result of `StatusQuery.shares`, which must be sent to each leader.
 public struct SharePartitionStatus: Equatable, Sendable {
     /// The state of an unfinished record.
     public enum RecordState: String, Sendable {
@@ -31,9 +29,6 @@ public struct SharePartitionStatus: Equatable, Sendable {
         /// `martlet.share.memory.max`
         case memory
     }
-
-    /// The configuration key with which DescribeConfigs requests the status.
-    public static let configKey = "martlet.share.status"
 
     /// The topic's name.
     public var topic: String
@@ -100,6 +95,9 @@ public struct SharePartitionStatus: Equatable, Sendable {
         for (name, path) in Self.numbers { members.append((name, .integer(self[keyPath: path]))) }
         return JSONValue.object(JSONObject(members)).description
     }
+
+    /// The status as an entry of a DescribeConfigs response.
+    package var entry: StatusEntry { StatusKey.share.entry("\(topic)-\(partition)", value: json) }
 
     /// Parses `json`, ignoring unknown members and values. Returns `nil` if the string is not an
     /// object with a topic and a partition.

@@ -3,13 +3,8 @@ import KafkaWire
 
 /// The sizes and upload lag of one tiered partition, as its leader holds them in memory.
 ///
-/// A client queries it with DescribeConfigs for a broker resource and the single key `configKey`.
-/// The response has one entry for each tiered partition that the broker leads, whose value is
-/// `json`. Apache Kafka returns no entries.
+/// It is the result of `StatusQuery.tiers`.
 package struct PartitionTierStatus: Equatable, Sendable {
-    /// The configuration key with which DescribeConfigs requests the status.
-    package static let configKey = "martlet.remote.status"
-
     package var partition: TopicPartition
     /// The size of the partition's segments in the remote store; `nil` until the leader has read
     /// its catalog.
@@ -36,6 +31,9 @@ package struct PartitionTierStatus: Equatable, Sendable {
         ]
         return value.description
     }
+
+    /// The status as an entry of a DescribeConfigs response.
+    package var entry: StatusEntry { StatusKey.tier.entry("\(partition)", value: json) }
 
     /// Parses `json`, ignoring unknown members. Returns `nil` if the string is not an object with a
     /// topic, a partition and `copyBytes`. A number outside 0 to 1 PiB counts as missing.

@@ -2,15 +2,8 @@ import KafkaText
 
 /// The state of a cluster's recovery points, as the broker that takes them holds it in memory.
 ///
-/// A client queries it with DescribeConfigs for a broker resource and the single key `configKey`.
-/// That broker returns one entry, whose value is `json`. All others return none.
+/// It is the result of `StatusQuery.recoveryPoint`.
 package struct RecoveryPointStatus: Equatable, Sendable {
-    /// The configuration key with which DescribeConfigs requests the status.
-    package static let configKey = "martlet.remote.recovery.point"
-    /// The key that also requests a new point, which needs ALTER on the cluster. The second key is
-    /// a random id, with which the client repeats the request until `isBackedUp`.
-    package static let backupKey = "martlet.remote.backup"
-
     /// Whether the store is known to have a point of this cluster.
     package var hasPoint = false
     /// The time in ms since the last moment that a point covers. Without a point, it is the time
@@ -41,6 +34,9 @@ package struct RecoveryPointStatus: Equatable, Sendable {
         return value.description
     }
 
+    /// The status as an entry of a DescribeConfigs response.
+    package var entry: StatusEntry { StatusKey.recoveryPoint.entry(value: json) }
+
     /// Parses `json`, ignoring unknown members. Returns `nil` if the string is not an object with
     /// `ageMs`. Numbers are clamped to the range from 0 to 2^50.
     package init?(json: String) {
@@ -57,3 +53,6 @@ package struct RecoveryPointStatus: Equatable, Sendable {
         problem = object["problem"]?.string
     }
 }
+
+/// The progress of a requested backup, and a description of a partition that delays it.
+package typealias BackupStatus = (status: RecoveryPointStatus, waitingFor: String?)

@@ -508,7 +508,7 @@ private func denseLog(changing changed: Int64? = nil) throws -> [[UInt8]] {
         DescribeConfigsRequest(resources: [
             .init(
                 resourceType: 4, resourceName: "\(broker)",
-                configurationKeys: [ComparisonRequest.configKey, text])
+                configurationKeys: StatusKey.comparison.keys([text]))
         ])
     }
 

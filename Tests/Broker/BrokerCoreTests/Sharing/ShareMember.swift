@@ -91,7 +91,7 @@ final class ShareFixture {
         let request = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: 32, resourceName: Self.group,
-                configurationKeys: [SharePartitionStatus.configKey])
+                configurationKeys: StatusKey.share.keys())
         ])
         // The admin's connection does not outlast an idle share-partition.
         let client = node.connect()

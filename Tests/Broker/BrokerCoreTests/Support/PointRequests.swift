@@ -44,7 +44,7 @@ extension TestClient {
     /// Returns the status of the recovery points. With an id, it requests a backup.
     func pointStatus(backup id: String? = nil) throws -> RecoveryPointStatus? {
         let keys =
-            id.map { [RecoveryPointStatus.backupKey, $0] } ?? [RecoveryPointStatus.configKey]
+            id.map { StatusKey.backup.keys([$0]) } ?? StatusKey.recoveryPoint.keys()
         return try describeBroker(keys).configs.first?.value.flatMap(RecoveryPointStatus.init)
     }
 }

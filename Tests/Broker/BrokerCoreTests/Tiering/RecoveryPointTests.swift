@@ -26,9 +26,7 @@ import Testing
         #expect(
             !waiting.isBackedUp && waiting.pendingPartitions == 1 && waiting.pendingBytes > 1200)
         #expect(try test.stores.recoveryPoints().isEmpty)
-        let described = try test.node.connect().describeBroker([
-            RecoveryPointStatus.backupKey, "first",
-        ])
+        let described = try test.node.connect().describeBroker(StatusKey.backup.keys(["first"]))
         #expect(described.configs.last?.value == "t-0")
         // The round in progress does not serve a later request.
         try test.produce(1)
@@ -415,7 +413,7 @@ import Testing
         let test = try UploadingNode()
         let client = test.node.connect()
         func error(_ id: String) throws -> KafkaError? {
-            let result = try client.describeBroker([RecoveryPointStatus.backupKey, id])
+            let result = try client.describeBroker(StatusKey.backup.keys([id]))
             return KafkaError(rawValue: result.errorCode)
         }
         let longest = String(repeating: "x", count: RecoveryPoints.maxRequestIDBytes)
@@ -427,7 +425,7 @@ import Testing
         #expect(try error("more") == .operationNotAttempted)
         test.node.advance(ms: 60_000)
         #expect(try error("more") == KafkaError.none)
-        let malformed = try client.describeBroker([PointStep.configKey, "hold"])
+        let malformed = try client.describeBroker(StatusKey.pointStep.keys(["hold"]))
         #expect(malformed.errorCode == KafkaError.invalidRequest.rawValue)
         #expect(try test.step(.hold) == "it has restarted or abandoned this attempt")
     }
@@ -444,8 +442,8 @@ import Testing
         ])
         try #require(try node.connect().call(acl).results[0].errorCode == 0)
         let requests: [ACLOperation: [String]] = [
-            .describeConfigs: [RecoveryPointStatus.configKey],
-            .alter: [RecoveryPointStatus.backupKey, "id"],
+            .describeConfigs: StatusKey.recoveryPoint.keys(),
+            .alter: StatusKey.backup.keys(["id"]),
             .clusterAction: PointStep(kind: .hasten, coordinator: 1, round: 0).keys,
         ]
         for (needed, keys) in requests {

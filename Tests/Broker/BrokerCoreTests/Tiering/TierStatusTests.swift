@@ -8,7 +8,7 @@ import Testing
         let request = DescribeConfigsRequest(resources: [
             .init(
                 resourceType: 4, resourceName: "1",
-                configurationKeys: [PartitionTierStatus.configKey])
+                configurationKeys: StatusKey.tier.keys())
         ])
         let result = try #require(try client.call(request).results.first)
         #expect(result.errorCode == 0)

@@ -1,18 +1,12 @@
 import BrokerMetrics
-import KafkaText
 import KafkaWire
 import NodeStatus
 import PartitionCells
 import ReplicaComparison
 
 /// The state of a node's scrubber, for metrics and tools. Any thread may use it.
-///
-/// A tool queries it with DescribeConfigs for a broker resource and the single key `configKey`. The
-/// response has one entry for the scrubber and one for each repair and each verdict of a
-/// comparison, with JSON values that `ScrubStatus` parses.
 final class ScrubProgress: @unchecked Sendable {
     // Sendable: `published` is accessed only with `lock` held.
-    static let configKey = "martlet.scrub.status"
 
     /// The bytes read, the damaged files, and the files that could not be checked.
     struct Counts {
@@ -62,53 +56,39 @@ final class ScrubProgress: @unchecked Sendable {
         set { lock.locked { published = newValue } }
     }
 
-    /// Returns the entries of a DescribeConfigs response, for the topics that are visible.
-    func entries(with repairs: [RepairStatus], isVisible: (_ topic: String) -> Bool)
-        -> [(name: String, value: String)]
-    {
+    /// Returns the status for tools, with the node's repairs.
+    func report(with repairs: [RepairStatus]) -> ScrubStatus {
         // In this order, a request that has ended is seen with the comparisons that it has started.
         let status = status
         let compared = comparisons?.status
-        let verdicts = compared?.findings.sorted ?? []
-        let topics = repairs.map(\.partition.topic) + verdicts.map(\.partition.name.topic)
-        let own: JSONValue = [
-            "request": status.request.map(JSONValue.string) ?? .null,
-            "isRequestPending": .boolean(status.isRequestPending),
-            "requestFindings": .integer(status.requested.findings),
-            "requestFailures": .integer(status.requested.failures),
-            "findings": .integer(status.totals.findings),
-            "remainingBytes": status.remainingBytes.map { .integer($0) } ?? .null,
-            "verifiedMs": .integer(status.verifiedMs), "isOverdue": .boolean(status.isOverdue),
-            "isComparing": .boolean(compared?.isComparing ?? false),
-            "recopied": .integer(compared?.recopiedCount ?? 0),
-            "hidden": .integer(topics.count { !isVisible($0) }),
-        ]
-        var entries = [(name: Self.configKey, value: own.description)]
-        for repair in repairs where isVisible(repair.partition.topic) {
-            let name = "\(Self.configKey).\(repair.partition).\(repair.segment)"
-            entries.append((name, Self.json(repair)))
-        }
-        for verdict in verdicts where isVisible(verdict.partition.name.topic) {
-            let name = "\(Self.configKey).\(verdict.partition.name)"
-            entries.append((name, verdict.json.description))
-        }
-        return entries
+        var report = ScrubStatus()
+        report.request = status.request
+        report.isRequestPending = status.isRequestPending
+        report.requestFindings = Int64(status.requested.findings)
+        report.requestFailures = Int64(status.requested.failures)
+        report.findings = Int64(status.totals.findings)
+        report.remainingBytes = status.remainingBytes.map { Int64($0) }
+        report.verifiedMs = status.verifiedMs == 0 ? nil : status.verifiedMs
+        report.isOverdue = status.isOverdue
+        report.damage = repairs.map(Self.damage)
+        report.isComparing = compared?.isComparing ?? false
+        report.recopied = Int64(compared?.recopiedCount ?? 0)
+        report.verdicts = compared?.findings.sorted ?? []
+        return report
     }
 
-    private static func json(_ repair: RepairStatus) -> String {
+    private static func damage(_ repair: RepairStatus) -> ScrubStatus.Damage {
         // Older versions of the response limit a value to 32,767 bytes.
-        let ranges = OffsetRanges.text(repair.ranges.prefix(100))
-        let value: JSONValue = [
-            "topic": .string(repair.partition.topic),
-            "partition": .integer(repair.partition.partition),
-            "segment": .integer(repair.segment.rawValue),
-            "offsets": .string(ranges),
-            "state": .string(repair.state.rawValue), "reason": .string(repair.reason),
-            "obstacle": repair.obstacle.map(JSONValue.string) ?? .null,
-            "bytesDone": .integer(repair.bytesDone), "bytesTotal": .integer(repair.bytesTotal),
-            "losses": .array(repair.lossNames.prefix(100).map(JSONValue.string)),
-        ]
-        return value.description
+        let maxRanges = 100
+        var damage = ScrubStatus.Damage(
+            repair.partition, segment: repair.segment.rawValue, state: repair.state.rawValue,
+            reason: repair.reason)
+        damage.offsets = OffsetRanges.text(repair.ranges.prefix(maxRanges))
+        damage.obstacle = repair.obstacle
+        damage.bytesDone = Int64(repair.bytesDone)
+        damage.bytesTotal = Int64(repair.bytesTotal)
+        damage.losses = Array(repair.lossNames.prefix(maxRanges))
+        return damage
     }
 
     /// The status as metrics.

@@ -1,13 +1,10 @@
 import KafkaText
 import KafkaWire
-import MartletClient
-import NodeStatus
 
 /// The state of one broker's scrubber, and the damage and differences that the broker knows.
+///
+/// It is the result of `StatusQuery.scrub`.
 package struct ScrubStatus: Equatable, Sendable {
-    /// The configuration key with which DescribeConfigs requests the status.
-    package static let configKey = "martlet.scrub.status"
-
     /// One damaged segment and its repair.
     package struct Damage: Equatable, Sendable {
         package let partition: TopicPartition
@@ -15,19 +12,27 @@ package struct ScrubStatus: Equatable, Sendable {
         package let segment: Int64
         /// The damaged ranges, as in `10-19,40-49`; empty if they are not known yet, or if only an
         /// index is wrong.
-        package let offsets: String
+        package var offsets = ""
         /// `verifying`, `repairing` or `blocked`.
         package let state: String
         package let reason: String
         /// Why a blocked repair cannot continue.
-        package let obstacle: String?
-        package let bytesDone: Int64
-        package let bytesTotal: Int64
+        package var obstacle: String?
+        package var bytesDone: Int64 = 0
+        package var bytesTotal: Int64 = 0
         /// The values for `martlet.repair.accepted.loss` that discard the damaged ranges.
-        package let losses: [String]
+        package var losses: [String] = []
 
         /// Whether the repair has failed, and is being retried.
         package var isBlocked: Bool { state == "blocked" }
+
+        /// Creates an entry without progress.
+        package init(_ partition: TopicPartition, segment: Int64, state: String, reason: String) {
+            self.partition = partition
+            self.segment = segment
+            self.state = state
+            self.reason = reason
+        }
 
         fileprivate init?(_ json: JSONValue) {
             guard let topic = json["topic"]?.string, let state = json["state"]?.string,
@@ -44,45 +49,78 @@ package struct ScrubStatus: Equatable, Sendable {
             losses = json["losses"]?.array?.compactMap(\.string) ?? []
         }
 
-        /// Returns the properties, and the broker that has the damage, as a JSON object.
-        package func json(on broker: BrokerID) -> JSONValue {
-            [
-                "broker": .integer(broker.rawValue), "topic": .string(partition.topic),
+        /// Returns the properties as a JSON object, after the broker that has the damage if given.
+        package func json(on broker: BrokerID?) -> JSONValue {
+            .members([
+                "broker": broker.map { .integer($0.rawValue) }, "topic": .string(partition.topic),
                 "partition": .integer(partition.partition), "segment": .integer(segment),
                 "offsets": .string(offsets), "state": .string(state), "reason": .string(reason),
-                "obstacle": obstacle.map(JSONValue.string) ?? .null,
+                "obstacle": .stringOrNull(obstacle),
                 "bytesDone": .integer(bytesDone), "bytesTotal": .integer(bytesTotal),
                 "losses": .array(losses.map(JSONValue.string)),
-            ]
+            ])
         }
     }
 
     /// The value of `martlet.scrub.request` that the broker has accepted.
-    package let request: String?
-    package let isRequestPending: Bool
+    package var request: String?
+    package var isRequestPending = false
     /// The files that were damaged, and that could not be checked, during that request.
-    package let requestFindings: Int64
-    package let requestFailures: Int64
+    package var requestFindings: Int64 = 0
+    package var requestFailures: Int64 = 0
     /// The damaged files that the scrubber has found since the broker started.
-    package let findings: Int64
+    package var findings: Int64 = 0
     /// `nil` unless a pass is running.
-    package let remainingBytes: Int64?
+    package var remainingBytes: Int64?
     /// When the latest complete pass started, in milliseconds since 1970; `nil` if unknown.
-    package let verifiedMs: Int64?
+    package var verifiedMs: Int64?
     /// Whether the running pass has taken longer than `martlet.scrub.interval.ms`.
-    package let isOverdue: Bool
-    package let damage: [Damage]
+    package var isOverdue = false
+    package var damage: [Damage] = []
     /// Whether replicas are being compared; `nil` if the broker's release cannot compare them.
-    package let isComparing: Bool?
+    package var isComparing: Bool?
     /// The outvoted replicas that the broker has copied again since it started.
-    package let recopied: Int64
+    package var recopied: Int64 = 0
     /// The comparisons that have found a difference or skipped a replica.
-    package let verdicts: [ComparisonVerdict]
+    package var verdicts: [ComparisonVerdict] = []
     /// The damaged segments and the verdicts of topics that the user may not describe.
-    package let hidden: Int64
+    package var hidden: Int64 = 0
 
-    /// Parses the values of a DescribeConfigs response, ignoring unknown members. Returns `nil`
-    /// unless the first one describes a scrubber.
+    /// Creates the status of a broker that has found nothing.
+    package init() {}
+
+    /// Removes the damage and the verdicts of the topics that are not visible, and counts them.
+    package mutating func hide(unless isVisible: (_ topic: String) -> Bool) {
+        let before = damage.count + verdicts.count
+        damage = damage.filter { isVisible($0.partition.topic) }
+        verdicts = verdicts.filter { isVisible($0.partition.name.topic) }
+        hidden += Int64(before - damage.count - verdicts.count)
+    }
+
+    /// The entries of a DescribeConfigs response: the scrubber's, and then one for each damaged
+    /// segment and each verdict. Each value is a JSON object.
+    package var entries: [StatusEntry] {
+        let own: JSONValue = [
+            "request": .stringOrNull(request), "isRequestPending": .boolean(isRequestPending),
+            "requestFindings": .integer(requestFindings),
+            "requestFailures": .integer(requestFailures), "findings": .integer(findings),
+            "remainingBytes": remainingBytes.map { .integer($0) } ?? .null,
+            "verifiedMs": .integer(verifiedMs ?? 0), "isOverdue": .boolean(isOverdue),
+            "isComparing": .boolean(isComparing ?? false), "recopied": .integer(recopied),
+            "hidden": .integer(hidden),
+        ]
+        let key = StatusKey.scrub
+        let repairs = damage.map {
+            key.entry("\($0.partition)", "\($0.segment)", value: $0.json(on: nil).description)
+        }
+        let compared = verdicts.map {
+            key.entry("\($0.partition.name)", value: $0.json.description)
+        }
+        return [key.entry(value: own.description)] + repairs + compared
+    }
+
+    /// Parses the values of `entries`, ignoring unknown members. Returns `nil` unless the first one
+    /// describes a scrubber.
     package init?(entries: [String]) {
         let values = entries.compactMap { try? JSONValue(parsing: $0) }
         guard let own = values.first, let isPending = own["isRequestPending"]?.boolean else {
@@ -108,20 +146,5 @@ extension JSONValue {
     /// Returns a member that is an integer from 0 to 1 PiB.
     fileprivate func count(_ name: String) -> Int64? {
         self[name]?.int64.flatMap { (0...1 << 50).contains($0) ? $0 : nil }
-    }
-}
-
-extension Admin {
-    /// The status of each broker that scrubs, and the errors of those that could not be queried.
-    package typealias ScrubStatuses = (
-        statuses: [BrokerID: ScrubStatus], errors: [BrokerID: ClientError]
-    )
-
-    /// Returns the scrubbers and repairs of `brokers`. Apache Kafka and earlier releases report
-    /// none. It requires DESCRIBE_CONFIGS on the cluster, and only counts the findings of topics
-    /// that the user may not describe.
-    package func scrubStatus(of brokers: [BrokerID]) async -> ScrubStatuses {
-        let (entries, errors) = await statusEntries(ScrubStatus.configKey, of: brokers)
-        return (entries.compactMapValues(ScrubStatus.init), errors)
     }
 }
