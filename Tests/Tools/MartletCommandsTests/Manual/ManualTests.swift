@@ -1,5 +1,6 @@
 import Foundation
 import KafkaConfig
+import NodeStatus
 import TestSupport
 import Testing
 
@@ -22,6 +23,17 @@ import Testing
     }
 
     @Test func documentsEveryAPI() throws { try check("reference/api-support.md", APITables.all) }
+
+    @Test func documentsEveryProtocolExtension() throws {
+        let page = "reference/protocol-extensions.md"
+        try check(page, ["status-keys": StatusKeyTable.text])
+        let text = try String(contentsOf: Repository.file("docs/\(page)"), encoding: .utf8)
+        let names = [
+            "martlet.link.NAME.\(LinkCommand.key)", ConfigKey.martletScrubRequest.name,
+            ConfigKey.martletRepairAcceptedLoss.name, RecordCommand.memberID, TableStatus.group,
+        ]
+        for name in names { #expect(text.contains("`\(name)`"), "\(name)") }
+    }
 
     @Test func documentsEveryDoctorCheck() throws {
         try check("reference/cli.md", ["checks": CheckTable.text])
