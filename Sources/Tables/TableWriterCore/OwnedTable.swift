@@ -145,6 +145,14 @@ final class OwnedTable {
         throw WriterFailure(.outdated, "\(reason) the table \(table.identifier).")
     }
 
+    /// The number of rows, from the current snapshot's totals; `nil` if its writer omitted them.
+    var rowCount: Int64? {
+        guard let summary = table.metadata.currentSnapshot?.summary else { return 0 }
+        func total(_ name: String) -> Int64? { summary[name].flatMap { Int64($0) } }
+        let deleted = max(0, total("total-position-deletes") ?? 0)
+        return total("total-records").map { $0 > deleted ? $0 - deleted : 0 }
+    }
+
     /// Returns a commit that adds `files` and sets `offsets`.
     func pending(_ files: [DataFile], offsets: TableOffsets) -> Pending {
         Pending(snapshot: PendingSnapshot(table, adding: files), files: files, offsets: offsets)

@@ -100,6 +100,7 @@ package final class TopicTableWriter {
             errorTable = nil
             report.table = settings.fullName
             report.committed = []
+            report.badRecords = 0
         }
         context.settings = settings
         problem = nil
@@ -277,6 +278,7 @@ package final class TopicTableWriter {
             data, errors: try openErrors(extent.topicID, start.positions), topicID: extent.topicID,
             start: start.positions, context)
         report.committed = start.positions
+        report.badRecords = errorTable?.rowCount ?? 0
         startSession(ingestion, backlog: extent.lag(of: start.positions) == 0 ? nil : extent)
     }
 
@@ -358,6 +360,12 @@ package final class TopicTableWriter {
         if now >= session.reloadAt, !ingestion.isSealed {
             try ingestion.data.table.reload()
             try ingestion.data.verify()
+            // An operator may have emptied or dropped the error table.
+            if report.badRecords > 0, let errors = ingestion.errors?.owned {
+                try errors.table.reload()
+                try errors.verify()
+                report.badRecords = errors.rowCount ?? report.badRecords
+            }
             session.reloadAt = now + Self.reloadMs
         }
         if gap == nil, extent.lag(of: ingestion.committed) == 0 { recover() }
@@ -382,7 +390,7 @@ package final class TopicTableWriter {
         guard let counts = try ingestion.commit() else { return }
         report.commits += 1
         report.records += counts.records
-        report.badRecords += counts.bad
+        report.badRecords = ingestion.errors?.owned?.rowCount ?? report.badRecords + counts.bad
         report.committed = ingestion.committed
         if session.backlog?.lag(of: ingestion.committed) == 0 { session.backlog = nil }
         // A commit that takes longer than the interval must not be followed by one of each poll.

@@ -30,8 +30,10 @@ package struct WriterStatus: Equatable, Sendable {
     package var lastCommitMs: Int64?
     /// The commits of offsets since the writer was created.
     package var commits: Int64 = 0
-    /// The records that those commits covered, and the bad ones among them.
-    package var records: Int64 = 0, badRecords: Int64 = 0
+    /// The records that those commits covered.
+    package var records: Int64 = 0
+    /// The rows of the error table, including those of earlier writers; 0 until it is opened.
+    package var badRecords: Int64 = 0
 
     /// Creates the status of a writer that has not opened its table.
     package init(table: String) { self.table = table }

@@ -39,7 +39,8 @@ struct GroupReports {
     private func offsets(of tables: [String: TableProgress]) throws -> [TopicPartition:
         CommittedOffset]
     {
-        // A table that is not open keeps the offsets and the time of its last report.
+        // A table that is not open keeps the offsets, the time and the bad records of its last
+        // report.
         let earlier =
             tables.values.contains(where: \.offsets.isEmpty)
             ? try queries.call { try await $0.listGroupOffsets(TableStatus.group) } : [:]
@@ -55,7 +56,10 @@ struct GroupReports {
             if progress.offsets.isEmpty {
                 let old = earlier[first].flatMap { TableStatus(json: $0.metadata) }
                 let isSame = old?.table == status.table
-                if isSame { status.lastCommitMs = old?.lastCommitMs }
+                if isSame {
+                    status.lastCommitMs = old?.lastCommitMs
+                    status.badRecords = old?.badRecords ?? 0
+                }
                 for index in 0..<max(1, progress.ends.count) {
                     let id = TopicPartition(topic: topic, partition: Int32(index))
                     offsets[id] = (isSame ? earlier[id] : nil) ?? CommittedOffset(.zero)
@@ -96,6 +100,6 @@ extension TableProgress {
     func differs(from old: TableProgress) -> Bool {
         offsets != old.offsets || status.table != old.status.table
             || status.state != old.status.state || status.errors != old.status.errors
-            || status.commits != old.status.commits
+            || status.commits != old.status.commits || status.badRecords != old.status.badRecords
     }
 }

@@ -105,7 +105,7 @@ package final class TableService: Sendable {
             run?.close(queries)
         }
         entry.run = settings == nil ? nil : run
-        let (error, status, isNews) = queue.finish(entry, dueMs: dueMs) { entry in
+        let (error, status, old, isNews) = queue.finish(entry, dueMs: dueMs) { entry in
             let old = entry.progress
             let now = Clocks.wall
             entry.observe(run?.view)
@@ -113,13 +113,27 @@ package final class TableService: Sendable {
                 entry.progress.update($0.writer.status, readError: $0.readError, now: now)
             }
             if let problem { error = entry.progress.set(problem.0, error: problem.1, now: now) }
-            return (error, entry.progress.status, entry.progress.differs(from: old))
+            return (error, entry.progress.status, old.status, entry.progress.differs(from: old))
         }
         setActive(false, entry.topic)
-        if let error {
-            context.log.warning("table \(status.table) is \(status.state.rawValue): \(error)")
-        }
+        log(status, after: old, newError: error)
         if isNews || order == nil { changed.signal() }
+    }
+
+    /// Logs a table's new error, and its first bad records.
+    private func log(_ status: TableStatus, after old: TableStatus, newError: String?) {
+        if let newError {
+            let event = status.state == .stopped ? "table-stopped" : "table-error"
+            context.log.warning(
+                "table \(status.table) is \(status.state.rawValue): \(newError)",
+                metadata: ["event": .string(event)])
+        }
+        guard status.badRecords > 0, old.badRecords == 0 else { return }
+        context.log.warning(
+            """
+            table \(status.table) lacks records that could not become rows; query its error table, \
+            which has \(status.badRecords) of them with their errors
+            """, metadata: ["event": "table-bad-records"])
     }
 
     private func setActive(_ isActive: Bool, _ topic: String) {

@@ -205,6 +205,21 @@ import Testing
         try Shell(lake).expectComplete()
     }
 
+    @Test func badRecordsStayCountedUntilTheErrorTableIsDropped() throws {
+        let lake = Lake()
+        try holdingBatch(lake).expectComplete()
+        let successor = try Shell(lake)
+        successor.run()
+        #expect(successor.status.badRecords == 1)
+        lake.catalog.tables[Lake.errorName] = nil
+        successor.run(6)
+        #expect(successor.status.badRecords == 0)
+        #expect(successor.status.state == .running)
+        lake.produce(bad: "!")
+        successor.run()
+        #expect(successor.status.badRecords == 1)
+    }
+
     @Test func failingMaintenanceDoesNotStopCommits() throws {
         let lake = Lake()
         let shell = try holdingBatch(lake)

@@ -116,12 +116,19 @@ final class NodeTables: TableObserver, ChildDialogue {
         var statuses: [TableStatus] = []
         var intervals: [Int64] = []
         var flags: [Int] = []
+        var opened = LabelTable()
+        var badRecords: [Int] = []
         for (topic, configs) in configs.sorted(by: { $0.key < $1.key }) {
             // The writer reports an invalid config.
             let settings = try? TableSettings(topic: topic, configs: configs)
             let status = reported[topic] ?? .init(table: settings?.fullName ?? topic, node: nodeID)
             tables.add([("topic", topic), ("table", status.table)])
             statuses.append(status)
+            // A zero from before the error table is read would look like a reset of the counter.
+            if status.state == .running || status.badRecords > 0 {
+                opened.add([("topic", topic), ("table", status.table)])
+                badRecords.append(Int(status.badRecords))
+            }
             intervals.append(settings?.commitIntervalMs ?? 0)
             for state in TableStatus.State.allCases {
                 states.add([("topic", topic), ("table", status.table), ("state", state.rawValue)])
@@ -129,8 +136,10 @@ final class NodeTables: TableObserver, ChildDialogue {
             }
         }
         let name = MetricName("martlet_table_state")
+        let badName = MetricName("martlet_table_bad_records_total")
         return [MetricFamily(name, .gauge, "1 for the table's current state.", states, flags)]
             + Self.families(tables, statuses, intervalsMs: intervals)
+            + [MetricFamily(badName, .counter, "Records in the error table.", opened, badRecords)]
     }
 
     private static func families(
@@ -157,7 +166,6 @@ final class NodeTables: TableObserver, ChildDialogue {
                 statuses.map { $0.lastCommitMs ?? 0 }),
             time("commit_interval", "The topic's martlet.table.commit.interval.ms.", intervalsMs),
             count("records_total", "Records committed to the table.", \.records),
-            count("bad_records_total", "Records committed to the error table.", \.badRecords),
             count("commits_total", "Commits to the table.", \.commits),
             count("errors_total", "Errors of the table; a repeated one counts once.", \.errors),
         ]
