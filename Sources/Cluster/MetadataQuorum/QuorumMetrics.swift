@@ -21,6 +21,12 @@ public struct QuorumMetrics: Sendable {
     public var damageCount = 0
     /// Whether this member awaits a repair, or lacks records that it or its predecessor once had.
     public var isIncomplete = false
+    /// The number of voters that have not fetched from this leader in the last `silenceMs`; 0 on
+    /// other members. A node that has a voter's ID but another directory ID is not that voter.
+    package var silentVoters = 0
+
+    /// The time without a fetch after which a voter counts as silent, in ms.
+    static let silenceMs: Int64 = 10_000
 }
 
 /// The commit latency of the batches that this member appended as leader.
@@ -33,13 +39,15 @@ public struct CommitLatency: Sendable {
 extension QuorumReplica {
     /// Returns the member's current metrics.
     public func measures() -> QuorumMetrics {
-        QuorumMetrics(
+        let since = now.monotonicMs - QuorumMetrics.silenceMs
+        return QuorumMetrics(
             state: stateName, leader: state.leaderID, vote: state.votedID,
             epoch: state.leaderEpoch, highWatermark: highWatermark.rawValue,
             logEndOffset: endOffset.rawValue, voterCount: voters.count,
             upToDateMs: max(commits.lastTimestamp, contact.caughtUpMs), commits: commits.latency,
             damageCount: damage.count,
-            isIncomplete: damage.isPending || storedObjection(to: log.end) != nil)
+            isIncomplete: damage.isPending || storedObjection(to: log.end) != nil,
+            silentVoters: role.leader?.inactiveVoters(since: since).count ?? 0)
     }
 
     /// Returns whether this member is the active leader, or has had a response from a leader within

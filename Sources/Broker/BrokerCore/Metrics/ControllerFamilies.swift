@@ -116,6 +116,10 @@ extension NodeMetrics {
                 name("number_of_voters"), .gauge, "Number of voters in the metadata quorum.",
                 quorum.voterCount),
             MetricFamily(
+                MetricName("martlet_quorum_silent_voters"), .gauge,
+                "Voters that have not fetched for 10 s; 0 except on the active controller.",
+                quorum.silentVoters),
+            MetricFamily(
                 MetricName("martlet_controller_reachable"), .gauge,
                 "1 if this node is the active controller or is in contact with it.",
                 controller?.hasController == true ? 1 : 0),

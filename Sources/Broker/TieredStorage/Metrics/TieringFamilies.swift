@@ -39,8 +39,12 @@ package struct TieringFamilies {
     /// Returns every metric with its samples.
     package func all() -> [MetricFamily] {
         let rows = values.partitions.sorted { $0.key < $1.key }.compactMap { row($0.key, $0.value) }
+        let stopped = MetricFamily(
+            MetricName("martlet_remote_stopped_partitions"), .gauge,
+            "Partitions that this node leads, and whose tiering has stopped with an error.",
+            rows.count { $0.state.problem != nil })
         return tieredTopicFamilies(rows) + tieredSizeFamilies(rows) + taskFamilies()
-            + throttleFamilies() + recoveryPointFamilies()
+            + throttleFamilies() + recoveryPointFamilies() + [stopped]
     }
 
     private func recoveryPointFamilies() -> [MetricFamily] {
