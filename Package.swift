@@ -51,6 +51,7 @@ let swiftTargets: [Target] = [
     core("Base/KafkaText", []),
     core("Base/KafkaWire", ["KafkaText"]),
     shell("Base/MartletSignals", []),
+    core("Wire/HealthConditions", []),
     core("Wire/KafkaConfig", ["KafkaText"]),
     core("Wire/KafkaProtocol", ["KafkaWire"]),
     core("Wire/KafkaRecords", ["CMartletCodecs", "KafkaWire"]),
@@ -204,8 +205,9 @@ let swiftTargets: [Target] = [
     shell(
         "Client/ClusterDiagnosis",
         [
-            "BlockingAdmin", "KafkaConfig", "KafkaProtocol", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix", "NIOSSL", "NodeStatus",
+            "BlockingAdmin", "HealthConditions", "KafkaConfig", "KafkaProtocol", "KafkaTLS",
+            "KafkaText", "KafkaWire", "MartletClient", "MartletHTTPClient", "NIOCore", "NIOPosix",
+            "NIOSSL", "NodeStatus",
         ]),
     core(
         "Client/ClusterFile", ["KafkaConfig", "KafkaSecurity", "KafkaText", "NodeStatus", "Yams"]),
@@ -257,10 +259,10 @@ let swiftTargets: [Target] = [
     shell(
         "Connect/MartletConnect",
         [
-            "CJavaHost", "ClientCore", "ConnectCore", "ConnectWorkerCore", "Hummingbird",
-            "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "MartletHTTPClient", "MartletHTTPServer", "MartletRegistryClient",
-            "MartletSignals", "NIOCore", "NIOSSL", "ServerTLS",
+            "CJavaHost", "ClientCore", "CommandBasics", "ConnectCore", "ConnectWorkerCore",
+            "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
+            "Logging", "MartletClient", "MartletHTTPClient", "MartletHTTPServer",
+            "MartletRegistryClient", "MartletSignals", "NIOCore", "NIOSSL", "ServerTLS",
         ]),
     core("Connectors/MessagingWire", []),
     shell(
@@ -353,10 +355,10 @@ let swiftTargets: [Target] = [
         "Gateway/MartletConsole",
         [
             "BlockingAdmin", "CConsolePage", "ClusterDiagnosis", "ConsoleCore", "Hummingbird",
-            "KafkaConfig", "KafkaRecords", "KafkaTLS", "KafkaText", "KafkaWire", "Logging",
-            "MartletClient", "MartletHTTPClient", "MartletRegistry", "NIOCore", "NodeStatus",
-            "RESTCore", "Rebalancing", "RecordDecoding", "RegistryService", "SchemaLanguages",
-            "SharedFetching",
+            "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaTLS",
+            "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletHTTPClient",
+            "MartletRegistry", "NIOCore", "NodeStatus", "RESTCore", "Rebalancing", "RecordDecoding",
+            "RegistryService", "SchemaLanguages", "SharedFetching",
         ]),
     shell(
         "Gateway/MartletGateway",
@@ -413,7 +415,9 @@ let swiftTargets: [Target] = [
             "CommandLineSupport", "KafkaConfig", "KafkaText", "KafkaWire", "LogStorage",
             "PosixFiles", "StorageCommand",
         ]),
-    shell("Tools/MartletDoctor", ["ClusterDiagnosis", "MartletClient", "ToolSupport"]),
+    shell(
+        "Tools/MartletDoctor",
+        ["ClusterDiagnosis", "MartletClient", "MartletHTTPClient", "ToolSupport"]),
     shell(
         "Tools/FileTools",
         [
@@ -523,6 +527,7 @@ let testTargets: [Target] = [
     tests("Base/KafkaText", data: ["Golden"]),
     tests("Base/KafkaWire"),
     tests("Base/MartletSignals"),
+    tests("Wire/HealthConditions", ["TestSupport"]),
     tests("Wire/KafkaConfig", ["TestSupport"]),
     tests("Wire/KafkaProtocol", data: ["Golden"]),
     tests("Wire/KafkaRecords", ["TestSupport"]),
@@ -629,8 +634,9 @@ let testTargets: [Target] = [
     tests(
         "Tools/MartletCommands",
         [
-            "BrokerCore", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore", "KafkaProtocol",
-            "MartletServer", "MartletStreams", "TestSupport", "ToolTestSupport",
+            "BrokerCore", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore",
+            "HealthConditions", "KafkaProtocol", "MartletServer", "MartletStreams", "TestSupport",
+            "ToolTestSupport",
         ], data: ["Golden"]),
     tests("Tools/protocolgen"),
     tests(

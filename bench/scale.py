@@ -104,8 +104,8 @@ class Run:
 
     def tools(self) -> None:
         drained = str(self.cluster.rack[0].number)
-        # `doctor` exits with 1 or 2 for its findings, such as a loopback address.
-        for name, arguments, codes in [("doctor", ["doctor"], (0, 1, 2)),
+        # `doctor` exits with 1 to 3 for its findings, such as a loopback address.
+        for name, arguments, codes in [("doctor", ["doctor"], (0, 1, 2, 3)),
                                        ("rebalance plan", ["rebalance", "plan"], (0,)),
                                        ("rebalance plan --drain", ["rebalance", "plan", "--drain", drained], (0,))]:
             with self.timed(f"`martlet {name}`"):

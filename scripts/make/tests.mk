@@ -157,7 +157,8 @@ generate: all-libraries
 	$(DEBUG_BUILD) --product protocolgen
 	$(DEBUG)/debug/protocolgen
 	REWRITE=1 $(MAKE) test-swift TARGET=KafkaConfig FILTER=ConfigKeyTests
-	REWRITE=1 $(MAKE) test-swift TARGET=RecordDecoding,MartletCommands FILTER='RecordSchemasTests|ManualTests'
+	REWRITE=1 $(MAKE) test-swift TARGET=HealthConditions,RecordDecoding,MartletCommands \
+		FILTER='CatalogueTests|RecordSchemasTests|ManualTests'
 
 # The tables of docs/ are checked by a unit test (ManualTests).
 check-generated: build-tests

@@ -7,19 +7,17 @@ extension DoctorReport {
     /// - Parameters:
     ///   - connection: the connection options to include in suggested commands.
     ///   - metrics: HTTP addresses that override the brokers' configured listeners.
+    ///   - workers: the Connect workers to query.
     ///   - interval: the milliseconds between the two samples that show a trend.
     ///   - waiting: called before a second sample is taken.
     /// - Throws: if the cluster does not respond at all.
     package init(
         of cluster: AdminSession, connection: String, metrics: [Int32: BrokerAddress] = [:],
-        usesTLS: Bool, interval: Int, waiting: () -> Void = {}
+        workers: ConnectWorkers, usesTLS: Bool, interval: Int, waiting: () -> Void = {}
     ) throws {
         let queries = SnapshotQueries(
             session: TolerantSession(cluster), connection: connection, metrics: metrics,
-            usesTLS: usesTLS, interval: interval)
+            workers: workers, usesTLS: usesTLS, interval: interval)
         self.init(try queries.snapshot(waiting))
     }
-
-    /// Whether no check found a problem.
-    package var isHealthy: Bool { findings.isEmpty }
 }

@@ -1,3 +1,5 @@
+import HealthConditions
+import KafkaText
 import KafkaWire
 import Testing
 
@@ -65,8 +67,8 @@ import Testing
         plant.change(&snapshot)
         let findings = DoctorReport(snapshot).findings
         #expect(findings.map(\.check) == [plant.check])
-        for (_, finding) in findings {
-            let texts = [finding.subject, finding.cause, finding.effect, finding.remedy]
+        for finding in DoctorReport(snapshot).json["findings"]?.array ?? [] {
+            let texts = ["subject", "cause", "effect", "remedy"].map { finding[$0]?.string ?? "" }
             #expect(texts.allSatisfy { !$0.isEmpty })
         }
     }
@@ -83,7 +85,7 @@ import Testing
                 snapshot.before?.partitions[id]?.inSync.removeAll { $0 == follower }
             }
         }
-        return DoctorReport(snapshot).findings.map(\.finding)
+        return snapshot.laggingReplicas()
     }
 
     @Test func blamesTheBrokerThatFailsWithMostPeers() {
@@ -104,7 +106,20 @@ import Testing
 
     @Test func everyCheckHasAnInjectedFault() {
         #expect(Set(Self.plants.map(\.check)) == Set(Check.all.map(\.name)))
-        #expect(Set(Check.all.map(\.name)).count == Check.all.count)
+    }
+
+    @Test func everyConditionWithFindingsHasOneCheck() {
+        #expect(Check.all.map(\.name) == Condition.all.filter(\.hasFindings).map(\.id))
+    }
+
+    @Test func aMinimumAboveTheReplicasDoesNotRejectWrites() throws {
+        var snapshot = Self.healthy
+        snapshot.brokers.removeLast(2)
+        snapshot.now.partitions = [Self.orders: .init(leader: 1, replicas: [1], inSync: [1])]
+        snapshot.before = nil
+        let findings = try #require(DoctorReport(snapshot).json["findings"]?.array)
+        #expect(findings.map { $0["check"] } == ["min-insync-replicas"])
+        #expect(findings.first?["effect"]?.string?.contains("acks=all are accepted") == true)
     }
 
     private static let replicaPlants = [
@@ -138,6 +153,13 @@ import Testing
             $0.before?.partitions[orders]?.inSync = [1, 2]
             $0.now.partitions[orders]?.inSync = [1, 2]
         },
+        Plant("under-min-isr") {
+            // The replicas are catching up, so they are not reported themselves.
+            $0.before?.partitions[orders]?.inSync = [1]
+            $0.before?.partitions[orders]?.missing = [2: 100, 3: 100]
+            $0.now.partitions[orders]?.inSync = [1]
+            $0.now.partitions[orders]?.missing = [2: 10, 3: 10]
+        },
         Plant("min-insync-replicas") { $0.topics["orders"]?.minInSyncReplicas = 4 },
         Plant("one-replica") {
             $0.topics["single"] = .init()
@@ -153,6 +175,10 @@ import Testing
         Plant("even-voters") { $0.now.voters.append(.init(id: 4, silentMs: 0)) },
         Plant("voter-away") { $0.now.voters[1].silentMs = 10_001 },
         Plant("voter-away") {
+            $0.now.voters[1].directoryID = "old"
+            $0.now.voters[1].successorDirectoryID = "new"
+        },
+        Plant("voter-away") {
             $0.before?.voters[1].silentMs = nil
             $0.now.voters[1].silentMs = nil
         },
@@ -161,6 +187,7 @@ import Testing
     private static let machinePlants = [
         Plant("directory-failed") { $0.brokers[0].directories["/data"]?.hasFailed = true },
         Plant("disk-nearly-full") { $0.brokers[0].directories["/data"]?.freeBytes = 1 << 36 },
+        Plant("remote-read") { $0.brokers[0].newRemoteReadErrors = ["orders": 1] },
         Plant("shared-disk") { $0.brokers[0].metrics?.devices["/other"] = 1 },
         Plant("file-descriptors") { $0.brokers[0].metrics?.openFiles = 701 },
         Plant("clocks-apart") { $0.brokers[0].metrics?.clock = 1006...1016 },
@@ -211,7 +238,7 @@ import Testing
     static let plants =
         replicaPlants + machinePlants + loadPlants + ShareChecksTests.plants
         + TierChecksTests.plants + GaugeChecksTests.plants + LinkChecksTests.plants
-        + TableChecksTests.plants
+        + TableChecksTests.plants + ConnectChecksTests.plants
 
     private static let limits = [
         Plant("out-of-sync") {
@@ -221,6 +248,15 @@ import Testing
             $0.now.partitions[orders]?.inSync = [1, 2]
             $0.now.partitions[orders]?.missing = [3: 90]
         },
+        Plant("under-min-isr") { $0.now.partitions[orders]?.inSync = [1] },
+        Plant("remote-read") { $0.brokers[0].metrics?.remoteReadErrors = ["orders": 1] },
+        Plant("table-lag") { $0.tables = [TableChecksTests.table(.running, lagMs: 899_999)] },
+        Plant("table-lag") {
+            $0.topics["orders"]?.commitIntervalMs = 1
+            $0.tables = [TableChecksTests.table(.running, lagMs: 900_000)]
+        },
+        Plant("jvm-restarts") { $0.connect.metrics = ConnectChecksTests.exits("java", 2) },
+        Plant("task-restarts") { $0.connect.metrics = ConnectChecksTests.exits("task", 2) },
         Plant("voter-away") { $0.now.voters[1].silentMs = 10_000 },
         Plant("voter-away") { $0.now.voters[1].silentMs = nil },
         Plant("file-descriptors") { $0.brokers[0].metrics?.openFiles = 700 },

@@ -15,13 +15,13 @@ import Testing
         snapshot.gaps = [.init(source: .directories, subject: "broker 2", reason: "it hung up")]
         return DoctorReport(
             snapshot,
-            checks: [Check("a-check", "") { _ in Array(repeating: Self.finding, count: count) }])
+            checks: [Check("byte-skew") { _ in Array(repeating: Self.finding, count: count) }])
     }
 
     @Test func textNamesCauseEffectAndRemedy() {
         #expect(
             report(1).text == """
-                topic t: so it is [a-check]
+                topic t: so it is [byte-skew]
                   effect: bad
                   remedy: do this
                     martlet x
@@ -35,7 +35,7 @@ import Testing
 
     @Test func summarizesRepeatedFindings() {
         #expect(!report(DoctorReport.shown).text.contains("more similar findings"))
-        #expect(report(DoctorReport.shown + 1).text.contains("a-check: 1 more similar findings"))
+        #expect(report(DoctorReport.shown + 1).text.contains("byte-skew: 1 more similar findings"))
         #expect(
             report(DoctorReport.shown + 1).json["findings"]?.array?.count
                 == DoctorReport.shown + 1)
@@ -44,11 +44,46 @@ import Testing
     @Test func jsonContainsAllFields() {
         #expect(
             report(1).json.description
-                == #"{"healthy":false,"findings":[{"check":"a-check","subject":"topic t","#
-                + #""cause":"so it is","effect":"bad","remedy":"do this","command":"martlet x"}],"#
+                == #"{"healthy":false,"status":"warning","#
+                + #""findings":[{"check":"byte-skew","subject":"topic t","#
+                + #""cause":"so it is","effect":"bad","remedy":"do this","command":"martlet x","#
+                + #""severity":"warning","manual":"docs/reference/cli.md#rebalance"}],"#
                 + #""notChecked":[{"checks":["directory-failed","disk-nearly-full","#
                 + #""byte-skew"],"subject":"broker 2","reason":"it hung up"}]}"#)
-        #expect(report(0).json["healthy"] == .boolean(true))
+    }
+
+    @Test(arguments: [(true, Int32(0)), (false, 3)])
+    func aGapMakesTheHealthUnknown(isExpected: Bool, code: Int32) {
+        var snapshot = DoctorChecksTests.healthy
+        #expect(DoctorReport(snapshot).status == "healthy")
+        snapshot.gaps = [.init(source: .quorum, subject: "", reason: "no", isExpected: isExpected)]
+        let report = DoctorReport(snapshot)
+        #expect(report.json["status"] == "unknown")
+        #expect(report.exitCode == code)
+        #expect(report.json["healthy"] == .boolean(isExpected))
+        #expect(report.headline == "Health unknown: 2 checks could not run.")
+        #expect(
+            report.text == """
+                not checked: even-voters, voter-away: no
+                Health unknown: 2 checks could not run; the others found nothing in 3 brokers, \
+                1 topic, 1 group.
+
+                """)
+    }
+
+    @Test func theHeadlineNamesTheMostSevereCondition() {
+        var snapshot = DoctorChecksTests.healthy
+        snapshot.topics["orders"]?.minInSyncReplicas = 4
+        #expect(
+            DoctorReport(snapshot).headline
+                == "Warning: a topic whose min.insync.replicas exceeds its replication factor.")
+        snapshot.tables = [TableChecksTests.table(.stopped)]
+        let report = DoctorReport(snapshot)
+        #expect(report.status == "critical")
+        #expect(report.exitCode == 1)
+        #expect(
+            report.headline
+                == "Critical: a table that is not written until an operator acts; 1 other problem.")
     }
 
     @Test func parsesNodeMetrics() {

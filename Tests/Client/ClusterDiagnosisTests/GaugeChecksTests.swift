@@ -6,7 +6,7 @@ import Testing
 /// Tests the findings for conditions that nodes report in their metrics.
 @Suite struct GaugeChecksTests {
     static let plants = GaugeCheck.all.map { check in
-        DoctorChecksTests.Plant(check.name) {
+        DoctorChecksTests.Plant(check.id) {
             $0.brokers[0].metrics = NodeMetrics("\(check.metric) 2000\n", queried: 0...0)
         }
     }
@@ -35,6 +35,6 @@ import Testing
         snapshot.now.partitions[TopicPartition(topic: "orders", partition: 0)]?.leader = nil
         if !allRun { snapshot.brokers[2].reachability = .isOffline }
         let finding = try #require(snapshot.leaderlessPartitions().first)
-        #expect(finding.remedy.contains("UNCLEAN") == allRun)
+        #expect(finding.remedy?.contains("UNCLEAN") == allRun)
     }
 }

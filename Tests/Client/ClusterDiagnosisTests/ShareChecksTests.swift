@@ -100,7 +100,7 @@ import Testing
             $0.limit = .storedRanges
             $0.blockedByKey = 0
         }
-        let remedy = try #require(DoctorReport(snapshot).findings.first).finding.remedy
+        let remedy = try #require(DoctorReport(snapshot).findings.first?.finding.remedy)
         #expect(remedy.hasPrefix("add partitions") && remedy.contains("--skip-record orders:0:17"))
     }
 

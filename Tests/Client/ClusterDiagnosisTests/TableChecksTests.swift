@@ -13,6 +13,8 @@ import Testing
         DoctorChecksTests.Plant("table-silent") { $0.tables = [table(.stopped, ageMs: 120_001)] },
         DoctorChecksTests.Plant("table-silent") { $0.tables = [table(.running, ageMs: -120_001)] },
         DoctorChecksTests.Plant("table-silent") { $0.tables = [table(.stopped, of: "kafka.old")] },
+        DoctorChecksTests.Plant("table-bad-records") { $0.tables = [table(.running, bad: 1)] },
+        DoctorChecksTests.Plant("table-lag") { $0.tables = [table(.running, lagMs: 900_000)] },
         DoctorChecksTests.Plant("table-retention") {
             // In a group of consumers, this would also be a growing lag.
             let orders = TopicPartition(topic: "orders", partition: 0)
@@ -24,13 +26,16 @@ import Testing
         },
     ]
 
-    private static func table(
-        _ state: TableStatus.State, ageMs: Int64 = 0, of name: String = "kafka.orders"
+    static func table(
+        _ state: TableStatus.State, ageMs: Int64 = 0, of name: String = "kafka.orders",
+        bad: Int64 = 0, lagMs: Int64? = nil
     ) -> TableOverview {
         let now = DoctorChecksTests.healthy.now.time
         var status = TableStatus(table: name, node: 1)
         status.state = state
         status.reportedMs = now - ageMs
+        status.badRecords = bad
+        status.behindSinceMs = lagMs.map { status.reportedMs - $0 }
         return .init(topic: "orders", table: "kafka.orders", mode: "cdc", status: status, now: now)
     }
 

@@ -47,7 +47,7 @@ import Testing
         try #require(findings.map(\.subject) == ["broker 1", "broker 2"])
         #expect(
             findings[0].cause.contains("2 partitions") && findings[0].cause.contains("orders-3"))
-        #expect(findings.map { $0.remedy.contains("from 1000") } == [false, true])
+        #expect(findings.map { $0.remedy?.contains("from 1000") == true } == [false, true])
     }
 
     @Test func aRecentOrUnscheduledRecoveryPointIsNotReported() {

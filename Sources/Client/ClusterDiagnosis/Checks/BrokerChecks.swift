@@ -8,7 +8,6 @@ extension ClusterSnapshot {
         brokers.filter { $0.reachability == .isOffline }.map { broker in
             Finding(
                 subject: "broker \(broker.id)", cause: "the broker is registered, but fenced",
-                effect: "its partitions have moved to other leaders and have one replica fewer",
                 remedy: "restart the broker or, if it is running, check its network path to the "
                     + "controller; if it is permanently lost, move its replicas "
                     + "(martlet rebalance execute --drain \(broker.id)) and unregister it "
@@ -24,13 +23,7 @@ extension ClusterSnapshot {
             else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "\(broker.address) accepts connections, but does not serve them (\(reason))",
-                effect: "new clients cannot reach the partitions that it leads",
-                remedy: "search the broker's log for 'file descriptors' and 'rejected a "
-                    + "connection', then stop the client that leaks connections or raise the "
-                    + "named limit; if it logs neither, check whether another program or a proxy "
-                    + "has that address",
-                command: nil)
+                cause: "\(broker.address) accepts connections, but does not serve them (\(reason))")
         }
     }
 
@@ -50,10 +43,8 @@ extension ClusterSnapshot {
             return Finding(
                 subject: "broker \(broker.id)",
                 cause: "the broker advertises \(broker.address), but \(cause)",
-                effect: "clients cannot reach the partitions that it leads",
                 remedy: "set advertised.listeners in the server.properties of broker "
-                    + "\(broker.id) to an address at which clients can reach it, and restart it",
-                command: nil)
+                    + "\(broker.id) to an address at which clients can reach it, and restart it")
         }
     }
 
@@ -62,11 +53,7 @@ extension ClusterSnapshot {
             guard !broker.unknownSettings.isEmpty else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "unknown config keys: \(Formatting.list(broker.unknownSettings.sorted()))",
-                effect: "the node ignores these keys",
-                remedy: "correct the names, or remove the keys from its server.properties "
-                    + "(docs/reference/configuration.md lists the supported keys)",
-                command: nil)
+                cause: "unknown config keys: \(Formatting.list(broker.unknownSettings.sorted()))")
         }
     }
 
@@ -78,11 +65,7 @@ extension ClusterSnapshot {
             guard !open.isEmpty else { return nil }
             return Finding(
                 subject: "broker \(broker.id)",
-                cause: "\(Formatting.list(open.map(\.text))) without TLS or SASL",
-                effect: "anyone who can reach the port can read, write and delete all data",
-                remedy: "bind the listener to an address that only trusted machines can reach "
-                    + "(listeners), or restrict access with a firewall",
-                command: nil)
+                cause: "\(Formatting.list(open.map(\.text))) without TLS or SASL")
         }
     }
 
@@ -100,8 +83,7 @@ extension ClusterSnapshot {
                     ? "once it has expired, nodes cannot open new connections to each other, so "
                         + "replication or the quorum fails"
                     : "clients reject connections once it has expired",
-                remedy: "renew the certificate",
-                command: nil)
+                remedy: "renew the certificate")
         }
     }
 
@@ -118,8 +100,7 @@ extension ClusterSnapshot {
                     + reason,
                 effect: "clients cannot reach the partitions that it leads",
                 remedy: "check the key store and trust store of that listener on broker "
-                    + "\(broker.id)",
-                command: nil)
+                    + "\(broker.id)")
         }
     }
 }

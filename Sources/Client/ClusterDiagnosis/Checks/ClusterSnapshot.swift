@@ -19,6 +19,7 @@ struct ClusterSnapshot {
     var recoveryPoint: RecoveryPointStatus?
     var links: [LinkOverview] = []
     var tables: [TableOverview] = []
+    var connect = ConnectState()
     var transactions: [HangingTransactionInfo] = []
     var certificates: [Certificate] = []
     /// The configured controller addresses that do not accept connections from this machine. They
@@ -35,6 +36,7 @@ struct ClusterSnapshot {
     /// A kind of information that may be unavailable from some nodes or some locations.
     enum Source: String {
         case settings, directories, metrics, offsets, groups, quorum, transactions, certificates
+        case connect
     }
 
     /// A piece of information that could not be collected.
@@ -44,6 +46,9 @@ struct ClusterSnapshot {
         var subject: String
         /// Why the query failed, as the report prints it.
         var reason: String
+        /// Whether a correct set-up can have this gap, as a cluster without HTTP listeners does.
+        /// Otherwise a query failed that should have succeeded.
+        var isExpected = false
     }
 
     struct Topic {
@@ -59,6 +64,8 @@ struct ClusterSnapshot {
         var takesDeadLetters = false
         /// Whether `martlet.table.mode` is set.
         var isTable = false
+        /// `martlet.table.commit.interval.ms`
+        var commitIntervalMs: Int64?
     }
 
     /// How old the records of a partition are, by their timestamps.
@@ -100,6 +107,8 @@ extension ClusterSnapshot {
         var groups: [Group] = []
         var shareGroups: [ShareGroup] = []
         var voters: [Voter] = []
+        /// The IDs of the groups of Connect workers.
+        var connectGroups: [String] = []
     }
 
     struct Partition {
@@ -129,6 +138,8 @@ extension ClusterSnapshot {
         /// Milliseconds since its last fetch from the leader; `nil` if it has not fetched in this
         /// epoch.
         var silentMs: Int64?
+        /// The directory ID of an observer with the same node ID that has fetched more recently.
+        var successorDirectoryID: String?
     }
 
     struct Broker {
@@ -160,6 +171,8 @@ extension ClusterSnapshot {
         /// The log directories, by path.
         var directories: [String: Directory] = [:]
         var metrics: NodeMetrics?
+        /// The reads from the remote store that failed between two scrapes, by topic.
+        var newRemoteReadErrors: [String: Int64] = [:]
 
         /// The total size of all replicas in bytes.
         var bytes: Int64 {

@@ -1,35 +1,37 @@
-/// A current or impending cluster problem that `martlet doctor` reports.
+import HealthConditions
+
+/// One occurrence of a condition, as `martlet doctor` reports it.
 struct Finding: Equatable {
     /// The affected entity: `topic orders`, `broker 2`, `cluster`.
     var subject: String
-    /// The observed condition, with its figures.
+    /// The observation, with its figures.
     var cause: String
-    /// The consequence of the problem.
-    var effect: String
-    /// The recommended fix.
-    var remedy: String
+    /// The consequence, if it is more specific than the condition's.
+    var effect: String?
+    /// The fix, if it is more specific than the condition's.
+    var remedy: String?
     /// The command that applies the fix; `nil` if no single command can.
     var command: String?
 }
 
-/// A rule that inspects a `ClusterSnapshot` and returns findings.
+/// A rule that inspects a `ClusterSnapshot` and returns the findings of one condition.
 struct Check: Sendable {
-    /// The check's name in the output and in scripts.
-    let name: String
-    /// The problem that the check detects, as the manual lists it.
-    let summary: String
+    let condition: Condition
     /// The kind of cluster data that the check needs, such as metrics. If collecting it failed, the
     /// report lists the check as not checked.
     let source: ClusterSnapshot.Source?
     let find: @Sendable (ClusterSnapshot) -> [Finding]
 
+    /// - Parameter id: the ID of a condition in the catalogue.
     init(
-        _ name: String, _ summary: String, needs source: ClusterSnapshot.Source? = nil,
+        _ id: String, needs source: ClusterSnapshot.Source? = nil,
         _ find: @escaping @Sendable (ClusterSnapshot) -> [Finding]
     ) {
-        self.name = name
-        self.summary = summary
+        condition = .named(id)
         self.source = source
         self.find = find
     }
+
+    /// The check's name in the output and in scripts.
+    var name: String { condition.id }
 }

@@ -28,12 +28,7 @@ extension ClusterSnapshot {
             return Finding(
                 subject: "group \(group.id)",
                 cause: "\(Formatting.count(arrived, "record")) arrived in its assigned partitions "
-                    + "within \(interval), but the group has never committed an offset",
-                effect: "after a restart, its consumers fall back to auto.offset.reset and "
-                    + "either reprocess or skip records",
-                remedy: "set enable.auto.commit=true, or commit offsets explicitly after "
-                    + "processing",
-                command: nil)
+                    + "within \(interval), but the group has never committed an offset")
         }
     }
 
@@ -68,8 +63,6 @@ extension ClusterSnapshot {
                     "the group is over a minute behind, and its lag grew from \(then) to \(now) "
                     + "records within \(interval)"
                     + (group.hasMembers ? "" : "; it has no members"),
-                effect:
-                    "it falls further behind until retention deletes records that it has not read",
                 remedy: group.hasMembers
                     ? "add consumers, up to the number of partitions, and check which partitions "
                         + "lag"
@@ -94,8 +87,6 @@ extension ClusterSnapshot {
                 cause: "retention (\(limit)) will soon delete records that the group has not "
                     + "read, in "
                     + Formatting.list(endangered),
-                effect: "the group will miss these records",
-                remedy: "extend the retention until the group has caught up",
                 command: alter("topics", first.topic, longerRetention(first.topic)))
         }
     }
@@ -153,7 +144,6 @@ extension ClusterSnapshot {
                             + "not read; it resumes according to auto.offset.reset"
                         : "the group resumes according to auto.offset.reset, and may reprocess "
                             + "all records",
-                    remedy: "stop its consumers and reset the offset",
                     command: "martlet consumer-groups --reset-offsets --group "
                         + "\(Formatting.quoted(group.id)) --topic \(id.topic):\(id.partition) "
                         + "--to-\(isLate ? "earliest" : "latest") --execute \(connection)")
@@ -169,9 +159,6 @@ extension ClusterSnapshot {
                     + "offset \(found.start), for "
                     + "\(Formatting.duration(now.time - found.lastTimestamp)), and no coordinator "
                     + "is tracking it",
-                effect: "consumers with isolation.level=read_committed and compaction cannot "
-                    + "advance past that offset",
-                remedy: "abort the transaction",
                 command: "martlet transactions abort --topic \(found.partition.topic) --partition "
                     + "\(found.partition.partition) --start-offset \(found.start) \(connection)")
         }

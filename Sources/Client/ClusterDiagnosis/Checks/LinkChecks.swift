@@ -15,7 +15,6 @@ extension ClusterSnapshot {
                 subject: "link \(link.name)",
                 cause: "copying has stopped for \(Formatting.list(stopped.map(\.partition))): "
                     + problem.kind.rawValue,
-                effect: "these copies stay read-only, and lack the source's new records",
                 remedy: problem.message, command: describing(link))
         }
     }
@@ -32,10 +31,7 @@ extension ClusterSnapshot {
                 subject: "link \(link.name)",
                 cause: "the copy of \(Formatting.list(late.map(\.name))) is "
                     + "\(Formatting.duration(lagMs))\(records ?? "") behind the source",
-                effect: "a failover would lose the records of that time",
-                remedy: link.isPaused
-                    ? "resume the link, which is paused"
-                    : "check the source, the network and the link's max.bytes.per.second",
+                remedy: link.isPaused ? "resume the link, which is paused" : nil,
                 command: link.isPaused
                     ? "martlet link resume --name \(link.name) \(connection)" : describing(link))
         }
@@ -54,7 +50,6 @@ extension ClusterSnapshot {
                 cause: "it reports \(Formatting.count(found.count, "problem")), such as "
                     + "'\(first.kind.rawValue)'"
                     + (first.subject.isEmpty ? "" : " for \(first.subject)"),
-                effect: "some records, offsets or ACLs of the source do not reach this cluster",
                 remedy: first.message, command: describing(link))
         }
     }

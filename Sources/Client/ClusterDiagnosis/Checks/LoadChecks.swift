@@ -43,7 +43,6 @@ extension ClusterSnapshot {
                 subject: "broker \(found.id)",
                 cause:
                     "the broker leads \(found.amount) partitions; the average is \(found.mean)",
-                effect: "it handles more requests than the other brokers",
                 remedy: isPlanned
                     ? "balance the preferred leaders" : "run a preferred leader election",
                 command: isPlanned
@@ -71,8 +70,6 @@ extension ClusterSnapshot {
                 cause:
                     "the broker stores \(Formatting.bytes(found.amount)); the average is "
                     + "\(Formatting.bytes(found.mean))",
-                effect: "its disk will fill up before those of the other brokers",
-                remedy: "rebalance the replicas",
                 command: "martlet rebalance execute \(connection)")
         ]
     }
@@ -97,9 +94,6 @@ extension ClusterSnapshot {
                     cause:
                         "\(Formatting.percent(hottest.records, of: total)) of its records "
                         + "are in partition \(hottest.id.partition) of \(partitions.count)",
-                    effect: "one broker and one consumer handle most of the topic's load",
-                    remedy: "check the record keys: more distinct keys, or null keys, spread "
-                        + "the records evenly",
                     command:
                         "martlet console-consumer --topic \(Formatting.quoted(name)) --partition "
                         + "\(hottest.id.partition) --offset \(offset) "

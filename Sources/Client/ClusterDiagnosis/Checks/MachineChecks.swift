@@ -13,12 +13,7 @@ extension ClusterSnapshot {
     func failedDirectories() -> [Finding] {
         directories.filter(\.2.hasFailed).map { broker, path, _ in
             Finding(
-                subject: "broker \(broker.id)", cause: "the log directory \(path) has failed",
-                effect: "its replicas are offline until the broker is restarted",
-                remedy:
-                    "see the reason in the broker's log. Mount or repair the disk, and restart the "
-                    + "broker. A new disk loses the partitions that have no other replica",
-                command: nil)
+                subject: "broker \(broker.id)", cause: "the log directory \(path) has failed")
         }
     }
 
@@ -36,7 +31,6 @@ extension ClusterSnapshot {
                 subject: "broker \(broker.id)",
                 cause: "\(Formatting.percent(free, of: total)) of the disk of \(path) is free "
                     + "(\(Formatting.bytes(free)) of \(Formatting.bytes(total)))",
-                effect: "when the disk is full, the log directory accepts no more records",
                 remedy: largest.map {
                     "reduce the retention of the largest topic, \($0.key) "
                         + "(\(Formatting.bytes($0.value)) on this disk), or move replicas (martlet "
@@ -56,12 +50,7 @@ extension ClusterSnapshot {
                 .map { paths in
                     Finding(
                         subject: "broker \(broker.id)",
-                        cause: "the log directories \(Formatting.list(paths)) are on one disk",
-                        effect: "they share its throughput and capacity, and fail together",
-                        remedy: "mount a separate disk for each, or move the replicas into one "
-                            + "directory (martlet reassign-partitions, log_dirs) and remove the "
-                            + "others from log.dirs",
-                        command: nil)
+                        cause: "the log directories \(Formatting.list(paths)) are on one disk")
                 }
         }
     }
@@ -74,10 +63,6 @@ extension ClusterSnapshot {
             return Finding(
                 subject: "broker \(broker.id)",
                 cause: "\(open) of \(limit) file descriptors are in use",
-                effect: "near the limit, the broker rejects connections and keeps reopening log "
-                    + "files",
-                remedy: "raise the limit to 100000 and restart the broker: LimitNOFILE= in its "
-                    + "systemd unit, or in the shell that starts it",
                 command: "ulimit -n 100000")
         }
     }
@@ -98,8 +83,6 @@ extension ClusterSnapshot {
                 cause:
                     "the clock of broker \(first.id) is \(Formatting.duration(apart)) ahead of "
                     + "that of broker \(last.id)",
-                effect: "time-based retention, LogAppendTime and time lag metrics are off by "
-                    + "the same amount",
                 remedy: "synchronize the clocks with NTP by running this on each machine:",
                 command: "timedatectl set-ntp true")
         ]
@@ -108,13 +91,10 @@ extension ClusterSnapshot {
     func idleCleaners() -> [Finding] {
         reachableBrokers.compactMap { broker in
             let subject = "broker \(broker.id)"
-            let effect = "compacted topics, including __consumer_offsets, grow without limit"
             if broker.settings["log.cleaner.enable"] == "false" {
                 return Finding(
                     subject: subject, cause: "compaction is disabled (log.cleaner.enable=false)",
-                    effect: effect,
-                    remedy: "remove log.cleaner.enable from its server.properties and restart it",
-                    command: nil)
+                    remedy: "remove log.cleaner.enable from its server.properties and restart it")
             }
             guard let metrics = broker.metrics else { return nil }
             if let logs = metrics.uncleanableLogs, logs > 0 {
@@ -123,10 +103,9 @@ extension ClusterSnapshot {
                     cause:
                         "the log cleaner has marked \(Formatting.count(logs, "log")) as "
                         + "uncleanable after a read error",
-                    effect: effect,
                     remedy: "find the file in the broker's log output, stop the broker and "
                         + "delete that replica's directory; the broker then copies it from the "
-                        + "leader", command: nil)
+                        + "leader")
             }
             // Report a stalled cleaner after 240 backoff intervals: an hour with the default of 15
             // s.
@@ -136,7 +115,6 @@ extension ClusterSnapshot {
             return Finding(
                 subject: subject,
                 cause: "no compaction pass has completed for \(Formatting.duration(age))",
-                effect: effect,
                 remedy: "raise the cleaner's I/O limit (log.cleaner.io.max.bytes.per.second) or "
                     + "its number of threads (log.cleaner.threads)",
                 command: alter(

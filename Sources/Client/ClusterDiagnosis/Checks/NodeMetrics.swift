@@ -21,6 +21,8 @@ struct NodeMetrics: Equatable {
     var fetchFailures: [Int32: String] = [:]
     /// The certificates in the key stores and trust stores of all listeners.
     var certificates: [StoredCertificate] = []
+    /// The failed reads from the remote store since the start, for the topics that have any.
+    var remoteReadErrors: [String: Int64] = [:]
     /// The series of `GaugeCheck.metrics` that are above zero.
     var conditions: [MetricSample] = []
 
@@ -60,6 +62,10 @@ extension NodeMetrics {
                 if let leader = sample.labels["leader"].flatMap({ Int32($0) }) {
                     fetchFailures[leader] = sample.labels["reason"]
                 }
+            case "kafka_server_brokertopicmetrics_remotefetcherrors_total":
+                if let topic = sample.labels["topic"], let whole, whole > 0 {
+                    remoteReadErrors[topic] = whole
+                }
             case "martlet_certificate_expiry_timestamp_seconds":
                 guard let end = Int64(exactly: (sample.value * 1000).rounded()), end > 0 else {
                     continue
@@ -82,6 +88,7 @@ extension NodeMetrics {
         "martlet_replica_fetch_failing", "martlet_certificate_expiry_timestamp_seconds",
         "kafka_log_logcleanermanager_uncleanable_partitions_count",
         "kafka_log_logcleanermanager_time_since_last_run_ms",
+        "kafka_server_brokertopicmetrics_remotefetcherrors_total",
     ]
 }
 

@@ -39,12 +39,6 @@ extension ClusterSnapshot {
         return [
             Finding(
                 subject: "quorum", cause: cause.joined(separator: "; "),
-                effect: "leaders are not elected, failed brokers are not fenced, and topics, "
-                    + "configs and ACLs cannot change",
-                remedy: "start the controllers that are down, with their existing data "
-                    + "directories; if they are running, check their logs for network, "
-                    + "certificate and authentication errors, and for slow disks. If most of their "
-                    + "disks are lost, see martlet metadata-quorum recover",
                 command: "martlet server --config server.properties")
         ]
     }
@@ -54,11 +48,7 @@ extension ClusterSnapshot {
         return brokersWithoutController.map { broker in
             Finding(
                 subject: "broker \(broker.id)",
-                cause: "the broker cannot reach the active controller, although other brokers can",
-                effect: "it serves outdated metadata, and is fenced when its session expires",
-                remedy: "check its log for network, certificate and authentication errors on the "
-                    + "controller listener",
-                command: nil)
+                cause: "the broker cannot reach the active controller, although other brokers can")
         }
     }
 
@@ -88,15 +78,28 @@ extension ClusterSnapshot {
         now.voters.filter { isOffline($0) }.map { voter in
             let majority = now.voters.count / 2 + 1
             let left = now.voters.count { !isOffline($0) } - majority
+            let effect =
+                left > 0
+                ? "the quorum tolerates \(Formatting.count(left, "more failure"))"
+                : "after one more failure, the cluster cannot elect leaders or create topics"
+            if let old = voter.directoryID, let new = voter.successorDirectoryID {
+                return Finding(
+                    subject: "controller \(voter.id)",
+                    cause: "the voter has the directory ID \(old), but the node now runs with "
+                        + "\(new), as after the replacement of its disk, so it only observes",
+                    effect: effect,
+                    remedy: "remove the old voter with this command, then run martlet "
+                        + "metadata-quorum add-controller on the node's machine",
+                    command: "martlet metadata-quorum remove-controller --controller-id "
+                        + "\(voter.id) --controller-directory-id \(old) \(connection)")
+            }
             return Finding(
                 subject: "controller \(voter.id)",
                 cause: voter.silentMs.map {
                     "the voter has not fetched from the quorum leader for "
                         + Formatting.duration($0)
                 } ?? "the voter has not fetched from the current quorum leader",
-                effect: left > 0
-                    ? "the quorum tolerates \(Formatting.count(left, "more failure"))"
-                    : "after one more failure, the cluster cannot elect leaders or create topics",
+                effect: effect,
                 remedy:
                     "restart the controller; if it is permanently lost, remove it from the voters"
                     + (voter.directoryID.map {
@@ -108,6 +111,7 @@ extension ClusterSnapshot {
     }
 
     private func isOffline(_ voter: Voter) -> Bool {
+        if voter.successorDirectoryID != nil { return true }
         if let silent = voter.silentMs { return silent > Self.silenceLimitMs }
         // No voter has fetched right after an election, so both samples must agree.
         return before?.voters.contains { $0.id == voter.id && $0.silentMs == nil } == true

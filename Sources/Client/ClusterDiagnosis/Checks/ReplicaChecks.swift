@@ -10,10 +10,6 @@ extension ClusterSnapshot {
         let follower: Int32
     }
 
-    private static let lagEffect =
-        "these partitions have fewer in-sync replicas; below min.insync.replicas, writes with "
-        + "acks=all are rejected"
-
     func laggingReplicas() -> [Finding] {
         let away = Set(brokers.filter { $0.reachability == .isOffline }.map(\.id))
         var stuck: [StuckReplica] = []
@@ -75,10 +71,8 @@ extension ClusterSnapshot {
             cause: "\(Formatting.brokers(followers)) cannot replicate "
                 + "\(Formatting.count(partitions, "partition")) from it, including "
                 + "\(first.partition)\(reason)",
-            effect: Self.lagEffect,
             remedy: "check the certificate, the advertised address and the credentials of the "
-                + "inter-broker listener of broker \(broker), and its leader replication throttle",
-            command: nil)
+                + "inter-broker listener of broker \(broker), and its leader replication throttle")
     }
 
     private func finding(ofFollower broker: Int32, _ replicas: [StuckReplica]) -> Finding? {
@@ -95,7 +89,6 @@ extension ClusterSnapshot {
             cause: "\(Formatting.count(replicas.count, "replica")) out of sync for at least "
                 + "\(interval), \(Formatting.bytes(missing)) behind, including "
                 + "\(first.partition)\(reason ?? "")",
-            effect: Self.lagEffect,
             remedy: throttle.map { "remove its replication throttle of \($0) bytes/s" }
                 ?? "check the broker's log for the reason why it does not replicate",
             command: throttle.map { _ in

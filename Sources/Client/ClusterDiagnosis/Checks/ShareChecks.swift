@@ -97,8 +97,6 @@ extension ClusterSnapshot {
             return Finding(
                 subject: "share group \(group.id)",
                 cause: "its dead-letter topic \(name) cannot be used\(cause)",
-                effect: "rejected records stay unfinished and hold up their partitions; Apache "
-                    + "Kafka drops them",
                 remedy: remedy, command: command.map { "martlet \($0) \(connection)" })
         }
     }
@@ -144,8 +142,6 @@ extension ClusterSnapshot {
                     cause: "its delays and retries can keep a record waiting for "
                         + "\(Formatting.duration(wait)), and topic \(topic) retains records for "
                         + Formatting.duration(retention),
-                    effect: "retention can delete records before they are delivered",
-                    remedy: "raise the topic's retention.ms, or shorten the delays",
                     command: "martlet configs --alter --entity-type topics --entity-name \(topic) "
                         + "--add-config retention.ms=\(wait.saturatingProduct(2)) \(connection)")
             }

@@ -1,15 +1,20 @@
 import BlockingAdmin
+import KafkaWire
 import NodeStatus
 
 /// Checks of the topics' tables.
 extension ClusterSnapshot {
+    /// The lag beyond the commit interval from which a table is reported, in ms, as in the alert
+    /// `KafkaTableLagging`.
+    static let maxTableLagMs: Int64 = 900_000
+
     /// Returns a finding for each table that reports an error in this state.
     func tables(thatAre state: TableStatus.State) -> [Finding] {
         tables.filter { $0.state == state }.map { table in
             finding(
                 table, cause: "it is \(state.rawValue): \(table.status?.lastError ?? "")",
                 remedy: state == .stopped
-                    ? "correct the cause; the table then resumes by itself"
+                    ? nil
                     : "check the catalog, the warehouse, the schema registry and the log of broker "
                         + "\(table.status?.node ?? -1)")
         }
@@ -25,11 +30,45 @@ extension ClusterSnapshot {
         }
     }
 
-    private func finding(_ table: TableOverview, cause: String, remedy: String) -> Finding {
+    /// Returns a finding for each table whose error table has rows.
+    func tablesWithBadRecords() -> [Finding] {
+        tables.compactMap { table in
+            guard let count = table.status?.badRecords, count > 0 else { return nil }
+            return Finding(
+                subject: "table \(table.table)",
+                cause: "its error table has \(Formatting.count(count, "record")) of topic "
+                    + "\(table.topic) that could not become rows",
+                command: describing(table))
+        }
+    }
+
+    /// Returns a finding for each running table whose next commit is overdue.
+    func laggingTables() -> [Finding] {
+        tables.compactMap { table in
+            guard table.state == .running, let status = table.status,
+                let since = status.behindSinceMs
+            else { return nil }
+            let age = status.reportedMs - since
+            let interval = topics[table.topic]?.commitIntervalMs ?? 0
+            guard age.saturatingDifference(interval) >= Self.maxTableLagMs else { return nil }
+            return Finding(
+                subject: "table \(table.table)",
+                cause: "it is \(Formatting.duration(age)) and "
+                    + Formatting.count(status.lagRecords, "record")
+                    + " behind topic \(table.topic)",
+                command: describing(table))
+        }
+    }
+
+    private func describing(_ table: TableOverview) -> String {
+        "martlet tables --describe --topic \(table.topic) \(connection)"
+    }
+
+    private func finding(_ table: TableOverview, cause: String, remedy: String?) -> Finding {
         Finding(
             subject: "table \(table.table)", cause: cause,
             effect: "queries miss the new records of topic \(table.topic)", remedy: remedy,
-            command: "martlet tables --describe --topic \(table.topic) \(connection)")
+            command: describing(table))
     }
 
     /// Returns a finding for each table whose next records retention will soon delete.
@@ -44,8 +83,6 @@ extension ClusterSnapshot {
                 subject: "table \(table.table)",
                 cause: "retention will soon delete records that are not in the table, in "
                     + Formatting.list(partitions),
-                effect: "the table will stop, because it cannot be complete",
-                remedy: "extend the retention until the table has caught up",
                 command: alter("topics", table.topic, longerRetention(table.topic)))
         }
     }

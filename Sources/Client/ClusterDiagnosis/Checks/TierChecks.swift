@@ -21,12 +21,10 @@ extension ClusterSnapshot {
                     + "\(Formatting.count(statuses.count, "partition")) are not uploaded to the "
                     + "remote store; \(worst.partition) has waited for "
                     + Formatting.duration(worst.lagMs),
-                effect: "local retention cannot delete these records, so the disks fill up, and a "
-                    + "restore would not include them",
                 remedy: uploadQuota(of: broker).map {
                     "check the broker's log for errors of the remote store, or raise "
                         + "remote.log.manager.copy.max.bytes.per.second from \($0)"
-                } ?? "check the broker's log for errors of the remote store")
+                })
         }
     }
 
@@ -44,8 +42,19 @@ extension ClusterSnapshot {
                 cause: "tiered storage has stopped for "
                     + "\(Formatting.count(statuses.count, "partition")), such as "
                     + "\(first.partition)",
-                effect: "consumers may be unable to read older records, and the disks fill up",
                 remedy: problem)
+        }
+    }
+
+    /// Returns a finding for each topic whose remote reads failed between two scrapes of a broker.
+    func failingRemoteReads() -> [Finding] {
+        reachableBrokers.flatMap { broker in
+            broker.newRemoteReadErrors.sorted { $0.key < $1.key }.map { topic, count in
+                Finding(
+                    subject: "topic \(topic)",
+                    cause: "\(Formatting.count(count, "read")) of broker \(broker.id) from the "
+                        + "remote store failed during this check")
+            }
         }
     }
 
@@ -67,10 +76,7 @@ extension ClusterSnapshot {
                 cause: "\(state), although one is due every "
                     + Formatting.duration(point.intervalMs) + (reason.map { ": \($0)" } ?? ""),
                 effect: point.hasPoint
-                    ? "a consistent restore would lose the work that was done since then"
-                    : "after a restore, applications could skip records",
-                remedy: "bring all partitions online and resolve any finding of upload-lag or "
-                    + "remote-store, then run martlet remote-storage backup")
+                    ? nil : "after a restore, applications could skip records")
         ]
     }
 

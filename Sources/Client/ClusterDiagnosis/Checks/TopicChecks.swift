@@ -21,7 +21,6 @@ extension ClusterSnapshot {
                 subject: "topic \(topic)",
                 cause: "no leader for \(Formatting.count(orphans.count, "partition")) of "
                     + "\(partitions.count), starting with partition \(first.number)",
-                effect: "clients cannot produce to or consume from them",
                 remedy: allRun
                     ? "all their brokers are running, so fix any failed log directory, and any log "
                         + "that martlet scrub status shows as offline. Only if the controller then "
@@ -29,6 +28,32 @@ extension ClusterSnapshot {
                         + "lose records (martlet leader-election --election-type UNCLEAN)"
                     : "start the brokers that hold their replicas: \(Formatting.list(holders))",
                 command: "martlet topics --describe --unavailable-partitions \(connection)")
+        }
+    }
+
+    /// Returns the number of in-sync replicas that a write with `acks=all` needs. As in Apache
+    /// Kafka, it is at most the number of replicas.
+    private func requiredInSync(_ topic: String, _ partition: Partition) -> Int {
+        min(Int(clamping: topics[topic]?.minInSyncReplicas ?? 1), partition.replicas.count)
+    }
+
+    /// Returns a finding for each topic with partitions that have a leader, but reject writes. If
+    /// there are two samples, both must agree.
+    func partitionsUnderMinISR() -> [Finding] {
+        partitionsByTopic.compactMap { name, partitions in
+            let short = partitions.filter { number, partition in
+                let earlier = before?.partitions[TopicPartition(topic: name, partition: number)]
+                return partition.leader != nil
+                    && max(partition.inSync.count, earlier?.inSync.count ?? 0)
+                        < requiredInSync(name, partition)
+            }
+            guard let (number, first) = short.first else { return nil }
+            return Finding(
+                subject: "topic \(name)",
+                cause: "too few in-sync replicas for \(Formatting.count(short.count, "partition")) "
+                    + "of \(partitions.count); partition \(number) has \(first.inSync.count) and "
+                    + "needs \(requiredInSync(name, first))",
+                command: "martlet topics --describe --under-min-isr-partitions \(connection)")
         }
     }
 
@@ -41,8 +66,6 @@ extension ClusterSnapshot {
                 subject: "topic \(name)",
                 cause: "min.insync.replicas is \(minimum), but the topic has only "
                     + Formatting.count(fewest, "replica"),
-                effect: "writes with acks=all are rejected (NOT_ENOUGH_REPLICAS)",
-                remedy: "lower min.insync.replicas, or increase the replication factor",
                 command: alter("topics", name, "min.insync.replicas=\(max(1, fewest - 1))"))
         }
     }
@@ -58,21 +81,18 @@ extension ClusterSnapshot {
                     "\(Formatting.count(single.count, "partition")) of \(partitions.count) with "
                     + "one replica",
                 effect: Self.lossEffect(name),
-                remedy: "increase the replication factor",
                 command: moreReplicas(name, single))
         }
     }
 
-    private static func lossEffect(_ topic: String) -> String {
+    private static func lossEffect(_ topic: String) -> String? {
         switch topic {
         case "__consumer_offsets":
             "while one broker is down, some groups cannot rebalance or commit; if its disk "
                 + "fails, their offsets are lost"
         case "__transaction_state":
             "while one broker is down, some transactional producers are blocked"
-        default:
-            "while one broker is down, its partitions are unavailable; if its disk fails, "
-                + "their records are lost"
+        default: nil
         }
     }
 
@@ -104,17 +124,12 @@ extension ClusterSnapshot {
 
     func uncleanElections() -> [Finding] {
         let key = "unclean.leader.election.enable"
-        let effect =
-            "if no in-sync replica is available, an out-of-sync replica becomes leader and "
-            + "acknowledged records are lost"
-        let remedy = "disable it, and trigger unclean elections manually when necessary"
         let allowing = reachableBrokers.filter { $0.settings[key] == "true" }.map(\.id)
         var findings: [Finding] = []
         if !allowing.isEmpty {
             findings.append(
                 Finding(
                     subject: "cluster", cause: "\(key) is true on \(Formatting.brokers(allowing))",
-                    effect: effect, remedy: remedy,
                     command: "martlet configs --alter --entity-type brokers --entity-default "
                         + "--add-config \(key)=false \(connection)"))
         }
@@ -122,8 +137,8 @@ extension ClusterSnapshot {
         where topic.allowsUncleanElections {
             findings.append(
                 Finding(
-                    subject: "topic \(name)", cause: "\(key) is true", effect: effect,
-                    remedy: remedy, command: alter("topics", name, "\(key)=false")))
+                    subject: "topic \(name)", cause: "\(key) is true",
+                    command: alter("topics", name, "\(key)=false")))
         }
         return findings
     }

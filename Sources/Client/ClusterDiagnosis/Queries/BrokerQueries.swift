@@ -16,7 +16,7 @@ struct BrokerQueries {
             await Self.probe(node, in: clusterID, admin)
         }
         for (broker, error) in probes {
-            if let error { session.recordGap(.settings, "broker \(broker.id)", error.cause) }
+            if let error { session.recordGap(.settings, "broker \(broker.id)", error) }
         }
         var brokers = probes.map(\.broker)
         let failed = brokers.indices.filter {

@@ -28,7 +28,7 @@ struct CertificateQueries {
                 let broker = certificate.broker.flatMap(snapshot.broker)
                 guard broker?.metrics?.certificates.isEmpty ?? true else { continue }
                 let subject = certificate.broker.map { "broker \($0)" } ?? certificate.address
-                session.recordGap(.certificates, subject, error.reason)
+                session.recordGap(.certificates, subject, reason: error.reason, isExpected: true)
             }
         }
         let presented = Dictionary(grouping: found, by: \.broker)
@@ -52,7 +52,8 @@ struct CertificateQueries {
             guard let address = Self.address(of: listener, broker), broker.isVisible(address) else {
                 if broker.metrics == nil {
                     let reason = "\(listener.text) is not reachable from this machine"
-                    session.recordGap(.certificates, "broker \(broker.id)", reason)
+                    session.recordGap(
+                        .certificates, "broker \(broker.id)", reason: reason, isExpected: true)
                 }
                 continue
             }

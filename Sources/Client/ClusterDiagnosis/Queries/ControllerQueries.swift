@@ -22,7 +22,7 @@ struct ControllerQueries {
             snapshot.brokers[index].reachesController = result
         }
         guard snapshot.isQuorumLost, let broker = snapshot.reachableBrokers.first else { return }
-        session.recordGap(.quorum, "", "no controller is active")
+        session.recordGap(.quorum, "", reason: "no controller is active", isExpected: false)
         snapshot.unreachableControllers = Self.unreachable(
             broker.controllers.map(\.address).filter { broker.isVisible($0) })
     }

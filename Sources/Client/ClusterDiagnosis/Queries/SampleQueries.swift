@@ -26,6 +26,7 @@ struct SampleQueries {
         // end.
         let listings = session.call(.groups) { try await $0.listGroups() } ?? []
         sample.groups = groups(listings)
+        sample.connectGroups = listings.filter { $0.protocolType == "connect" }.map(\.id)
         sample.shareGroups = shareGroups(listings)
         let reachable = sample.partitions.filter {
             $0.value.leader.map(reachableBrokers.contains) == true
@@ -103,7 +104,7 @@ struct SampleQueries {
             return (group: group, error: error)
         }
         for (group, error) in found {
-            if let error { session.recordGap(.groups, "share group \(group.id)", error.cause) }
+            if let error { session.recordGap(.groups, "share group \(group.id)", error) }
         }
         return found.map(\.group)
     }
@@ -111,17 +112,25 @@ struct SampleQueries {
     // MARK: Voters
 
     private func voters() -> [ClusterSnapshot.Voter] {
-        guard let quorum = session.call(.quorum, "", { try await $0.describeQuorum() }) else {
-            return []
-        }
+        session.call(.quorum) { try await $0.describeQuorum() }.map(Self.voters) ?? []
+    }
+
+    private static func voters(of quorum: QuorumDescription) -> [ClusterSnapshot.Voter] {
         // The leader reports its current time as its own last caught-up timestamp.
         let now = quorum.voters.first { $0.id == quorum.leader }?.lastCaughtUpTimestamp
+        let observers = Dictionary(grouping: quorum.observers, by: \.id)
         return quorum.voters.map { voter in
             let silence = now.flatMap { now in voter.lastFetchTimestamp.map { max(0, now - $0) } }
+            // The old directory of a voter that was replaced remains as an observer for a while.
+            let successor = observers[voter.id]?.first {
+                $0.directoryID != voter.directoryID
+                    && $0.lastFetchTimestamp ?? .min > voter.lastFetchTimestamp ?? .min
+            }
+            let isDynamic = voter.directoryID != .zero
             return .init(
-                id: voter.id.rawValue,
-                directoryID: voter.directoryID == .zero ? nil : "\(voter.directoryID)",
-                silentMs: voter.id == quorum.leader ? 0 : silence)
+                id: voter.id.rawValue, directoryID: isDynamic ? "\(voter.directoryID)" : nil,
+                silentMs: voter.id == quorum.leader ? 0 : silence,
+                successorDirectoryID: isDynamic ? successor.map { "\($0.directoryID)" } : nil)
         }
     }
 }

@@ -10,6 +10,7 @@ struct SnapshotQueries {
     let connection: String
     /// HTTP addresses that override the brokers' configured listeners.
     let metrics: [Int32: BrokerAddress]
+    let workers: ConnectWorkers
     /// Whether the connection is encrypted.
     let usesTLS: Bool
     /// The delay between the two readings of the cluster's state that show a trend, in
@@ -42,6 +43,8 @@ struct SnapshotQueries {
         snapshot.tables = tables(snapshot)
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
+        measureRemoteReads(&snapshot.brokers, waiting)
+        snapshot.connect = ConnectQueries(session: session, workers: workers).state(snapshot)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
             .certificates(snapshot)
         snapshot.gaps = session.gaps
@@ -74,6 +77,7 @@ struct SnapshotQueries {
     private static let topicKeys = [
         "min.insync.replicas", "unclean.leader.election.enable", "retention.ms", "retention.bytes",
         "cleanup.policy", "errors.deadletterqueue.group.enable", "martlet.table.mode",
+        "martlet.table.commit.interval.ms",
     ]
 
     private func topics(_ sample: ClusterSnapshot.Sample) -> [String: ClusterSnapshot.Topic] {
@@ -100,6 +104,7 @@ struct SnapshotQueries {
         topic.minInSyncReplicas = number("min.insync.replicas") ?? 1
         topic.takesDeadLetters = entry("errors.deadletterqueue.group.enable")?.value == "true"
         topic.isTable = entry("martlet.table.mode")?.value ?? "none" != "none"
+        topic.commitIntervalMs = number("martlet.table.commit.interval.ms")
         let unclean = entry("unclean.leader.election.enable")
         topic.allowsUncleanElections = unclean?.value == "true" && unclean?.source == .topic
         if entry("cleanup.policy")?.value?.contains("delete") == true {
@@ -147,7 +152,7 @@ struct SnapshotQueries {
             let found = session.call(.settings, "", { await $0.tierStatus(of: ids) })
         else { return }
         for (broker, error) in found.errors.sorted(by: { $0.key < $1.key }) {
-            session.recordGap(.settings, "broker \(broker)", error.cause)
+            session.recordGap(.settings, "broker \(broker)", error)
         }
         snapshot.tiers = found.statuses
         let responsive = ids.filter { found.errors[$0] == nil }
@@ -186,8 +191,27 @@ struct SnapshotQueries {
                         lastTimestamp: $0.producer.lastTimestamp)
                 }
         } catch {
-            session.recordGap(.transactions, "", error.cause)
+            session.recordGap(.transactions, "", error)
             return []
+        }
+    }
+
+    /// Scrapes the brokers again if any has failed to read remote records since it started, to find
+    /// out whether it still does.
+    private func measureRemoteReads(
+        _ brokers: inout [ClusterSnapshot.Broker], _ waiting: () -> Void
+    ) {
+        let earlier = brokers.map(\.metrics?.remoteReadErrors)
+        guard earlier.contains(where: { $0?.isEmpty == false }) else { return }
+        waiting()
+        Clocks.pause(milliseconds: interval)
+        fetchMetrics(&brokers)
+        for index in brokers.indices {
+            guard let old = earlier[index] else { continue }
+            for (topic, count) in brokers[index].metrics?.remoteReadErrors ?? [:]
+            where count > old[topic] ?? 0 {
+                brokers[index].newRemoteReadErrors[topic] = count - (old[topic] ?? 0)
+            }
         }
     }
 
@@ -205,7 +229,10 @@ struct SnapshotQueries {
             switch result {
             case .success(let found): brokers[index].metrics = found
             case .failure(let error):
-                session.recordGap(.metrics, "broker \(known[index].id)", error.reason)
+                let id = known[index].id
+                session.recordGap(
+                    .metrics, "broker \(id)", reason: error.reason, isExpected: addresses[id] == nil
+                )
             }
         }
     }

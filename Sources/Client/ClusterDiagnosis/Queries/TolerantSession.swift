@@ -13,9 +13,24 @@ final class TolerantSession {
 
     /// Records that some cluster data could not be collected, at most once per kind of data and
     /// entity.
-    func recordGap(_ source: ClusterSnapshot.Source, _ subject: String, _ reason: String) {
+    func recordGap(
+        _ source: ClusterSnapshot.Source, _ subject: String, reason: String, isExpected: Bool
+    ) {
         guard subjects[source, default: []].insert(subject).inserted else { return }
-        gaps.append(.init(source: source, subject: subject, reason: reason))
+        gaps.append(.init(source: source, subject: subject, reason: reason, isExpected: isExpected))
+    }
+
+    /// Records that a request to the cluster failed. That is expected if the entity has just been
+    /// deleted or is rebalancing, or if the cluster does not support the request.
+    func recordGap(_ source: ClusterSnapshot.Source, _ subject: String, _ error: any Error) {
+        let isExpected =
+            switch error as? ClientError {
+            case .unsupportedRequest, .broker(.unknownTopicOrPartition, _),
+                .broker(.groupIDNotFound, _), .broker(.rebalanceInProgress, _):
+                true
+            default: false
+            }
+        recordGap(source, subject, reason: error.cause, isExpected: isExpected)
     }
 
     /// Runs `body` with the admin client. If it throws, records the failure for the report and
@@ -25,7 +40,7 @@ final class TolerantSession {
         _ body: @escaping @Sendable (Admin) async throws -> Value
     ) -> Value? {
         do { return try cluster.call(body) } catch {
-            recordGap(source, subject, error.cause)
+            recordGap(source, subject, error)
             return nil
         }
     }
@@ -54,7 +69,7 @@ final class TolerantSession {
         for (id, result) in zip(ids, results) {
             switch result {
             case .success(let value): found.append(value)
-            case .failure(let error): recordGap(.groups, "\(kind) \(id)", error.cause)
+            case .failure(let error): recordGap(.groups, "\(kind) \(id)", error)
             }
         }
         return found
@@ -74,7 +89,7 @@ final class TolerantSession {
             }
         }
         for (key, error) in failures.sorted(by: { $0.key < $1.key }) {
-            recordGap(source, subject(key), error.cause)
+            recordGap(source, subject(key), error)
         }
         return found
     }

@@ -1,3 +1,4 @@
+import CommandBasics
 import ConnectCore
 import ConnectWorkerCore
 import Foundation
@@ -36,6 +37,7 @@ final class JavaHost: Sendable {
         var supervisor: Task<Void, Never>?
         var delays = Backoff.connect(longest: 10_000)
         var starts = 0
+        var exits = RecentExits()
         var plugins: [Plugin] = []
         var isClosed = false
     }
@@ -105,6 +107,9 @@ final class JavaHost: Sendable {
 
     /// The number of JVMs that have been started.
     var starts: Int { state.withLock { $0.starts } }
+
+    /// The number of JVMs that have exited or failed to start within `RecentExits.windowMs`.
+    var recentExits: Int { state.withLock { $0.exits.count(at: Clocks.monotonic) } }
 
     /// The JVM, if it is ready. This does not start one.
     var running: JavaProcess? {
@@ -191,15 +196,22 @@ final class JavaHost: Sendable {
         changes.announce()
         switch outcome {
         case .failure(let error):
-            if !Task.isCancelled { log.error("cannot run Java plugins: \(error)") }
+            recordExit("cannot run Java plugins: \(error)")
         case .success(let process):
             do { try await ping(process) } catch {
                 let reason = Task.isCancelled ? "the worker is shutting down" : "it has hung"
                 process.kill(because: reason)
             }
             await process.waitForExit()
-            if let exit = process.exit, !Task.isCancelled { log.error("\(exit)") }
+            if let exit = process.exit { recordExit("\(exit)") }
         }
+    }
+
+    /// Logs and counts the end of a JVM, unless the worker is shutting down.
+    private func recordExit(_ message: String) {
+        guard !Task.isCancelled else { return }
+        log.error("\(message)", metadata: ["event": "jvm-exited"])
+        state.withLock { $0.exits.record(at: Clocks.monotonic) }
     }
 
     private func startProcess() async throws -> JavaProcess {

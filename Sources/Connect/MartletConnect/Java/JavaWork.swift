@@ -61,6 +61,7 @@ extension Worker {
             }
         }
         task.lost = { exit in
+            self.taskExits.record(id)
             self.update { $0.taskIsRetrying(run: run, "The task is starting again: \(exit)") }
         }
         task.respond = { request in

@@ -11,12 +11,13 @@ extension ConnectAPI {
     /// Returns the states of this worker's connectors and tasks, and Apache Kafka's metrics of
     /// those in the JVM. It does not start a JVM.
     func metrics() async -> String {
-        var samples = states()
+        var samples = [("martlet_connect_worker_info", [("id", workerID)], 1)] + states()
         if let java = worker.environment.java {
             let found = await javaSamples(java)
             samples += found ?? []
             samples.append(("martlet_connect_java_up", [], found == nil ? 0 : 1))
             samples.append(("martlet_connect_java_starts_total", [], Double(java.starts)))
+            samples.append(("martlet_connect_java_recent_exits", [], Double(java.recentExits)))
         }
         return samples.map { sample in
             let labels = sample.labels.map { name, value in
@@ -39,11 +40,15 @@ extension ConnectAPI {
                     labels + [("status", status.state.rawValue.lowercased())]
                 }
                 let tasks = status.tasks.enumerated().filter { core.owns(TaskID(name, $0.offset)) }
-                    .map { number, task -> Sample in
-                        (
-                            "kafka_connect_connector_task_status",
-                            shown(task) + [("task", "\(number)")], 1
-                        )
+                    .flatMap { number, task -> [Sample] in
+                        let own = [("task", "\(number)")]
+                        let isRetrying = task.state == .running && task.trace != nil
+                        let exits = worker.taskExits.count(of: TaskID(name, number))
+                        return [
+                            ("kafka_connect_connector_task_status", shown(task) + own, 1),
+                            ("martlet_connect_task_retrying", labels + own, isRetrying ? 1 : 0),
+                            ("martlet_connect_task_recent_exits", labels + own, Double(exits)),
+                        ]
                     }
                 guard core.owns(name) else { return tasks }
                 return tasks + [("kafka_connect_connector_status", shown(status.connector), 1)]

@@ -40,7 +40,8 @@ struct RecordWriter: Sendable {
                     throw ProduceFailure(record.topic, error, isTopicCreation: !hasTopic)
                 }
                 task.log.warning(
-                    "task \(task.id) cannot write to topic \(record.topic), retrying: \(error)")
+                    "task \(task.id) cannot write to topic \(record.topic), retrying: \(error)",
+                    metadata: ["event": "task-retrying"])
                 task.retries.show(
                     "cannot write to topic \(record.topic): \(error)", retryingIn: .zero)
             }

@@ -60,7 +60,9 @@ extension TaskRun {
         var random = SystemRandomNumberGenerator()
         let delay = delays.next(using: &random)
         let reason = secrets.hide(error.description)
-        log.warning("task \(id) hit a retriable error, retrying in \(delay) ms: \(reason)")
+        log.warning(
+            "task \(id) hit a retriable error, retrying in \(delay) ms: \(reason)",
+            metadata: ["event": "task-retrying"])
         retries.show(reason, retryingIn: .milliseconds(delay))
         try await Task.sleep(for: .milliseconds(delay))
     }

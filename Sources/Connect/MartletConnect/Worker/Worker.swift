@@ -34,6 +34,7 @@ final class Worker: Sendable {
     }
 
     let environment: WorkerEnvironment
+    let taskExits = TaskExits()
     private let state: Mutex<State>
     private let runs = Mutex<[UInt64: Run]>([:])
     /// The connection to the group, or nil in standalone mode.
@@ -227,7 +228,9 @@ final class Worker: Sendable {
         isRepeated: Bool = false
     ) {
         if case .failure(let failure) = outcome {
-            log.error("connector \(name) failed to start: \(failure.trace)")
+            log.error(
+                "connector \(name) failed to start: \(failure.trace)",
+                metadata: ["event": "connector-failed"])
         }
         state.withLock { state in
             if isRepeated { state.core.reopenStart(name, number: number) }
@@ -313,7 +316,10 @@ final class Worker: Sendable {
     ) -> RunFailure? {
         guard case .failure(let error) = outcome, !Task.isCancelled else { return nil }
         let failure = RunFailure(secrets.hide((error as? RunFailure)?.trace ?? error.reason))
-        log.error("task \(id) failed and will not run until it is restarted: \(failure.trace)")
+        log.error(
+            "task \(id) failed and will not run until it is restarted: \(failure.trace)",
+            metadata: ["event": "task-failed"])
+        taskExits.record(id)
         return failure
     }
 

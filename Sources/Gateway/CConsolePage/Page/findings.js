@@ -10,6 +10,8 @@ import { count, counted, time } from './format.js';
 /**
  * @typedef {object} Finding
  * @property {string} check
+ * @property {'warning' | 'critical'} severity
+ * @property {string} manual the path of the section with the procedure
  * @property {string} subject such as `topic orders`
  * @property {string} cause
  * @property {string} effect
@@ -17,6 +19,7 @@ import { count, counted, time } from './format.js';
  * @property {string | null} command
  *
  * @typedef {object} Report
+ * @property {string} headline
  * @property {number} total
  * @property {number} time
  * @property {Finding[]} findings at most 20 for each check
@@ -28,17 +31,18 @@ const shown = 4;
 
 /** @param {string} subject */
 function link(subject) {
-    const [, kind, name] = /^(topic|group|broker) (.+)$/s.exec(subject) ?? [];
+    const [, kind, name] = /^(topic|group|broker|connector) (.+)$/s.exec(subject) ?? [];
     return kind ? h('a', { href: at(`${kind}s`, name) }, subject) : subject;
 }
 
 /** @param {Finding} finding */
 function item(finding) {
     const code = h('code', { tabindex: 0 }, finding.command);
+    const badge = `badge ${finding.severity === 'critical' ? 'bad' : 'warn'}`;
     return h(
         'li',
         null,
-        h('h3', null, link(finding.subject), h('span', { class: 'badge warn' }, finding.check)),
+        h('h3', null, link(finding.subject), h('span', { class: badge }, finding.check)),
         h('p', null, sentence(finding.cause)),
         h(
             'dl',
@@ -47,6 +51,8 @@ function item(finding) {
             h('dd', null, sentence(finding.effect)),
             h('dt', null, 'Remedy'),
             h('dd', null, sentence(finding.remedy.replace(/:$/, ''))),
+            h('dt', null, 'Manual'),
+            h('dd', null, finding.manual),
         ),
         finding.command &&
             h('div', { class: 'command' }, h('div', null, code, copyButton(finding.command))),
@@ -64,8 +70,11 @@ function content({ total, findings, notChecked }) {
         h('li', null, `${checks.join(', ')}${subject && ` of ${subject}`}: ${reason}`),
     );
     const summary = h('summary', null, 'Some checks could not run');
+    const nothing = notChecked.length
+        ? h('p', { class: 'verdict unknown' }, icon('unknown'), 'No check that ran has failed.')
+        : h('p', { class: 'verdict good' }, icon('good'), 'All checks passed.');
     return [
-        total ? list : h('p', { class: 'verdict good' }, icon('good'), 'No problems found.'),
+        total ? list : nothing,
         findings.length > shown && h('div', null, more),
         total > findings.length &&
             h(
@@ -78,11 +87,16 @@ function content({ total, findings, notChecked }) {
     ];
 }
 
-/** @param {import('./layout.js').Page} page */
+/**
+ * Returns the panel, and a function that reloads it if it does not match the page's headline.
+ * @param {import('./layout.js').Page} page
+ */
 export function findings(page) {
     const status = h('span', { class: 'hint', role: 'status' });
     const body = h('div', { class: 'listing' });
     const again = button('Check again', () => check(true), { class: 'quiet' });
+    /** The headline for which the panel was last loaded. */
+    let loaded = '';
 
     /** @param {boolean} isFresh */
     async function check(isFresh) {
@@ -95,6 +109,7 @@ export function findings(page) {
                 status,
                 `${counted(report.total, 'finding')} at ${time(report.time).slice(11, 19)}`,
             );
+            loaded = report.headline;
             fill(body, content(report));
         } catch (error) {
             fill(status);
@@ -103,12 +118,20 @@ export function findings(page) {
         again.disabled = false;
     }
 
+    /** @param {string} headline */
+    function follow(headline) {
+        if (again.disabled || headline === loaded) return;
+        loaded = headline;
+        check(false);
+    }
+
     check(false);
     const title = h('div', { class: 'tools' }, h('h2', null, 'Health checks'), status);
-    return h(
+    const element = h(
         'section',
         { class: 'panel', 'aria-label': 'Health checks' },
         h('div', { class: 'head' }, title, again),
         body,
     );
+    return { element, follow };
 }

@@ -62,12 +62,32 @@ async function connectorTile(signal) {
     }
 }
 
-/** @param {AbortSignal} signal */
-async function health(signal) {
+/**
+ * Returns the headline. It is green only if all health checks ran and found nothing.
+ * @param {{status: string, headline: string}} checked the result of the last run of the checks
+ * @param {string[]} current the problems of brokers and partitions, which may be newer
+ */
+function headline({ status, headline: text }, current) {
+    /** @type {Record<string, string>} */
+    const kinds = { healthy: 'good', warning: 'warn', critical: 'bad' };
+    const kind = current.length ? 'bad' : (kinds[status] ?? 'unknown');
+    const parts = [
+        current.length > 0 && `${current.join(', ')}.`,
+        (status !== 'healthy' || !current.length) && text,
+    ];
+    const symbol = icon(kind === 'warn' ? 'bad' : kind);
+    return h('p', { class: `verdict ${kind}` }, symbol, parts.filter(Boolean).join(' '));
+}
+
+/**
+ * @param {AbortSignal} signal
+ * @param {(headline: string) => void} report receives each result of the health checks
+ */
+async function health(signal, report) {
     const cluster = await get(['cluster'], {}, signal);
+    const checked = await get(['health'], {}, signal);
+    if (!checked.isPending) report(checked.headline);
     const { brokers, brokersAway: away, withoutLeader, underReplicated } = cluster;
-    const found = problems(cluster);
-    const kind = found.length ? 'bad' : 'good';
     const sync = withoutLeader
         ? `${count(withoutLeader)} without a leader`
         : `${underReplicated ? count(underReplicated) : 'none'} under-replicated`;
@@ -82,12 +102,7 @@ async function health(signal) {
     return h(
         'div',
         { class: 'listing' },
-        h(
-            'p',
-            { class: `verdict ${kind}` },
-            icon(kind),
-            found.join(', ') || 'All brokers are online and all replicas are in sync.',
-        ),
+        headline(checked, problems(cluster)),
         h(
             'div',
             { class: 'tiles' },
@@ -141,11 +156,12 @@ export async function overview(page) {
     /** @type {(title: string, body: Node) => Node} */
     const card = (title, body) =>
         h('section', { class: 'result card' }, h('h2', null, title), body);
+    const checks = findings(page);
     page.show(
         h('div', { class: 'head' }, h('h1', null, 'Overview')),
-        section(page, 'the cluster', 5000, () => health(signal)),
+        section(page, 'the cluster', 5000, () => health(signal, checks.follow)),
         traffic(page, {}),
-        findings(page),
+        checks.element,
         h(
             'div',
             { class: 'cards' },

@@ -29,7 +29,7 @@ struct ConsoleAPI: Sendable {
         snapshots = ClusterSnapshotCache(clients)
         rebalance = RebalanceRun(clients.admin, isAuthenticated: isAuthenticated)
         sampler = TrafficSampler(clients, snapshots, isAuthenticated: isAuthenticated, log: log)
-        doctor = DoctorRun(clients)
+        doctor = DoctorRun(clients, worker: connect?.url)
     }
 
     func addRoutes(to api: RouterGroup<BasicRequestContext>) {

@@ -4,11 +4,12 @@ import Hummingbird
 import KafkaText
 import MartletClient
 
-/// Routes for the charts, the findings of `martlet doctor`, tables, and links to other clusters.
+/// Routes for the charts, the health and findings of `martlet doctor`, tables, and links.
 extension ConsoleAPI {
     func addOverviewRoutes(to api: RouterGroup<BasicRequestContext>) {
         api.json(.get, "history") { try await history($0) }
         api.json(.get, "findings") { try await doctor.report(isFresh: $0.query["fresh"] == "true") }
+        api.json(.get, "health") { _ in await doctor.health() }
         api.json(.get, "tables") { _ in
             ["tables": .array(try await admin.tables().map { $0.json(withPartitions: false) })]
         }

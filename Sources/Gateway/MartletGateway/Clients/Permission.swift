@@ -3,6 +3,7 @@ import KafkaProtocol
 import KafkaSecurity
 import KafkaText
 import MartletClient
+import MartletConsole
 
 /// A permission that the gateway checks explicitly, because the broker would enforce it too late or
 /// not at all, as for schemas that are served from memory.
@@ -62,13 +63,5 @@ extension UserClients {
                 .clusterAuthorizationFailed,
                 message: "Managing connectors requires the ALTER permission on the cluster")
         }
-    }
-}
-
-extension Int32 {
-    /// Returns whether these authorized operations (KIP-430) include `operation`; true if the
-    /// broker did not report them.
-    func allow(_ operation: ACLOperation) -> Bool {
-        self == .min || self & 1 << operation.rawValue != 0
     }
 }

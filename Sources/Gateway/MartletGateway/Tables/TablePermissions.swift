@@ -2,6 +2,7 @@ import BlockingAdmin
 import KafkaProtocol
 import KafkaText
 import MartletClient
+import MartletConsole
 import TableCatalog
 
 extension UserClients: CatalogUser {

@@ -39,6 +39,10 @@ import Testing
         try check("reference/cli.md", ["checks": CheckTable.text])
     }
 
+    @Test func documentsEveryCondition() throws {
+        try check("operations/conditions.md", ConditionTables.all)
+    }
+
     private func check(_ page: String, _ tables: [String: String]) throws {
         let file = Repository.file("docs/\(page)")
         let text = try String(contentsOf: file, encoding: .utf8)

@@ -9,5 +9,5 @@ trap 'as_client topics --delete --topic "$topic"' EXIT
 echo swift | as_client console-producer --topic "$topic"
 record=$(as_client console-consumer --topic "$topic" --partition 0 --offset earliest --max-messages 1 --timeout-ms 30000)
 [[ $record == swift ]] || fail "Sent the record 'swift' and received '$record'."
-# Exit code 1 means findings, which may concern applications rather than the installation.
-as_client doctor || (($? == 1))
+# Exit code 1 means findings, and 3 that a query failed. Both may concern applications rather than the installation.
+as_client doctor || (($? == 1 || $? == 3))

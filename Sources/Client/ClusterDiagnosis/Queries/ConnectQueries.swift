@@ -1,0 +1,196 @@
+import BlockingAdmin
+import HealthConditions
+import KafkaProtocol
+import KafkaText
+import MartletClient
+import MartletHTTPClient
+
+/// The Connect workers that a diagnosis may query, as URLs of their REST APIs.
+package enum ConnectWorkers: Sendable {
+    /// These, and those that the members of the cluster's Connect groups advertise.
+    case discovered(plus: [String])
+    /// Only these, and the workers that they name. A service uses this, because any client that may
+    /// join a group can advertise any address.
+    case only([String])
+    /// None, although there are some.
+    case denied(reason: String)
+}
+
+/// Collects the state of connectors, tasks and JVMs from the workers' REST APIs.
+struct ConnectQueries {
+    /// The gauge of a task's recent exits.
+    static let taskExits = Condition.named("task-restarts").metric ?? ""
+    /// The gauge of the JVM's recent exits.
+    static let jvmExits = Condition.named("jvm-restarts").metric ?? ""
+    /// The metrics that are read from each worker.
+    static let metrics: Set<String> = [taskExits, jvmExits, workerInfo]
+
+    private static let workerInfo = "martlet_connect_worker_info"
+    /// The number of a group's members that are tried until one responds.
+    private static let maxAttempts = 3
+    /// The largest response in bytes.
+    private static let maxResponseBytes = 32 << 20
+    /// The number of characters of an error that a finding quotes.
+    private static let maxErrorLength = 300
+
+    let session: TolerantSession
+    let workers: ConnectWorkers
+
+    /// Returns the state, and records a gap for each worker or group that could not be queried.
+    func state(_ snapshot: ClusterSnapshot) -> ClusterSnapshot.ConnectState {
+        var state = ClusterSnapshot.ConnectState()
+        switch workers {
+        case .denied(let reason):
+            session.recordGap(.connect, "", reason: reason, isExpected: true)
+            return state
+        case .discovered(let urls), .only(let urls):
+            for url in urls {
+                guard let failure = add(url, to: &state) else { continue }
+                if failure.kind == .connection || failure.kind == .timeout {
+                    state.unreachable.append((url, failure.description))
+                }
+                session.recordGap(.connect, url, reason: failure.description, isExpected: false)
+            }
+        }
+        for group in snapshot.now.connectGroups { add(group: group, to: &state) }
+        let host = snapshot.reachableBrokers.first {
+            $0.settings["martlet.connect.enabled"] == "true"
+        }
+        if let host, state.metrics.isEmpty, !session.gaps.contains(where: { $0.source == .connect })
+        {
+            session.recordGap(
+                .connect, "broker \(host.id)",
+                reason: "its Connect worker has not joined a group; check the broker's log",
+                isExpected: true)
+        }
+        return state
+    }
+
+    /// Adds a group's state, unless it has no members or one of them has been queried.
+    private func add(group: String, to state: inout ClusterSnapshot.ConnectState) {
+        let subject = "group \(group)"
+        let urls = session.call(.connect, subject) { try await Self.members(of: group, $0) } ?? []
+        guard !urls.isEmpty, urls.allSatisfy({ state.metrics[Self.id(of: $0)] == nil }) else {
+            return
+        }
+        var reason = "none of its workers was specified"
+        if case .discovered = workers {
+            for url in urls.prefix(Self.maxAttempts) {
+                guard let failure = add(url, to: &state) else { return }
+                reason = "the request to \(url) failed: \(failure)"
+            }
+        }
+        session.recordGap(
+            .connect, subject, reason: reason + "; pass one with --connect", isExpected: true)
+    }
+
+    /// Adds the connectors that a worker knows, and the metrics of the workers that run them.
+    /// Returns the failure if the worker does not list its connectors.
+    private func add(_ url: String, to state: inout ClusterSnapshot.ConnectState) -> HTTPFailure? {
+        let url = url.hasSuffix("/") ? String(url.dropLast()) : url
+        let runs: [ClusterSnapshot.ConnectRun]
+        do throws(HTTPFailure) {
+            runs = try Self.runs(in: try get([url + "/connectors?expand=status"])[0].get(), at: url)
+        } catch { return error }
+        // Two specified workers may belong to one group, and list the same connectors.
+        let listed = Set(state.runs.compactMap(\.worker))
+        state.runs += runs.filter { $0.worker.map(listed.contains) != true }
+        addMetrics(of: [url], to: &state)
+        let scheme = url.hasPrefix("https:") ? "https" : "http"
+        let others = Set(runs.filter { $0.state != "UNASSIGNED" }.compactMap(\.worker))
+            .filter { state.metrics[$0] == nil }
+        addMetrics(of: others.sorted().map { "\(scheme)://\($0)" }.filter(Self.isPlain), to: &state)
+        return nil
+    }
+
+    private func addMetrics(of urls: [String], to state: inout ClusterSnapshot.ConnectState) {
+        for (url, result) in zip(urls, get(urls.map { $0 + "/metrics" })) {
+            var samples: [MetricSample] = []
+            do throws(HTTPFailure) {
+                let reply = try result.get()
+                // Apache Kafka's workers have no metrics here, and no JVM that they restart.
+                let body = reply.status == 404 ? [] : try reply.successfulBody()
+                samples = MetricSample.all(
+                    in: String(decoding: body, as: UTF8.self), named: Self.metrics)
+            } catch {
+                session.recordGap(.connect, url, reason: error.description, isExpected: true)
+            }
+            let id = samples.first { $0.name == Self.workerInfo }?.labels["id"]
+            state.metrics[id ?? Self.id(of: url)] = samples
+        }
+    }
+
+    /// Sends GET requests, and returns one result for each URL.
+    private func get(_ urls: [String]) -> [Result<HTTPReply, HTTPFailure>] {
+        let results = session.each(urls) { url, _ -> Result<HTTPReply, HTTPFailure> in
+            do throws(HTTPFailure) {
+                var call = try HTTPCall("GET", url: url)
+                call.timeout = .seconds(10)
+                call.maxResponseBytes = Self.maxResponseBytes
+                return .success(try await call.send())
+            } catch { return .failure(error) }
+        }
+        let cancelled = HTTPFailure(.cancelled, "the request was cancelled")
+        return results.count == urls.count ? results : urls.map { _ in .failure(cancelled) }
+    }
+
+    /// Parses the response to `GET /connectors?expand=status`.
+    static func runs(
+        in reply: HTTPReply, at url: String
+    ) throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
+        let body = try reply.successfulBody()
+        guard let connectors = (try? JSONValue(parsing: body))?.object else {
+            throw HTTPFailure(.invalidResponse, "the response is not that of a Connect worker")
+        }
+        return connectors.members.sorted { $0.name < $1.name }.flatMap {
+            connector -> [ClusterSnapshot.ConnectRun] in
+            let status = connector.value["status"]
+            let parts = [status?["connector"] ?? .null] + (status?["tasks"]?.array ?? [])
+            return parts.map { part in
+                let line = part["trace"]?.string?.prefix { !$0.isNewline }.prefix(maxErrorLength)
+                return ClusterSnapshot.ConnectRun(
+                    url: url, connector: connector.name, task: part["id"]?.integer,
+                    state: part["state"]?.string ?? "UNASSIGNED", worker: part["worker_id"]?.string,
+                    error: line.map { String($0) })
+            }
+        }
+    }
+
+    /// Returns the `host:port` of a URL, which is the ID of the worker that advertises it.
+    private static func id(of url: String) -> String {
+        String(url.split(separator: "/").dropFirst().first ?? "")
+    }
+
+    /// Returns the URLs that the members of a Connect group advertise.
+    private static func members(of group: String, _ admin: Admin) async throws -> [String] {
+        guard let found = try await admin.describeGroups(exactIDs: [group])[group]?.get(),
+            !found.members.isEmpty
+        else { return [] }
+        let request = DescribeGroupsRequest(groups: [group])
+        let response = try await admin.send(request, to: .broker(found.coordinator)).response
+        let urls = (response.groups.first?.members ?? []).compactMap {
+            advertisedURL(in: Array($0.memberMetadata))
+        }
+        guard !urls.isEmpty else {
+            // Members have no metadata during a rebalance.
+            throw ClientError.broker(.rebalanceInProgress, message: "the workers are rebalancing")
+        }
+        return urls.sorted()
+    }
+
+    /// Returns the URL in a worker's metadata, where it follows a version and its length. It is
+    /// `nil` unless the URL is plain.
+    static func advertisedURL(in metadata: [UInt8]) -> String? {
+        guard metadata.count >= 4 else { return nil }
+        let length = Int(metadata[2]) << 8 | Int(metadata[3])
+        let url = String(decoding: metadata.dropFirst(4).prefix(length), as: UTF8.self)
+        return isPlain(url) ? url : nil
+    }
+
+    /// Returns whether a URL has only a scheme, a host and a port, so that its author cannot choose
+    /// the path of a request.
+    private static func isPlain(_ url: String) -> Bool {
+        url.split(separator: "/").count == 2 && !url.contains { "?#@".contains($0) }
+            && HTTPEndpoint(url) != nil
+    }
+}
