@@ -119,6 +119,7 @@ STAGES = [
     tests("soak/gateway", "gateway"),
     *in_parts(2, tests("soak/links", "links")),
     tests("soak/manual", "manual", variables="STRICT=1"),
+    tests("soak/monitoring", "monitoring"),
     *in_parts(2, tests("soak/replication", "replication !replication/test_chaos.py")),
     tests("soak/shares", "shares"),
     tests("soak/storage", "storage"),

@@ -11,6 +11,7 @@ from connect_worker import ConnectWorker
 from java_programs import Java
 from lake import Lake
 from martlet_server import BINARY, Server
+from prometheus import Prometheus
 
 pytest_plugins = ["selection"]
 names = itertools.count(1)
@@ -74,6 +75,19 @@ def new_lake(tmp_path):
     """Creates nodes that write tables, not yet started. Takes the arguments of `Lake`."""
     with contextlib.ExitStack() as stack:
         yield lambda settings=None, name="lake", **more: stack.enter_context(Lake(tmp_path / name, settings, **more))
+
+
+@pytest.fixture
+def new_prometheus(tmp_path):
+    running = []
+
+    def make(ports, **settings):
+        running.append(Prometheus(tmp_path / f"prometheus-{len(running)}", ports, **settings))
+        return running[-1]
+
+    yield make
+    for one in running:
+        one.close()
 
 
 @pytest.fixture(scope="session")

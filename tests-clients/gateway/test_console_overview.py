@@ -44,7 +44,7 @@ def test_the_overview_shows_health_charts_and_findings(user, node, tmp_path):
     node.produce(node.create("clicks"), *[{"value": "x"}] * 100)
     node.commit("analytics", "clicks", 100)
     page = user.open("", "Overview")
-    expect(page.get_by_text("All brokers are online and all replicas are in sync.")).to_be_visible()
+    expect(page.locator(".verdict.warn")).to_contain_text("Warning: unclean leader election is enabled")
     finding = page.get_by_role("listitem").filter(has_text="topic unsafe")
     expect(finding).to_contain_text("Disable it, and trigger unclean elections manually")
     expect(finding).to_contain_text(f"unclean.leader.election.enable=false --bootstrap-server {node.bootstrap}")

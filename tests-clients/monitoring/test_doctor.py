@@ -3,6 +3,7 @@
 import subprocess
 
 import confluent_kafka
+import linking
 import planted
 import pytest
 from gray_faults import GrayFaults
@@ -68,7 +69,7 @@ def doctor(cluster, tmp_path):
 
 def test_points_of_a_running_cluster(cluster, clients, doctor, small_disk, tmp_path):
     healthy = doctor.look()
-    assert healthy == {"healthy": True, "findings": [], "notChecked": []}
+    assert healthy == {"healthy": True, "status": "healthy", "findings": [], "notChecked": []}
     topics(clients, doctor)
     groups(cluster, clients, doctor)
     machines(cluster, clients, doctor, small_disk)
@@ -232,6 +233,33 @@ def test_a_certificate_near_its_end(new_server, tmp_path):
             f"ssl.truststore.location={listener.certificate}\n")
         Doctor(tmp_path, f"127.0.0.1:{port}", "--command-config", config).finds(*expected)
         listener.close()
+
+
+def test_unknown_is_not_reported_as_healthy(new_server, tmp_path):
+    server = new_server(martlet_admin_listener="")
+    GrayFaults(server).empty_disk()
+    server.start()
+
+    def run(*options):
+        command = [planted.BINARY, "doctor", "--bootstrap-server", server.bootstrap, *options]
+        done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=60)
+        return done.returncode, done.stdout.splitlines()[-1].split(":")[0]
+
+    assert run() == (0, "Health unknown")
+    assert Doctor(tmp_path, server.bootstrap).look()["status"] == "unknown"
+    assert run("--metrics", f"1=127.0.0.1:{free_port()}") == (3, "Health unknown")
+    closed = f"http://127.0.0.1:{free_port()}"
+    Doctor(tmp_path, server.bootstrap, "--connect", closed).finds(("worker-unreachable", f"worker {closed}"))
+
+
+def test_a_minimum_above_the_replicas_accepts_writes(new_server, tmp_path):
+    server = new_server(martlet_admin_listener="")
+    GrayFaults(server).empty_disk()
+    server.start()
+    linking.create_topic(server, "strict", config={"min.insync.replicas": 2})
+    assert not linking.write(server, "strict", ["accepted"], settings={"acks": "all"})
+    finding, = Doctor(tmp_path, server.bootstrap).finds(("min-insync-replicas", "topic strict"))
+    assert "writes with acks=all are accepted" in finding["effect"]
 
 
 def test_who_cannot_look_says_so(tmp_path):

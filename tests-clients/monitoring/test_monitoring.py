@@ -14,23 +14,10 @@ import suites
 import wire
 from martlet_server import BINARY, ROOT, free_port, wait_for
 from opentelemetry.proto.collector.metrics.v1 import metrics_service_pb2
-from prometheus import Prometheus, get
+from prometheus import get
 
 MONITORING = ROOT / "docs/monitoring"
 OPEN_METRICS = "application/openmetrics-text;version=1.0.0"
-
-
-@pytest.fixture
-def new_prometheus(tmp_path):
-    running = []
-
-    def make(ports, **settings):
-        running.append(Prometheus(tmp_path / f"prometheus-{len(running)}", ports, **settings))
-        return running[-1]
-
-    yield make
-    for one in running:
-        one.close()
 
 
 @pytest.fixture
@@ -299,6 +286,30 @@ def test_each_table_alert_fires_only_for_its_table(tmp_path):
     (tmp_path / "test.yml").write_text(json.dumps({
         "rule_files": [str(MONITORING / "alerts.yml")],
         "tests": [{"interval": "1m", "input_series": series, "promql_expr_test": [firing]}]}))
+    subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
+
+
+@pytest.mark.prometheus
+@pytest.mark.parametrize(("alert", "healthy", "affected"), [
+    ("KafkaVoterSilent", {"martlet_quorum_silent_voters": "0x20"}, {"martlet_quorum_silent_voters": "1x20"}),
+    ("KafkaConnectorFailed", {'kafka_connect_connector_status{status="paused"}': "1x20"},
+     {'kafka_connect_connector_status{status="failed"}': "1x20"}),
+    ("KafkaConnectJVMRestarts", {"martlet_connect_java_recent_exits": "2x20"},
+     {"martlet_connect_java_recent_exits": "3x20"}),
+    ("KafkaClocksApart", {'martlet_time_seconds{instance="b"}': "2+60x20"},
+     {'martlet_time_seconds{instance="b"}': "3+60x20"}),
+    ("KafkaQueueBlocked", {'martlet_share_blocking_offset{reason="backoff"}': "7+1x20"},
+     {'martlet_share_blocking_offset{reason="backoff"}': "7x20"}),
+])
+def test_an_alert_fires_only_beyond_its_limit(tmp_path, alert, healthy, affected):
+    clock = {'martlet_time_seconds{instance="a"}': "0+60x20"}
+    query = f'count(ALERTS{{alertname="{alert}", alertstate="firing"}})'
+    tests = [
+        {"interval": "1m",
+         "input_series": [{"series": name, "values": values} for name, values in (series | clock).items()],
+         "promql_expr_test": [{"expr": query, "eval_time": "15m", "exp_samples": expected}]}
+        for series, expected in ((healthy, []), (affected, [{"labels": "{}", "value": 1}]))]
+    (tmp_path / "test.yml").write_text(json.dumps({"rule_files": [str(MONITORING / "alerts.yml")], "tests": tests}))
     subprocess.run([promtool(), "test", "rules", tmp_path / "test.yml"], check=True)
 
 

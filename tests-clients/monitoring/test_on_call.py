@@ -137,7 +137,7 @@ def test_a_secured_cluster_is_quiet_until_something_fails(secured):
     secured.create("orders")
     doctor = secured.doctor()
     doctor.finds()
-    assert doctor.look() == {"healthy": True, "findings": [], "notChecked": []}
+    assert doctor.look() == {"healthy": True, "status": "healthy", "findings": [], "notChecked": []}
     assert warnings(secured) == []
     assert events(first, "configs-irrelevant")[0]["configs"] == "num.recovery.threads.per.data.dir"
     wait_for(lambda: sum(samples(first, SUCCEEDED, listener="CLIENTS")) > 0, "counted authentication")
@@ -185,6 +185,8 @@ def test_doctor_names_the_permission_that_it_needs_to_find_the_metrics(secured):
         return [gap["reason"] for gap in doctor.look(*options)["notChecked"]
                 if "file-descriptors" in gap["checks"]]
 
+    report = doctor.look()
+    assert (report["status"], report["healthy"]) == ("unknown", False)
     assert all("grant DESCRIBE_CONFIGS" in reason for reason in wait_for(reasons, "skipped checks"))
     assert reasons(*[part for node in secured.nodes
                      for part in ("--metrics", f"{node.number}=127.0.0.1:{node.http}")]) == []
@@ -199,9 +201,11 @@ def test_doctor_blames_the_broker_with_an_untrusted_certificate(secured, tmp_pat
     secured.start().create("orders")
     wait_for(lambda: all(events(node, "isr-shrank") for node in secured.nodes), "smaller ISRs", 60)
     assert events(secured.nodes[0], "isr-shrank")[0]["to"] == "[1, 2]"
-    findings = secured.doctor().finds(("out-of-sync", "broker 3"))
+    # No follower can fetch the partition that broker 3 leads.
+    expected = [("out-of-sync", "broker 3"), ("under-min-isr", "topic orders")]
+    findings = secured.doctor().finds(*expected)
     assert any("peer's certificate" in finding["cause"] for finding in findings)
-    secured.doctor(*without_metrics()).finds(("out-of-sync", "broker 3"))
+    secured.doctor(*without_metrics()).finds(*expected)
     secured.authority.sign("internal3")
     (secured.authority.folder / "internal3.store.pem").rename(stranger.folder / "internal3.store.pem")
     wait_for(lambda: all(events(node, "isr-expanded") for node in secured.nodes), "full ISRs", 60)

@@ -44,9 +44,9 @@ class Doctor:
         done = subprocess.run(
             [BINARY, "doctor", "--bootstrap-server", self.bootstrap, "--seconds", "1", "--json",
              *self.options, *options], check=False, capture_output=True, text=True, timeout=120)
-        assert done.returncode in (0, 1), done.stderr
+        assert done.returncode in (0, 1, 3), done.stderr
         seen = json.loads(done.stdout)
-        assert seen["healthy"] == (done.returncode == 0) == (not seen["findings"])
+        assert seen["healthy"] == (done.returncode == 0) and (done.returncode == 1) == bool(seen["findings"])
         return seen
 
     def finds(self, *expected, options=(), seconds=30):

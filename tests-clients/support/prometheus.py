@@ -20,9 +20,9 @@ def get(port, path, accept="*/*"):
 
 
 class Prometheus:
-    """Scrapes `ports` every second; the targets have the label `instance` of their address."""
+    """Scrapes the nodes at `ports` and the Connect workers at `workers` every second."""
 
-    def __init__(self, folder, ports, rules=None, path="/metrics"):
+    def __init__(self, folder, ports, rules=None, path="/metrics", workers=()):
         binary = suites.tree("prometheus") / "usr/bin/prometheus"
         self.port = free_port()
         folder.mkdir(parents=True, exist_ok=True)
@@ -36,14 +36,16 @@ class Prometheus:
             + (f"rule_files: ['{rules}']\n" if rules else "")
             + f"scrape_configs:\n  - job_name: martlet\n    metrics_path: {path}\n"
             + (f"    params:\n{params}" if params else "")
-            + f"    static_configs:\n      - targets: [{targets}]\n")
+            + f"    static_configs:\n      - targets: [{targets}]\n"
+            + "  - job_name: martlet-connect\n    static_configs:\n"
+            + f"      - targets: {[f'127.0.0.1:{port}' for port in workers]}\n")
         self.output = open(folder / "prometheus.out", "wb")
         self.process = subprocess.Popen(
             [binary, f"--config.file={config}", f"--storage.tsdb.path={folder / 'data'}",
              f"--web.listen-address=127.0.0.1:{self.port}"],
             stdout=self.output, stderr=self.output)
         wait_for(lambda: self.is_ready(), "Prometheus")
-        self.wait_for("sum(up)", len(ports))
+        self.wait_for("sum(up)", len(ports) + len(workers))
 
     def is_ready(self):
         assert self.process.poll() is None, "prometheus ended; see prometheus.out"
