@@ -50,7 +50,8 @@ extension Condition {
                             + "kafka_server_socket_server_metrics_failed_authentication_total[5m]) "
                             + "+ "
                             + "increase("
-                            + "kafka_server_socket_server_metrics_failed_reauthentication_total[5m])) "
+                            + "kafka_server_socket_server_metrics_failed_reauthentication_total"
+                            + "[5m])) "
                             + "> 10",
                         summary: "Authentications fail on listener {{ $labels.listener }} of {{ "
                             + "$labels.instance }}")
