@@ -44,7 +44,9 @@ package struct TableStatus: Equatable, Sendable {
     /// When the writer noticed the oldest of these offsets.
     package var behindSinceMs: Int64?
     /// Counts since the writer's process started, or since the table was assigned to it.
-    package var records: Int64 = 0, badRecords: Int64 = 0, commits: Int64 = 0, errors: Int64 = 0
+    package var records: Int64 = 0, commits: Int64 = 0, errors: Int64 = 0
+    /// The rows of the error table.
+    package var badRecords: Int64 = 0
 
     package init(table: String, node: Int32) {
         self.table = table
