@@ -116,12 +116,13 @@ public final class Server: Sendable {
         environment.audit = try observer(denials, configuration.auditLog, pool, log)
         let stores = try NodeStores(configuration.stores, options, environment)
         if let stores { environment.stores = stores.locations }
-        environment.site = FileStamp(options.metadataDirectory + "/meta.properties").flatMap {
-            options.site(inode: $0.inode)
-        }
         let controller = try NodeStart.start(
             options, settings: configuration.controllerSettings, environment: environment,
             seed: .random(in: 0 ... .max), clock: { Clock().now })
+        // The start may have formatted the directory.
+        environment.site = FileStamp(options.metadataDirectory + "/meta.properties").flatMap {
+            options.site(inode: $0.inode)
+        }
         try security.start(with: controller)
         let view = controller.currentView
         let shell = NodeShell(

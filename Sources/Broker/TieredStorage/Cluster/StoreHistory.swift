@@ -75,7 +75,7 @@ final class StoreHistory {
         }
         guard config.closed == nil else {
             if isActive, !objects.isClaimRequested,
-                context.host.site?.isCopy(of: objects.sites) == true
+                context.host.site?.isCopy(of: objects.sites[owner] ?? []) == true
             {
                 return then(.success(.conflict(.copied)))
             }
@@ -83,19 +83,22 @@ final class StoreHistory {
             return reopen(config, configs, probes: mayBeRunning, listedMs: listedMs, then: then)
         }
         let mark = config.mark(position.lastRecord, of: owner)
-        recordSite(among: objects) { [self] result in
+        recordSite(of: owner, among: objects) { [self] result in
             result.continuing(then) { write(mark, isRequired: marks, objects, configs, then: then) }
         }
     }
 
     /// Replaces this controller's marker if it is out of date. A store from before 0.3.0 gets none
     /// until an operator claims it, because its cluster may rely on moving without a claim.
-    private func recordSite(among objects: ClusterObjects, then: @escaping StoreClient.Then<Void>) {
-        guard let site = context.host.site, !objects.sites.contains(site),
+    private func recordSite(
+        of owner: OwnerToken, among objects: ClusterObjects, then: @escaping StoreClient.Then<Void>
+    ) {
+        let sites = objects.sites[owner] ?? []
+        guard let site = context.host.site, !sites.contains(site),
             !objects.sites.isEmpty || objects.isClaimRequested
         else { return then(.success(())) }
-        let earlier = objects.sites.filter { $0.node == site.node }.map(\.key)
-        client.put(site.key, [.bytes(ClusterObjects.marker)]) { [client] result in
+        let earlier = sites.filter { $0.node == site.node }.map { $0.key(of: owner) }
+        client.put(site.key(of: owner), [.bytes(ClusterObjects.marker)]) { [client] result in
             result.continuing(then) { client.deleteIfAny(earlier, then: then) }
         }
     }
@@ -118,7 +121,7 @@ final class StoreHistory {
     func found(_ owner: OwnerToken, then: @escaping StoreClient.Then<Void>) {
         let origin = ClusterObjects.Point(
             owner: owner, offset: 0, sequence: 0, takenMs: context.scheduler.wallMs)
-        let keys = [origin.key, context.host.site?.key].compactMap { $0 }
+        let keys = [origin.key, context.host.site?.key(of: owner)].compactMap { $0 }
         inParallel(keys, limit: keys.count) { [client] key, done in
             client.put(key, [.bytes(ClusterObjects.marker)], then: done)
         } then: { [self] result in

@@ -94,8 +94,9 @@ final class PinnedCatalogs {
     }
 
     /// Returns the pinned catalogs that were deleted on purpose, when tiering was turned off.
+    /// For inherited objects, a missing catalog may rather not have been copied yet.
     private func forfeitedVersions(for objects: Obsolete) -> Set<CatalogVersion> {
-        guard let catalog = objects.tracker?.found?.catalog,
+        guard objects.inherited == nil, let catalog = objects.tracker?.found?.catalog,
             catalog.discardedEnd > catalog.logStartOffset
         else { return [] }
         let parts = stored.values.compactMap { $0[catalog.layout] }
@@ -148,8 +149,10 @@ final class PinnedCatalogs {
             result.continuing(then) { objects in
                 // An empty mount point or an old copy of the store lacks pins that still hold.
                 guard ownership.recognizes(objects) else { return then(.failure(ownership.pause)) }
-                awaitsFirstPoint = objects.pointOrigins.contains(where: \.isFirstOrigin)
                 let entries = objects.pointPins + objects.points
+                // A copy that omits deletions still has the origin, but also some points.
+                awaitsFirstPoint =
+                    entries.isEmpty && objects.pointOrigins.contains(where: \.isFirstOrigin)
                 stored = stored.filter { entries.contains($0.key) }
                 inParallel(entries.filter { stored[$0] == nil }, limit: 1, load) {
                     [self] result in then(result.map { _ in requeueUnpinned() })

@@ -250,12 +250,15 @@ final class PartitionUploader {
 
     /// The offset that the first catalog after a rollback must reach. It sets aside all records
     /// that this replica has locally, although the followers may have deleted some of them.
-    /// Likewise, a repair must not shorten the catalog.
+    /// Likewise, neither a repair nor an abandoned backup may shorten the catalog.
     private var requiredEnd: Offset {
         if repair != nil, survey.copies, let base {
             return min(base.endOffset, survey.lineage.endOffset)
         }
-        guard let base, known.isUndone(base), survey.copies else { return .zero }
+        guard let base, survey.copies else { return .zero }
+        let abandonsBackup =
+            base.isBackup && !survey.isBackup && known.draft(base, for: survey.lineage).cut != nil
+        guard known.isUndone(base) || abandonsBackup else { return .zero }
         return min(base.endOffset, firstEnd)
     }
 

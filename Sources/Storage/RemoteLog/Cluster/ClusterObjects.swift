@@ -71,7 +71,7 @@ package struct ClusterObjects: Sendable {
     /// The keys of the probes, each of which requests a new mark from the active controller.
     package private(set) var probes: [String] = []
     /// Where the controllers have last used the store; empty if that is not tracked.
-    package private(set) var sites: [SiteMarker] = []
+    package private(set) var sites: [OwnerToken: [SiteMarker]] = [:]
     private var restored: Set<String> = []
 
     /// Parses a listing of `prefix`, or of a part of it.
@@ -108,7 +108,9 @@ package struct ClusterObjects: Sendable {
             else { return }
             marks.append(HistoryMark(owner: owner, term: term, offset: offset, id: id))
         case ("history", 2, 2) where fields[0] == "probe": probes.append(key)
-        case ("sites", 2, _): if let site = SiteMarker(fields) { sites.append(site) }
+        case ("sites", 3, _):
+            guard let owner = OwnerToken(path[1]), let site = SiteMarker(fields) else { return }
+            sites[owner, default: []].append(site)
         case ("restored", _, _): restored.insert(key)
         default: break
         }

@@ -36,7 +36,10 @@ package struct SiteMarker: Equatable, Sendable {
         self.addresses = addresses
     }
 
-    package var key: String { Self.prefix + "\(node).\(files).\(addresses)" }
+    /// Returns the marker's key. A restored cluster is another owner, so it starts without any.
+    package func key(of owner: OwnerToken) -> String {
+        Self.prefix + "\(owner)/\(node).\(files).\(addresses)"
+    }
 
     /// Returns whether this node has used the store only with other files and other addresses.
     package func isCopy(of known: [SiteMarker]) -> Bool {

@@ -133,11 +133,12 @@ import Testing
         #expect(test.stores.objects.keys.contains { $0.hasPrefix(SiteMarker.prefix) } == hasMarker)
     }
 
-    @Test func siteMarkerKeepsItsFormat() {
+    @Test func siteMarkerKeepsItsFormat() throws {
+        let owner = try #require(OwnerToken("0000000000.AAAAAAAAAAAAAAAAAAAAAQ"))
         let site = SiteMarker(node: 1, files: 42, addresses: ["b:9093", "a:9092"])
-        let key = "martlet/cluster/sites/1.779959755.157013305"
-        #expect(site.key == key)
-        #expect(ClusterObjects([ListedObject(key: key, size: 0)]).sites == [site])
+        let key = "martlet/cluster/sites/0000000000.AAAAAAAAAAAAAAAAAAAAAQ/1.779959755.157013305"
+        #expect(site.key(of: owner) == key)
+        #expect(ClusterObjects([ListedObject(key: key, size: 0)]).sites == [owner: [site]])
     }
 
     @Test func oneNodeOfThreeCatchesUpAndResumes() throws {
