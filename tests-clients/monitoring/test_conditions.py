@@ -175,7 +175,7 @@ def test_a_link_fails_and_stops(new_node, new_server, new_watch):
         create_topic(cluster, "orders")
     assert not write(source, "orders", range(10))
     watch, link, clients = new_watch(node), Link(node), Clients(node.bootstrap)
-    link.create(source.bootstrap)
+    link.create(source.bootstrap, "--force")
     watch.shows("link-failing")
     clients.delete("orders")
     link.reach("orders", [10])

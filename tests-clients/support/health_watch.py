@@ -13,11 +13,11 @@ from prometheus import get
 
 TIMEOUT = 60
 MANUAL = (ROOT / "docs/operations/conditions.md").read_text()
-# Each condition's severity and summary, and its metric and log event, as the manual lists them.
+# Each condition's severity and summary, and its metric and log events, as the manual lists them.
 PROBLEMS = {name: (severity, summary.replace("`", ""))
             for name, severity, summary in re.findall(r"(?m)^\| \[`(.+?)`\]\S+ \| (\w+) \| (.+?) \|", MANUAL)}
-SIGNALS = {name: (metric, event) for name, metric, event
-           in re.findall(r"(?m)^\| `(.+?)` \| \w+ \| .*? \| `(\w+)` \| `?([\w-]*)`? \|$", MANUAL)}
+SIGNALS = {name: (metric, set(re.findall(r"[\w-]+", events))) for name, metric, events
+           in re.findall(r"(?m)^\| `(.+?)` \| \w+ \| .*? \| `(\w+)` \| ([`\w, -]*) \|$", MANUAL)}
 # The PromQL that follows a metric's name to select its unhealthy series, unless that is `> 0`.
 UNHEALTHY = {
     "disk-nearly-full": "/ martlet_log_directory_size_bytes < 0.1", "file-descriptors": "/ process_max_fds > 0.7",
@@ -65,8 +65,8 @@ class HealthWatch:
         severity = min(PROBLEMS[name][0] for name in found)  # "critical" sorts before "warning".
         assert health["status"] == severity, health
         assert any(PROBLEMS[name][1] in health["headline"] for name in found if PROBLEMS[name][0] == severity), health
-        events = {SIGNALS[name][1] for name in conditions} - {""}
-        self._await("the log", self._events, lambda logged: events <= logged)
+        causes = [SIGNALS[name][1] for name in conditions if SIGNALS[name][1]]
+        self._await("the log", self._events, lambda logged: all(events & logged for events in causes))
         return dict(findings)
 
     def clears(self) -> None:

@@ -15,14 +15,14 @@ package struct Condition: Sendable {
 
     /// How a condition is detected, which determines its surfaces.
     package enum Kind: Sendable {
-        /// A process detects it, logs `event`, and exports `metric`. It has every surface.
-        case fault(event: String, metric: String, alerts: [Alert])
+        /// A process detects it, logs one of `events`, and exports `metric`. It has every surface.
+        case fault(events: [String], metric: String, alerts: [Alert])
         /// A measurement is beyond a limit that only `doctor` and the alerts apply, so no process
         /// logs an event.
         case threshold(metric: String, alerts: [Alert])
-        /// A rate over minutes, which only Prometheus can compute. It has no finding. `event` is
-        /// logged for each occurrence, if there are any.
-        case trend(event: String?, metric: String, alerts: [Alert])
+        /// A rate over minutes, which only Prometheus can compute. It has no finding. Each
+        /// occurrence logs one of `events`, if there are any.
+        case trend(events: [String], metric: String, alerts: [Alert])
         /// Only `doctor` and the console can compute it, from the whole cluster or from a client's
         /// position in the network. It has no event, metric or alert.
         case advice
@@ -55,12 +55,11 @@ package struct Condition: Sendable {
         self.kind = kind
     }
 
-    /// The name of the log event, if the kind has one.
-    package var event: String? {
+    /// The names of the log events, one for each cause.
+    package var events: [String] {
         switch kind {
-        case .fault(let event, _, _): event
-        case .trend(let event, _, _): event
-        case .threshold, .advice: nil
+        case .fault(let events, _, _), .trend(let events, _, _): events
+        case .threshold, .advice: []
         }
     }
 

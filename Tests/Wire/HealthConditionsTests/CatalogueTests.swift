@@ -78,7 +78,12 @@ import Testing
     }
 
     @Test func everyEventIsLogged() {
-        let events = Condition.all.compactMap(\.event) + ["no-such-event"]
+        for condition in Condition.all {
+            if case .fault(let events, _, _) = condition.kind {
+                #expect(events != [], "\(condition.id)")
+            }
+        }
+        let events = Condition.all.flatMap(\.events) + ["no-such-event"]
         let missing = events.filter { event in !Self.eventFiles.contains { $0.contains(event) } }
         #expect(missing == ["no-such-event"])
     }

@@ -12,7 +12,7 @@ extension Condition {
                 + "see martlet metadata-quorum recover",
             manual: "operations/quorum-recovery.md#a-lost-majority",
             .fault(
-                event: "majority-lost",
+                events: ["majority-lost"],
                 metric: "kafka_controller_kafkacontroller_activecontrollercount",
                 alerts: [
                     Alert(
@@ -29,7 +29,7 @@ extension Condition {
                 + "controller listener",
             manual: "operations/network-faults.md#a-broker-is-isolated",
             .fault(
-                event: "broker-isolated", metric: "martlet_controller_reachable",
+                events: ["broker-isolated"], metric: "martlet_controller_reachable",
                 alerts: [
                     Alert(
                         "KafkaControllerUnreachable",
@@ -51,7 +51,7 @@ extension Condition {
                 + "controller; if it is permanently lost, move its replicas and unregister it",
             manual: "operations/running-a-cluster.md#when-a-node-dies",
             .fault(
-                event: "broker-fenced",
+                events: ["broker-fenced"],
                 metric: "kafka_controller_kafkacontroller_fencedbrokercount",
                 alerts: [
                     Alert(
@@ -91,7 +91,7 @@ extension Condition {
                 + "complete, consider an UNCLEAN election, which may lose records",
             manual: "operations/outages.md#why-a-partition-waits",
             .fault(
-                event: "election-waiting",
+                events: ["broker-fenced", "election-waiting"],
                 metric: "kafka_controller_kafkacontroller_offlinepartitionscount",
                 alerts: [
                     Alert(
@@ -114,7 +114,7 @@ extension Condition {
                 + "them out of sync",
             manual: "operations/running-a-cluster.md#when-a-node-dies",
             .fault(
-                event: "isr-shrank",
+                events: ["isr-shrank"],
                 metric: "kafka_server_replicamanager_underminisrpartitioncount",
                 alerts: [
                     Alert(
@@ -135,7 +135,7 @@ extension Condition {
                 + "which replicas are missing",
             manual: "operations/stalls.md#slow-brokers",
             .fault(
-                event: "isr-shrank",
+                events: ["isr-shrank"],
                 metric: "kafka_server_replicamanager_underreplicatedpartitions",
                 alerts: [
                     Alert(
@@ -160,7 +160,7 @@ extension Condition {
                 + "names, which are too slow for replica.lag.time.max.ms",
             manual: "operations/stalls.md#slow-brokers",
             .trend(
-                event: "isr-shrank", metric: "kafka_server_replicamanager_isrshrinks_total",
+                events: ["isr-shrank"], metric: "kafka_server_replicamanager_isrshrinks_total",
                 alerts: [
                     Alert(
                         "KafkaISRFlaps",
@@ -200,7 +200,7 @@ extension Condition {
                 + "unclean.leader.election.enable unless an operator requested the election",
             manual: "operations/damage.md#records-that-were-set-aside",
             .trend(
-                event: "unclean-election",
+                events: ["unclean-election"],
                 metric: "kafka_controller_controllerstats_uncleanleaderelections_total",
                 alerts: [
                     Alert(

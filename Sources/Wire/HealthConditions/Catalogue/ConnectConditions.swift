@@ -22,7 +22,7 @@ extension Condition {
             remedy: "correct the cause in the connector's status, and restart it",
             manual: "guides/connect.md#health",
             .fault(
-                event: "connector-failed", metric: "kafka_connect_connector_status",
+                events: ["connector-failed"], metric: "kafka_connect_connector_status",
                 alerts: [
                     Alert(
                         "KafkaConnectorFailed", in: .connect,
@@ -36,7 +36,7 @@ extension Condition {
             remedy: "correct the cause in the task's status, and restart it",
             manual: "guides/connect.md#health",
             .fault(
-                event: "task-failed", metric: "kafka_connect_connector_task_status",
+                events: ["task-failed"], metric: "kafka_connect_connector_task_status",
                 alerts: [
                     Alert(
                         "KafkaConnectTaskFailed", in: .connect,
@@ -52,7 +52,7 @@ extension Condition {
                 + "itself",
             manual: "guides/connect.md#health",
             .fault(
-                event: "task-retrying", metric: "martlet_connect_task_retrying",
+                events: ["task-retrying"], metric: "martlet_connect_task_retrying",
                 alerts: [
                     Alert(
                         "KafkaConnectTaskRetrying", in: .connect,
@@ -85,7 +85,7 @@ extension Condition {
                 + "-Xmx in martlet.connect.java.options",
             manual: "guides/java-connectors.md#failures",
             .fault(
-                event: "jvm-exited", metric: "martlet_connect_java_recent_exits",
+                events: ["jvm-exited"], metric: "martlet_connect_java_recent_exits",
                 alerts: [
                     Alert(
                         "KafkaConnectJVMRestarts", in: .connect,

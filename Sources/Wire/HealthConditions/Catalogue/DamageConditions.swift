@@ -7,7 +7,7 @@ extension Condition {
             remedy: "keep the other replicas running, check the disk, and watch the repair",
             manual: "operations/damage.md#repair",
             .fault(
-                event: "log-damaged", metric: "martlet_damaged_replicas",
+                events: ["log-damaged"], metric: "martlet_damaged_replicas",
                 alerts: [
                     Alert(
                         "KafkaReplicaDamaged",
@@ -32,7 +32,7 @@ extension Condition {
                 + "files from a backup or accept the loss",
             manual: "operations/damage.md#accepting-a-loss",
             .fault(
-                event: "repair-blocked", metric: "martlet_blocked_repairs",
+                events: ["repair-blocked"], metric: "martlet_blocked_repairs",
                 alerts: [
                     Alert(
                         "KafkaRepairBlocked", in: .selfHealing,
@@ -48,7 +48,7 @@ extension Condition {
                 + "replica (martlet dump-log) before you delete it",
             manual: "operations/damage.md#strays",
             .fault(
-                event: "log-set-aside", metric: "martlet_log_directory_stray_bytes",
+                events: ["log-set-aside"], metric: "martlet_log_directory_stray_bytes",
                 alerts: [
                     Alert(
                         "KafkaStrayReplicas",
@@ -64,7 +64,7 @@ extension Condition {
                 + "delete those in __cluster_metadata-0 once the quorum is healthy",
             manual: "operations/damage.md#records-that-were-set-aside",
             .fault(
-                event: "records-set-aside", metric: "martlet_log_directory_set_aside_bytes",
+                events: ["records-set-aside"], metric: "martlet_log_directory_set_aside_bytes",
                 alerts: [
                     Alert(
                         "KafkaRecordsSetAside",
@@ -80,7 +80,7 @@ extension Condition {
                 + "partition",
             manual: "operations/scrubbing.md#differences",
             .fault(
-                event: "replicas-differ", metric: "martlet_scrub_differing_partitions",
+                events: ["replicas-differ"], metric: "martlet_scrub_differing_partitions",
                 alerts: [
                     Alert(
                         "KafkaReplicasDiffer", in: .selfHealing,
@@ -95,7 +95,7 @@ extension Condition {
             remedy: "raise martlet.scrub.bytes.per.second or the interval",
             manual: "operations/scrubbing.md#an-overdue-pass",
             .fault(
-                event: "scrub-overdue", metric: "martlet_scrub_overdue",
+                events: ["scrub-overdue"], metric: "martlet_scrub_overdue",
                 alerts: [
                     Alert(
                         "KafkaScrubOverdue", in: .selfHealing,
@@ -111,7 +111,7 @@ extension Condition {
                 + "clears this finding",
             manual: "operations/quorum-recovery.md#damaged-metadata",
             .fault(
-                event: "metadata-damaged", metric: "martlet_metadata_damage_total",
+                events: ["metadata-damaged"], metric: "martlet_metadata_damage_total",
                 alerts: [
                     Alert(
                         "KafkaMetadataDamaged", in: .selfHealing,
@@ -127,7 +127,7 @@ extension Condition {
             remedy: "start the other controllers, and check the disk",
             manual: "operations/quorum-recovery.md#damaged-metadata",
             .fault(
-                event: "voter-abstains", metric: "martlet_metadata_incomplete",
+                events: ["voter-abstains"], metric: "martlet_metadata_incomplete",
                 alerts: [
                     Alert(
                         "KafkaMetadataIncomplete", in: .selfHealing,

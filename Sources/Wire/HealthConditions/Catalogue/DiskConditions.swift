@@ -8,7 +8,8 @@ extension Condition {
                 + "the broker. A new disk loses the partitions that have no other replica",
             manual: "operations/running-a-cluster.md#replacing-a-disk-or-a-node",
             .fault(
-                event: "directory-failed", metric: "kafka_log_logmanager_offlinelogdirectorycount",
+                events: ["directory-failed"],
+                metric: "kafka_log_logmanager_offlinelogdirectorycount",
                 alerts: [
                     Alert(
                         "KafkaLogDirectoryFailed",
@@ -23,7 +24,7 @@ extension Condition {
                 + "not remove segment files; writes then resume without a restart",
             manual: "operations/full-disks.md#freeing-space",
             .fault(
-                event: "disk-full", metric: "martlet_log_directory_full",
+                events: ["disk-full"], metric: "martlet_log_directory_full",
                 alerts: [
                     Alert(
                         "KafkaDiskFull", in: .selfHealing,
@@ -56,7 +57,7 @@ extension Condition {
                 + "once syncs are fast",
             manual: "operations/stalls.md#slow-brokers",
             .fault(
-                event: "disk-slow", metric: "martlet_log_directory_slow",
+                events: ["disk-slow"], metric: "martlet_log_directory_slow",
                 alerts: [
                     Alert(
                         "KafkaDiskSlow", in: .selfHealing,
@@ -71,7 +72,7 @@ extension Condition {
             remedy: "check the disk and the kernel log; the replicas return once syncs are fast",
             manual: "operations/stalls.md#hung-disks",
             .fault(
-                event: "disk-stalled", metric: "martlet_log_directory_stalled",
+                events: ["disk-stalled"], metric: "martlet_log_directory_stalled",
                 alerts: [
                     Alert(
                         "KafkaDiskStalled", in: .selfHealing,
@@ -85,7 +86,7 @@ extension Condition {
             remedy: "check the disk of metadata.log.dir and the kernel log",
             manual: "operations/quorum-recovery.md#a-hung-metadata-disk",
             .fault(
-                event: "metadata-disk-slow", metric: "martlet_controller_thread_blocked_seconds",
+                events: ["metadata-disk-slow"], metric: "martlet_controller_thread_blocked_seconds",
                 alerts: [
                     Alert(
                         "KafkaMetadataDiskStalled", in: .selfHealing,
@@ -100,7 +101,7 @@ extension Condition {
                 + "reason; the replicas then return by themselves",
             manual: "operations/stalls.md#withdrawn-replicas",
             .fault(
-                event: "replicas-withdrawn", metric: "martlet_withdrawn_replicas",
+                events: ["replicas-withdrawn"], metric: "martlet_withdrawn_replicas",
                 alerts: [
                     Alert(
                         "KafkaReplicasWithdrawn", in: .selfHealing,

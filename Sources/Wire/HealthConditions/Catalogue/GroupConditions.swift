@@ -66,7 +66,7 @@ extension Condition {
             remedy: "create or correct the topic, or remove it from the group's configs",
             manual: "guides/queues.md#dead-letters",
             .fault(
-                event: "dead-letters-failed", metric: "martlet_share_pending_dead_letters",
+                events: ["dead-letters-failed"], metric: "martlet_share_pending_dead_letters",
                 alerts: [
                     Alert(
                         "KafkaDeadLettersPending",

@@ -8,7 +8,7 @@ extension Condition {
             remedy: "follow the remedy that martlet link describe shows",
             manual: "operations/links.md#stopped-partitions",
             .fault(
-                event: "link-stopped", metric: "martlet_link_stopped_partitions",
+                events: ["link-stopped"], metric: "martlet_link_stopped_partitions",
                 alerts: [
                     Alert(
                         "KafkaLinkStopped", in: .links,
@@ -43,7 +43,7 @@ extension Condition {
                 + "source is gone",
             manual: "operations/links.md#reading-the-status",
             .fault(
-                event: "link-problem", metric: "martlet_link_findings",
+                events: ["link-problem"], metric: "martlet_link_findings",
                 alerts: [
                     Alert(
                         "KafkaLinkFailing", in: .links,

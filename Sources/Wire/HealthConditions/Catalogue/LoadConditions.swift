@@ -7,7 +7,7 @@ extension Condition {
             remedy: "move leaders to other brokers, or add cores",
             manual: "operations/running-a-cluster.md#capacity",
             .trend(
-                event: nil, metric: "kafka_network_socketserver_networkprocessoravgidle_percent",
+                events: [], metric: "kafka_network_socketserver_networkprocessoravgidle_percent",
                 alerts: [
                     Alert(
                         "KafkaEventLoopsBusy",

@@ -49,7 +49,7 @@ extension Condition {
             remedy: "remove the cause that the broker's log names",
             manual: "operations/messages.md#disks-and-logs",
             .fault(
-                event: "compaction-failed",
+                events: ["compaction-failed"],
                 metric: "kafka_log_logcleanermanager_uncleanable_partitions_count",
                 alerts: [
                     Alert(

@@ -7,7 +7,7 @@ extension Condition {
             remedy: "check the network and the load of the active controller",
             manual: "operations/network-faults.md#many-brokers-lose-the-controller",
             .fault(
-                event: "fencing-deferred", metric: "martlet_fencing_deferred_brokers",
+                events: ["fencing-deferred"], metric: "martlet_fencing_deferred_brokers",
                 alerts: [
                     Alert(
                         "KafkaFencingDeferred", in: .selfHealing,
@@ -21,7 +21,7 @@ extension Condition {
             remedy: "check their metadata disks, and the MTU of the path to the controller",
             manual: "operations/network-faults.md#a-broker-receives-no-metadata",
             .fault(
-                event: "broker-fenced", metric: "martlet_metadata_stalled_brokers",
+                events: ["broker-fenced"], metric: "martlet_metadata_stalled_brokers",
                 alerts: [
                     Alert(
                         "KafkaMetadataStalled", in: .selfHealing,
@@ -38,7 +38,7 @@ extension Condition {
                 + "names",
             manual: "operations/network-faults.md#an-address-leads-to-the-wrong-node",
             .trend(
-                event: "peer-misrouted", metric: "martlet_misrouted_connections_total",
+                events: ["peer-misrouted"], metric: "martlet_misrouted_connections_total",
                 alerts: [
                     Alert(
                         "KafkaPeerMisrouted", in: .selfHealing,
@@ -53,7 +53,7 @@ extension Condition {
             remedy: "find the clients in the broker's log, or raise martlet.memory.max",
             manual: "operations/network-faults.md#slow-senders",
             .fault(
-                event: "slow-senders", metric: "martlet_memory_blocked_connections",
+                events: ["slow-senders"], metric: "martlet_memory_blocked_connections",
                 alerts: [
                     Alert(
                         "KafkaSlowSenders", in: .selfHealing,

@@ -16,7 +16,7 @@ extension Condition {
                 + "needed; the node reloads its stores without a restart",
             manual: "operations/tls.md#renewal",
             .fault(
-                event: "certificate-expiring",
+                events: ["certificate-expiring"],
                 metric: "martlet_certificate_expiry_timestamp_seconds",
                 alerts: [
                     Alert(
@@ -40,7 +40,7 @@ extension Condition {
             remedy: "find the addresses and the reasons in the node's log",
             manual: "operations/security.md#authentication",
             .trend(
-                event: "authentication-failed",
+                events: ["authentication-failed"],
                 metric: "kafka_server_socket_server_metrics_failed_authentication_total",
                 alerts: [
                     Alert(
@@ -63,7 +63,7 @@ extension Condition {
                 + "if they should have access",
             manual: "operations/security.md#acls",
             .trend(
-                event: "access-denied", metric: "martlet_authorizer_denials_total",
+                events: ["access-denied"], metric: "martlet_authorizer_denials_total",
                 alerts: [
                     Alert(
                         "KafkaAccessDenied",

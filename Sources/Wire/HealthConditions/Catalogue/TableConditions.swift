@@ -15,7 +15,7 @@ extension Condition {
                 + "resumes by itself",
             manual: "reference/tables.md#stopped-tables",
             .fault(
-                event: "table-stopped", metric: "martlet_table_state",
+                events: ["table-stopped"], metric: "martlet_table_state",
                 alerts: [
                     Alert(
                         "KafkaTableStopped", in: .tables,
@@ -30,7 +30,7 @@ extension Condition {
                 + "--describe shows the last error",
             manual: "guides/tables.md#check-a-table",
             .fault(
-                event: "table-error", metric: "martlet_table_state",
+                events: ["table-error"], metric: "martlet_table_state",
                 alerts: [tableFailing])),
         Condition(
             "table-silent", .warning, "a table without a writer's report in the last two minutes",
@@ -50,7 +50,7 @@ extension Condition {
                 + "table's columns. Drop the error table once you no longer need its records",
             manual: "guides/tables.md#bad-records",
             .fault(
-                event: "table-bad-records", metric: "martlet_table_bad_records_total",
+                events: ["table-bad-records"], metric: "martlet_table_bad_records_total",
                 alerts: [
                     Alert(
                         "KafkaTableBadRecords", in: .tables,

@@ -26,7 +26,8 @@ extension Condition {
                 + "remote-store, then run martlet remote-storage backup",
             manual: "operations/tiered-storage.md#recovery-points",
             .fault(
-                event: "recovery-point-failed", metric: "martlet_remote_recovery_point_age_seconds",
+                events: ["recovery-point-failed"],
+                metric: "martlet_remote_recovery_point_age_seconds",
                 alerts: [
                     Alert(
                         "KafkaRecoveryPointOld",
@@ -44,7 +45,8 @@ extension Condition {
                 + "missing mount, denied access or a store that another cluster has claimed",
             manual: "operations/restore.md#the-stores-owner",
             .fault(
-                event: "tiering-failed", metric: "martlet_remote_stopped_partitions",
+                events: ["remote-store-not-owned", "tiering-failed"],
+                metric: "martlet_remote_stopped_partitions",
                 alerts: [
                     Alert(
                         "KafkaRemoteStoreUnusable",
@@ -68,7 +70,7 @@ extension Condition {
                 + "remote-storage verify checks all objects",
             manual: "operations/tiered-storage.md#reads",
             .fault(
-                event: "remote-read-failed",
+                events: ["remote-read-failed"],
                 metric: "kafka_server_brokertopicmetrics_remotefetcherrors_total",
                 alerts: [
                     Alert(

@@ -38,7 +38,8 @@ enum ConditionTables {
                 [
                     code(condition.id), name(of: condition.kind),
                     condition.alerts.map { code($0.name) }.joined(separator: ", "),
-                    code(condition.metric), code(condition.event),
+                    code(condition.metric),
+                    condition.events.map { code($0) }.joined(separator: ", "),
                 ]
             })
     }
