@@ -151,7 +151,8 @@ package final class RecoveryPoints {
         defer { context.metrics.set(recoveryPoint: term?.report) }
         guard let term, !isBusy else { return }
         guard let owner = ownership.token else {
-            return term.report.status.problem = ownership.pause.description
+            term.report.status.problem = ownership.pause.description
+            return
         }
         if term.failures == 0 { term.report.status.problem = nil }
         let interval = term.report.status.intervalMs
@@ -230,7 +231,10 @@ package final class RecoveryPoints {
         term.report.status.pendingPartitions = 0
         term.report.status.pendingBytes = 0
         term.waitingFor = nil
-        guard case .failure(let error) = result else { return term.failures = 0 }
+        guard case .failure(let error) = result else {
+            term.failures = 0
+            return
+        }
         term.failures += 1
         var delay = context.backoffMs(afterFailures: term.failures)
         if wasCostly, term.waiting.isEmpty {

@@ -138,7 +138,7 @@ private struct CacheFile: Sendable {
     func create() throws(FileError) -> any StorageFile {
         guard let parent else {
             throw FileError(
-                operation: "open", path: "remote-log-index-cache", code: 5,
+                operation: "open", path: "remote-log-index-cache", code: ErrorNumber.inputOutput,
                 message: "all log directories are offline")
         }
         let fileSystem = host.fileSystem

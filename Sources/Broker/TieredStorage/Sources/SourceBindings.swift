@@ -48,7 +48,10 @@ final class SourceBindings {
     private func check() {
         guard !isChecking else { return }
         if let timer { context.scheduler.cancel(timer) }
-        guard !topics.isEmpty else { return sources = nil }
+        guard !topics.isEmpty else {
+            sources = nil
+            return
+        }
         isChecking = true
         let checked = topics
         load { [self] result in

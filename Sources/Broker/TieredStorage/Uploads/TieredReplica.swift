@@ -99,7 +99,10 @@ final class TieredReplica {
 
     private func wake() {
         guard !isStopped else { return }
-        guard !isSurveying else { return surveysAgain = true }
+        guard !isSurveying else {
+            surveysAgain = true
+            return
+        }
         isSurveying = true
         let (mode, uploadedEnd) = cell.locked { ($0.log.config.tiering?.mode, $0.log.uploadedEnd) }
         wasTiered = wasTiered || mode == .tiered || mode == .backup

@@ -100,7 +100,7 @@ package final class CachedBlock: Sendable {
             guard let header = try? RecordBatchHeader(unsafe bytes.span.bytes, at: position - start)
             else {
                 throw FileError(
-                    operation: "read", path: "a cached block", code: 5,
+                    operation: "read", path: "a cached block", code: ErrorNumber.inputOutput,
                     message: "the batch at byte \(position) has changed since it was verified")
             }
             position += header.sizeInBytes

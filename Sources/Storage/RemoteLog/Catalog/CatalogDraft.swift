@@ -93,7 +93,10 @@ package struct CatalogDraft {
     /// Adds the segment that contains `endOffset`, and uses it from there. Any other segment makes
     /// the draft invalid (`flaw`).
     package mutating func append(_ segment: RemoteSegment) {
-        guard segment.offsets.contains(endOffset) else { return skipped = skipped ?? endOffset }
+        guard segment.offsets.contains(endOffset) else {
+            skipped = skipped ?? endOffset
+            return
+        }
         var entry = segment
         entry.used = endOffset..<segment.offsets.upperBound
         segments.append(entry)
