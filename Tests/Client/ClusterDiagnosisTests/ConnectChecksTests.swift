@@ -26,6 +26,15 @@ import Testing
         return ["b:1": MetricSample.all(in: text, named: ConnectQueries.metrics)]
     }
 
+    @Test func anUnassignedTaskNamesItsLastWorker() {
+        var snapshot = DoctorChecksTests.healthy
+        snapshot.connect.runs = [Self.run(2, "UNASSIGNED"), Self.run(3, "STOPPED")]
+        #expect(
+            snapshot.unreachableWorkers().map(\.cause) == [
+                "task 2 is assigned to no worker, and last ran on b:1"
+            ])
+    }
+
     @Test func aFailedTaskIsNamedWithItsErrorAndItsRestart() {
         var snapshot = DoctorChecksTests.healthy
         snapshot.connect.runs = [Self.run(2, "FAILED"), Self.run(3, "PAUSED")]

@@ -25,6 +25,9 @@ extension ClusterSnapshot {
         var worker: String?
         /// The first line of its error.
         var error: String?
+
+        /// Whether no worker runs it.
+        var isUnassigned: Bool { state == "UNASSIGNED" }
     }
 }
 
@@ -33,11 +36,22 @@ extension ClusterSnapshot {
     /// The largest number of exits in ten minutes that is not a restart loop, as in the alerts.
     private static let maxRecentExits = 2.0
 
-    /// Returns a finding for each specified worker that does not respond.
+    /// Returns a finding for each specified worker that does not respond, and for each
+    /// connector or task that no worker runs.
     func unreachableWorkers() -> [Finding] {
         connect.unreachable.map {
             Finding(subject: "worker \($0.url)", cause: "it does not respond: \($0.reason)")
         }
+            + connect.runs.filter(\.isUnassigned).map { run in
+                Finding(
+                    subject: "connector \(run.connector)",
+                    cause: (run.task.map { "task \($0)" } ?? "it") + " is assigned to no worker"
+                        + (run.worker.map { ", and last ran on \($0)" } ?? ""),
+                    effect: "it copies no records",
+                    remedy:
+                        "start its worker, or wait until scheduled.rebalance.max.delay.ms has "
+                        + "passed and another takes it over")
+            }
     }
 
     /// Returns a finding for each failed connector.

@@ -35,6 +35,8 @@ struct ConnectQueries {
 
     let session: TolerantSession
     let workers: ConnectWorkers
+    /// The delay in ms after which an unassigned task is looked at again.
+    let interval: Int
 
     /// Returns the state, and records a gap for each worker or group that could not be queried.
     func state(_ snapshot: ClusterSnapshot) -> ClusterSnapshot.ConnectState {
@@ -66,13 +68,16 @@ struct ConnectQueries {
         return state
     }
 
-    /// Adds a group's state, unless it has no members or one of them has been queried.
+    /// Adds a group's state, unless one of its members has been queried.
     private func add(group: String, to state: inout ClusterSnapshot.ConnectState) {
         let subject = "group \(group)"
-        let urls = session.call(.connect, subject) { try await Self.members(of: group, $0) } ?? []
-        guard !urls.isEmpty, urls.allSatisfy({ state.metrics[Self.id(of: $0)] == nil }) else {
-            return
+        guard let urls = session.call(.connect, subject, { try await Self.members(of: group, $0) })
+        else { return }
+        guard !urls.isEmpty else {
+            let reason = "it has no workers, so none of its connectors is running"
+            return session.recordGap(.connect, subject, reason: reason, isExpected: true)
         }
+        guard urls.allSatisfy({ state.metrics[Self.id(of: $0)] == nil }) else { return }
         var reason = "none of its workers was specified"
         if case .discovered = workers {
             for url in urls.prefix(Self.maxAttempts) {
@@ -89,18 +94,28 @@ struct ConnectQueries {
     private func add(_ url: String, to state: inout ClusterSnapshot.ConnectState) -> HTTPFailure? {
         let url = url.hasSuffix("/") ? String(url.dropLast()) : url
         let runs: [ClusterSnapshot.ConnectRun]
-        do throws(HTTPFailure) {
-            runs = try Self.runs(in: try get([url + "/connectors?expand=status"])[0].get(), at: url)
-        } catch { return error }
+        do throws(HTTPFailure) { runs = try confirmedRuns(at: url) } catch { return error }
         // Two specified workers may belong to one group, and list the same connectors.
         let listed = Set(state.runs.compactMap(\.worker))
         state.runs += runs.filter { $0.worker.map(listed.contains) != true }
         addMetrics(of: [url], to: &state)
         let scheme = url.hasPrefix("https:") ? "https" : "http"
-        let others = Set(runs.filter { $0.state != "UNASSIGNED" }.compactMap(\.worker))
+        let others = Set(runs.filter { !$0.isUnassigned }.compactMap(\.worker))
             .filter { state.metrics[$0] == nil }
         addMetrics(of: others.sorted().map { "\(scheme)://\($0)" }.filter(Self.isPlain), to: &state)
         return nil
+    }
+
+    /// Returns a worker's connectors and tasks. One is unassigned only if it stays so for
+    /// `interval`, because each is for a moment when it starts or moves.
+    private func confirmedRuns(at url: String) throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
+        func query() throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
+            try Self.runs(in: try get([url + "/connectors?expand=status"])[0].get(), at: url)
+        }
+        let first = try query()
+        guard first.contains(where: \.isUnassigned) else { return first }
+        Clocks.pause(milliseconds: interval)
+        return try query().filter { !$0.isUnassigned || first.contains($0) }
     }
 
     private func addMetrics(of urls: [String], to state: inout ClusterSnapshot.ConnectState) {

@@ -37,6 +37,7 @@ struct SnapshotQueries {
             Clocks.pause(milliseconds: interval)
             snapshot.now = try samples.takeSample(&snapshot.brokers)
         }
+        recordHiddenTopics(snapshot)
         snapshot.ages = ages(snapshot)
         addTiers(to: &snapshot)
         snapshot.links = links(snapshot)
@@ -44,7 +45,8 @@ struct SnapshotQueries {
         snapshot.transactions = transactions(snapshot)
         fetchMetrics(&snapshot.brokers)
         measureRemoteReads(&snapshot.brokers, waiting)
-        snapshot.connect = ConnectQueries(session: session, workers: workers).state(snapshot)
+        snapshot.connect = ConnectQueries(session: session, workers: workers, interval: interval)
+            .state(snapshot)
         snapshot.certificates = CertificateQueries(session: session, usesTLS: usesTLS)
             .certificates(snapshot)
         snapshot.gaps = session.gaps
@@ -93,6 +95,19 @@ struct SnapshotQueries {
             }
         }
         return topics
+    }
+
+    /// Records a gap if the log directories have topics that ACLs hide from this user.
+    private func recordHiddenTopics(_ snapshot: ClusterSnapshot) {
+        let secured = snapshot.reachableBrokers.filter {
+            $0.settings["authorizer.class.name"]?.isEmpty == false
+        }
+        let stored = secured.flatMap(\.directories.values).flatMap(\.replicas.keys).map(\.topic)
+        let hidden = Set(stored).subtracting(snapshot.now.partitions.keys.map(\.topic))
+        guard !hidden.isEmpty else { return }
+        session.recordGap(
+            .settings, Formatting.count(hidden.count, "topic"),
+            reason: "this user lacks the DESCRIBE permission on them", isExpected: true)
     }
 
     private static func topic(

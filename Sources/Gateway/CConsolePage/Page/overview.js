@@ -15,9 +15,9 @@ import { bytes, count, counted, duration, rate } from './format.js';
  */
 export const problems = ({ brokersAway, withoutLeader, underReplicated }) =>
     [
-        brokersAway && `${counted(brokersAway, 'broker')} offline`,
-        withoutLeader && `${counted(withoutLeader, 'partition')} without a leader`,
-        underReplicated && `${counted(underReplicated, 'partition')} under-replicated`,
+        brokersAway ? `${counted(brokersAway, 'broker')} offline` : '',
+        withoutLeader ? `${counted(withoutLeader, 'partition')} without a leader` : '',
+        underReplicated ? `${counted(underReplicated, 'partition')} under-replicated` : '',
     ].filter(Boolean);
 
 /**

@@ -51,8 +51,8 @@ actor DoctorRun {
         return try await start().value
     }
 
-    /// Returns the `status` and `headline` of the latest run without waiting, and starts another if
-    /// it has expired. Without a recent run, the status is `unknown`.
+    /// Returns the `status`, `headline` and `time` of the latest run without waiting, and starts
+    /// another if it has expired. Without a recent run, the status is `unknown`.
     func health() -> JSONValue {
         if latest.map({ $0.expiry <= .now }) ?? true { _ = start() }
         guard let latest, .now < latest.graceEnd else {
@@ -60,7 +60,7 @@ actor DoctorRun {
         }
         return [
             "status": .string(latest.status), "headline": .string(latest.headline),
-            "isPending": false,
+            "isPending": false, "time": latest.report?["time"] ?? .null,
         ]
     }
 
