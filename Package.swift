@@ -423,9 +423,9 @@ let swiftTargets: [Target] = [
         [
             "AdminTools", "BlockingAdmin", "BrokerCore", "ClusterController", "Crypto",
             "HistoryChecker", "KafkaConfig", "KafkaProtocol", "KafkaRecords", "KafkaSecurity",
-            "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "NodeStatus",
-            "PosixFiles", "RecordDecoding", "RemoteLog", "StorageCommand", "StoreBackends",
-            "SwiftASN1", "TieredStorage", "ToolSupport", "X509",
+            "KafkaTLS", "KafkaText", "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum",
+            "NodeStatus", "PosixFiles", "RecordDecoding", "RemoteLog", "StorageCommand",
+            "StoreBackends", "SwiftASN1", "TieredStorage", "ToolSupport", "X509",
         ]),
     shell(
         "Tools/MartletCommands",

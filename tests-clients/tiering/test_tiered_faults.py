@@ -175,6 +175,7 @@ def test_a_copy_of_a_stopped_node_waits_for_a_claim(new_server, tmp_path):
     copy = new_server("copy", **settings)
     fill(node)
     node.stop()
+    claim(node)
     shutil.copytree(node.folder / "data", copy.folder / "data", dirs_exist_ok=True)
     copy.start(60)
     tiered.configure(copy, TOPIC, {"retention.ms": 1})

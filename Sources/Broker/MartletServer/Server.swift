@@ -10,6 +10,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import PosixFiles
+import RemoteLog
 
 /// A node running in this process: a broker, a controller or both (`process.roles`).
 ///
@@ -83,6 +84,13 @@ public final class Server: Sendable {
         }
     }
 
+    /// Returns where a controller runs. Call it after the start, which may format the directory.
+    private static func site(of options: NodeOptions) -> SiteMarker? {
+        FileStamp(options.metadataDirectory + "/meta.properties").flatMap {
+            options.site(inode: $0.inode)
+        }
+    }
+
     private static func start(
         _ configuration: ServerConfiguration, _ logger: Logger,
         _ group: MultiThreadedEventLoopGroup, _ acceptGroup: MultiThreadedEventLoopGroup,
@@ -119,10 +127,7 @@ public final class Server: Sendable {
         let controller = try NodeStart.start(
             options, settings: configuration.controllerSettings, environment: environment,
             seed: .random(in: 0 ... .max), clock: { Clock().now })
-        // The start may have formatted the directory.
-        environment.site = FileStamp(options.metadataDirectory + "/meta.properties").flatMap {
-            options.site(inode: $0.inode)
-        }
+        environment.site = site(of: options)
         try security.start(with: controller)
         let view = controller.currentView
         let shell = NodeShell(

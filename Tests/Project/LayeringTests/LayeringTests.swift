@@ -91,7 +91,7 @@ import Testing
         let lines = core.reduce(0) { $0 + $1.text.utf8.count { $0 == UInt8(ascii: "\n") } }
         #expect(lines <= 32_000, "move a feature into its own target, behind a host protocol")
         expectNone(
-            /\b(?:StoreClient|StoreScheduler|CatalogWriter|CatalogLoader|SharePartition)\b(?!\.Then)/,
+            /\b(?:Store(?:Client|Scheduler)|Catalog(?:Writer|Loader)|SharePartition)\b(?!\.Then)/,
             in: core)
         for feature in ["ClusterLinks", "ShareLeaders", "TieredStorage"] {
             #expect(core.contains { $0.imports.contains(feature) }, "\(feature)")

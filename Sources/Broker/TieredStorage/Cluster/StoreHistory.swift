@@ -74,9 +74,7 @@ final class StoreHistory {
             return begin(owner) { then($0.map { .undecided(ms: 0) }) }
         }
         guard config.closed == nil else {
-            if isActive, !objects.isClaimRequested,
-                context.host.site?.isCopy(of: objects.sites[owner] ?? []) == true
-            {
+            if isActive, context.host.site?.isCopy(of: objects.sites[owner] ?? []) == true {
                 return then(.success(.conflict(.copied)))
             }
             let mayBeRunning = !position.wasStopped && objects.isUsed(by: owner)
@@ -94,8 +92,7 @@ final class StoreHistory {
         of owner: OwnerToken, among objects: ClusterObjects, then: @escaping StoreClient.Then<Void>
     ) {
         let sites = objects.sites[owner] ?? []
-        guard let site = context.host.site, !sites.contains(site),
-            !objects.sites.isEmpty || objects.isClaimRequested
+        guard let site = context.host.site, !sites.contains(site), !objects.sites.isEmpty
         else { return then(.success(())) }
         let earlier = sites.filter { $0.node == site.node }.map { $0.key(of: owner) }
         client.put(site.key(of: owner), [.bytes(ClusterObjects.marker)]) { [client] result in

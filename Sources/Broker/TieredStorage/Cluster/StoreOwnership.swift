@@ -30,6 +30,9 @@ final class StoreOwnership {
     /// The number of task intervals between checks of a store that was found to be this cluster's.
     private static let intervalsBetweenChecks: Int64 = 10
 
+    /// The number of task intervals for which a wait for the active controller is routine.
+    private static let quietIntervals: Int64 = 2
+
     /// The cluster's token; `nil` while this node must not write to the store or delete from it.
     private(set) var token: OwnerToken?
     /// The cluster's generation; `nil` whenever `token` is.
@@ -38,8 +41,17 @@ final class StoreOwnership {
     private(set) var firstGeneration: Int32 = 0
     /// The reason why the last check rejected the store; `nil` if it did not.
     private(set) var conflict: OwnershipConflict?
-    /// The cause and the remedy of `conflict`.
-    var problem: String? { conflict?.message(location) }
+    /// The cause and the remedy of `conflict`, or of a long wait for the active controller.
+    var problem: String? {
+        if let conflict { return conflict.message(location) }
+        guard let undecidedSinceMs, token == nil,
+            context.scheduler.monotonicMs - undecidedSinceMs
+                > intervalMs.saturatingProduct(Self.quietIntervals)
+        else { return nil }
+        return
+            "the active controller does not accept the remote store \(location). Its log has the "
+            + "cause and the remedy, under remote-store-not-owned or remote-store-not-checked"
+    }
     /// The error for work that needs `token` while there is none.
     var pause: StoreError {
         let lacking = situation?.brokersWithoutStore.first.map {
@@ -61,6 +73,8 @@ final class StoreOwnership {
     /// The callers of `confirm` that await the next check.
     private var waiting: [StoreClient.Then<Void>] = []
     private var undecidedChecks = 0
+    /// When the first of those checks ended, in monotonic ms.
+    private var undecidedSinceMs: Int64?
     /// When the active controller's polls give way to a full check, in monotonic ms.
     private var nextCheckMs = Int64.min
     private var isChecking = false
@@ -241,11 +255,13 @@ final class StoreOwnership {
                 report(.verified(location: location, generation: own.generation))
             }
             undecidedChecks = 0
+            undecidedSinceMs = nil
             setVerified(checked.configs)
             return intervalMs.saturatingProduct(Self.intervalsBetweenChecks)
         case .undecided(let ms):
             if checked.isCurrent, !checked.isActiveController {
                 undecidedChecks += 1
+                undecidedSinceMs = undecidedSinceMs ?? context.scheduler.monotonicMs
                 if undecidedChecks.isMultiple(of: 10) { report(.unclaimed(location: location)) }
             }
             setVerified(nil)

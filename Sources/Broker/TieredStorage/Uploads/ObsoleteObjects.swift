@@ -23,6 +23,8 @@ final class ObsoleteObjects {
     private var ownSegments: Set<String> = []
     /// The orphaned segments that the last sweep kept, because the log lacks their records.
     private var keptSegments: [String] = []
+    /// Describes the segments that the last sweep did not find, with the remedy.
+    private(set) var problem: String?
 
     init(
         _ name: TopicPartition, _ known: CatalogTracker, _ lag: DelayedDeletions.Lag,
@@ -65,6 +67,17 @@ final class ObsoleteObjects {
         return delete(dropped, and: commit.superseded, by: leader)
     }
 
+    /// Reports the segments that a sweep did not find, unless the previous one has done so.
+    func noteMissing(_ keys: [String]) {
+        let found = keys.first.map {
+            "the store lacks \(keys.count) of its segments, starting with \($0); restore the "
+                + "objects that martlet remote-storage verify lists, or accept the loss with "
+                + "martlet delete-records"
+        }
+        if let found, found != problem { services.report(.failed(name, reason: found)) }
+        problem = found
+    }
+
     /// The result of a sweep.
     enum Swept {
         case complete
@@ -83,10 +96,11 @@ final class ObsoleteObjects {
         then: @escaping StoreClient.Then<Swept>
     ) {
         current().writer.sweep { [self] result in
-            result.continuing(then) { keys in
+            result.continuing(then) { found in
+                noteMissing(found.missing)
                 let survey = current().survey
                 let own = current().uploads?.objectKeys ?? []
-                let orphans = keys.filter { !own.contains($0) }
+                let orphans = found.orphans.filter { !own.contains($0) }
                 let candidates = survey.config.tiering == nil ? [] : orphans
                 UncatalogedSegments(survey.lineage, isBackup: survey.isBackup, isExpired: isExpired)
                     .find(among: candidates, in: services.store) { [self] result in

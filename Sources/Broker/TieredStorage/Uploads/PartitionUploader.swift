@@ -263,7 +263,9 @@ final class PartitionUploader {
     }
 
     private func problem(isIdle: Bool, _ plan: UploadPlanner.Plan?) -> String? {
-        if let problem = haltReason ?? services.ownership.problem { return problem }
+        if let problem = haltReason ?? services.ownership.problem ?? obsolete.problem {
+            return problem
+        }
         if !isIdle, let problem = retry.problem { return problem }
         return plan?.pending.isEmpty == false ? uploads?.retry.problem : nil
     }
@@ -409,12 +411,13 @@ final class PartitionUploader {
                 guard let catalog = base, let listing = known.found?.listing else {
                     return then(result)
                 }
-                known.loader.orphans(of: catalog) { [self] result in
+                known.loader.sweep(catalog) { [self] result in
                     then(
-                        result.map { keys in
-                            sweeps.hasOrphans = !(keys + listing.keys(supersededBy: catalog))
-                                .isEmpty
-                            if !sweeps.hasOrphans { sweeps.swept(now: services.nowMs) }
+                        result.map { found in
+                            obsolete.noteMissing(found.missing)
+                            let superseded = listing.keys(supersededBy: catalog)
+                            sweeps.hasOrphans = !(found.orphans + superseded).isEmpty
+                            if !sweeps.hasOrphans { finishSweep() }
                             retry = RetryState()
                         })
                 }
@@ -522,7 +525,7 @@ final class PartitionUploader {
         obsolete.sweep(by: { self.leader(writer) }, isExpired: isExpired) { [self] result in
             result.continuing(then) { swept in
                 sweeps.hasOrphans = false
-                sweeps.swept(now: services.nowMs)
+                finishSweep()
                 switch swept {
                 case .complete: break
                 case .incomplete: sweeps.restart(now: services.nowMs)
@@ -531,6 +534,12 @@ final class PartitionUploader {
                 then(.success(()))
             }
         }
+    }
+
+    /// Schedules the next sweep. One that follows soon shows when missing segments are back.
+    private func finishSweep() {
+        sweeps.swept(now: services.nowMs)
+        if obsolete.problem != nil { sweeps.restart(now: services.nowMs) }
     }
 
     private func reportChanges(of plan: UploadPlanner.Plan) {

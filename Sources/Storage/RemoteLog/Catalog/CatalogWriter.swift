@@ -91,17 +91,22 @@ package final class CatalogWriter {
         }
     }
 
-    /// Returns the keys of the partition's objects that the confirmed `latest` does not name. The
-    /// caller may delete all of them except those of its own uploads.
-    package func sweep(then: @escaping StoreClient.Then<[String]>) {
+    /// Compares the partition's objects with the confirmed `latest`. The caller may delete all
+    /// orphans except those of its own uploads.
+    package func sweep(then: @escaping StoreClient.Then<Sweep>) {
         guard let catalog = latest, isConfirmed else {
             preconditionFailure("a sweep requires a confirmed catalog")
         }
         // The objects are listed first: a later leader uploads only after its claim, which the
         // second listing would then show.
-        loader.orphans(of: catalog) { [self] result in
-            result.continuing(then) { orphans in
-                confirm(catalog) { result in then(result.map { $0.superseded + orphans }) }
+        loader.sweep(catalog) { [self] result in
+            result.continuing(then) { found in
+                confirm(catalog) { result in
+                    then(
+                        result.map {
+                            Sweep(orphans: $0.superseded + found.orphans, missing: found.missing)
+                        })
+                }
             }
         }
     }
@@ -196,20 +201,37 @@ extension CatalogListing {
 }
 
 extension CatalogLoader {
-    /// Lists the partition's segment objects, and returns the keys that `catalog` does not name.
-    package func orphans(of catalog: Catalog, then: @escaping StoreClient.Then<[String]>) {
-        store.list(layout.segmentsPrefix(topic: catalog.topic)) { result in
+    /// Lists the partition's segment objects, and compares them with `catalog`.
+    package func sweep(_ catalog: Catalog, then: @escaping StoreClient.Then<Sweep>) {
+        let prefix = layout.segmentsPrefix(topic: catalog.topic)
+        store.list(prefix) { result in
             result.continuing(then) { objects in
                 store.scheduler.inBackground {
-                    catalog.unreferencedKeys(among: objects.map(\.key)).filter {
-                        BucketLayout.segmentKey(ofObject: $0) != nil
-                    }
-                } then: { (keys: [String]) in
-                    then(.success(PlantedBug.tierUnsweptUpload.isPlanted ? [] : keys))
+                    let keys = objects.map(\.key)
+                    let listed = Set(keys)
+                    // A restored topic also uses segments under another topic's prefix.
+                    let needed = catalog.segments.map(\.logKey).filter { $0.hasPrefix(prefix) }
+                    return Sweep(
+                        orphans: catalog.unreferencedKeys(among: keys).filter {
+                            BucketLayout.segmentKey(ofObject: $0) != nil
+                        },
+                        missing: needed.filter { !listed.contains($0) })
+                } then: { (found: Sweep) in
+                    var found = found
+                    if PlantedBug.tierUnsweptUpload.isPlanted { found.orphans = [] }
+                    then(.success(found))
                 }
             }
         }
     }
+}
+
+/// The differences between a catalog and a listing of its partition's objects.
+package struct Sweep: Sendable {
+    /// The keys that the catalog does not name.
+    package var orphans: [String]
+    /// The keys of the records that the catalog serves, and the store lacks.
+    package let missing: [String]
 }
 
 extension Catalog {

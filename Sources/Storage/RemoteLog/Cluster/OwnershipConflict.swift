@@ -61,7 +61,7 @@ package enum OwnershipConflict: Equatable, Sendable {
             return "this node runs on a copy of the files that last used the remote store "
                 + "\(location), and advertises other addresses. If the original cluster will start "
                 + "again, give this one its own copy of the store. Then, or if the cluster has "
-                + "moved, run martlet remote-storage claim --config FILE on one controller"
+                + "moved, run martlet remote-storage claim --config FILE on this node"
         case .otherCluster(let id):
             return "the remote store \(location) belongs to cluster \(id). \(choice)"
         case .formattedAgain:

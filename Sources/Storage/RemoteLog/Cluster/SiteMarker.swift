@@ -10,7 +10,7 @@ package struct SiteMarker: Equatable, Sendable {
 
     package let node: Int32
     /// A hash of the identity that the file system gives the metadata directory's files.
-    private let files: UInt32
+    fileprivate let files: UInt32
     /// A hash of the advertised addresses.
     private let addresses: UInt32
 
@@ -46,5 +46,23 @@ package struct SiteMarker: Equatable, Sendable {
         let earlier = known.filter { $0.node == node }
         return !earlier.isEmpty
             && earlier.allSatisfy { $0.files != files && $0.addresses != addresses }
+    }
+}
+
+extension StoreClient {
+    /// Records that an operator accepts a controller's files as the cluster's. If they are new, the
+    /// cluster has moved, so the other controllers' markers are deleted too.
+    package func claim(
+        _ site: SiteMarker, of owner: OwnerToken, in objects: ClusterObjects,
+        then: @escaping Then<Void>
+    ) {
+        let known = objects.sites[owner] ?? []
+        let own = known.filter { $0.node == site.node }
+        guard !own.contains(where: { $0.files == site.files }) else { return then(.success(())) }
+        put(site.key(of: owner), [.bytes(ClusterObjects.marker)]) { result in
+            result.continuing(then) {
+                deleteIfAny(own.isEmpty ? [] : known.map { $0.key(of: owner) }, then: then)
+            }
+        }
     }
 }

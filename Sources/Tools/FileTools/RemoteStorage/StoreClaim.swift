@@ -2,6 +2,7 @@ import BrokerCore
 import ClusterController
 import KafkaConfig
 import KafkaProtocol
+import KafkaTLS
 import KafkaWire
 import LogStorage
 import MetadataQuorum
@@ -15,7 +16,7 @@ enum StoreClaim {
     static let rollbackOption = "--after-rollback"
 
     /// Makes the node's cluster the owner of a store that has none, or undoes the restores that
-    /// have taken the store away from it.
+    /// have taken the store away from it. It also accepts a controller's files after a move.
     static func run(_ store: NodeStore, _ options: ParsedOptions, _ console: Console) throws {
         let directory = store.node.metadataDirectory
         let fileSystem = PosixFileSystem()
@@ -53,6 +54,11 @@ enum StoreClaim {
                 $0.conflict(in: objects, clusterID: clusterID, token: nil, then: $1)
             }
             throw Failure("Cannot claim the store: \(conflict.message(store.location)).")
+        }
+        if store.node.isController, let stamp = FileStamp(directory + "/meta.properties") {
+            // The node adds its addresses when it next checks the store.
+            let site = SiteMarker(node: store.node.nodeID, files: stamp.inode, addresses: [])
+            try store.run { $0.claim(site, of: token, in: objects, then: $1) }
         }
         // The active controller responds with a mark, without which the store is incomplete.
         try StoredPlan.put(

@@ -95,16 +95,32 @@ import Testing
         return (copy, stores)
     }
 
+    /// Acts as `martlet remote-storage claim` on the files with this inode.
+    private func claimSite(_ test: UploadingNode, inode: UInt) throws {
+        let objects = ClusterObjects(test.stores.objects.keys.map { .init(key: $0, size: 0) })
+        let scheduler = StoreScheduler(monotonicMs: 0, wallMs: 0)
+        var result: Result<Void, StoreError>?
+        let site = SiteMarker(node: 1, files: inode, addresses: [])
+        scheduler.client().claim(site, of: try #require(objects.newestOwner), in: objects) {
+            result = $0
+        }
+        test.stores.own?.drain(scheduler)
+        try #require(result).get()
+        test.stores.objects[ClusterObjects.claimProbeKey] = ClusterObjects.marker
+    }
+
     @Test(arguments: [false, true]) func copyOfAStoppedNodeWaitsForAClaim(isClaimed: Bool) throws {
         let test = try UploadingNode()
         try test.produce(4)
         test.run(seconds: 8)
+        // A claim on the original does not vouch for its copies.
+        try claimSite(test, inode: 1)
         let before = test.stores.objects
         var (copy, stores) = try copy(test, inode: 2, host: "staging")
         #expect(copy.reports.all.contains { $0.contains("runs on a copy of the files") })
         #expect(stores.objects == before)
         if isClaimed {
-            stores.objects[ClusterObjects.claimProbeKey] = ClusterObjects.marker
+            try claimSite(test, inode: 2)
             copy.run(ms: 10_000, step: 250)
             // One claim is enough for all later starts.
             copy = try copy.restartedAfterKill()

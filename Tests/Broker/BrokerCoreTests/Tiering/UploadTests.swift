@@ -332,6 +332,21 @@ import Testing
         #expect(test.hasReported("raised the log start offset of t-0 past offsets 0 to 1"))
     }
 
+    @Test(arguments: [false, true]) func sweepReportsMissingSegments(restarts: Bool) throws {
+        let test = try UploadingNode()
+        try test.produce(3)
+        test.run(seconds: 6)
+        let key = try test.catalog.segments[0].logKey
+        let bytes = test.stores.objects.removeValue(forKey: key)
+        if restarts { try test.kill() }
+        test.run(seconds: 20)
+        #expect(
+            test.gauges?.problem?.contains("lacks 1 of its segments, starting with \(key)") == true)
+        test.stores.objects[key] = bytes
+        test.run(seconds: 5)
+        #expect(test.gauges?.problem == nil)
+    }
+
     /// KAFKA-16711.
     @Test func continuesAfterAMoveToAnotherDirectory() throws {
         let test = try UploadingNode(directories: ["/a", "/b"])

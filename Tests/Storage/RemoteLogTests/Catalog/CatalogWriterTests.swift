@@ -40,7 +40,7 @@ import Testing
             return try process.run { writer.commit(draft, isBackup: false, then: $0) }
         }
 
-        func sweep() throws -> [String] { try process.run { writer.sweep(then: $0) } }
+        func sweep() throws -> [String] { try process.run { writer.sweep(then: $0) }.orphans }
     }
 
     private let store = MemoryStore()
