@@ -133,6 +133,12 @@ def test_a_rollback_waits_for_the_operator(new_server, new_cluster, tmp_path, re
     tiered.check(cluster, TOPIC, range(140))
     assert set(store.rglob("*")) == before and tiered.offsets(cluster, TOPIC, EARLIEST_LOCAL)[0] <= 60
 
+    if replicas == 1:
+        nodes[0].kill()
+        claim(nodes[0], "--after-rollback")
+        undone = run("remote-storage", "claim", *nodes[0].command()[2:])
+        assert "Undid" in undone.stdout and "Empty" not in undone.stdout, undone
+        nodes[0].spawn()
     claim(nodes[0], "--after-rollback")
     await_tiered(cluster, 140)
     tiered.check(cluster, TOPIC, range(140))

@@ -67,12 +67,21 @@ final class ObsoleteObjects {
         return delete(dropped, and: commit.superseded, by: leader)
     }
 
-    /// Reports the segments that a sweep did not find, unless the previous one has done so.
-    func noteMissing(_ keys: [String]) {
-        let found = keys.first.map {
-            "the store lacks \(keys.count) of its segments, starting with \($0); restore the "
-                + "objects that martlet remote-storage verify lists, or accept the loss with "
-                + "martlet delete-records"
+    /// Reports the segments that a sweep did not find whole, unless the previous one has done so.
+    /// Local retention stops before those that the log still has.
+    func noteMissing(_ segments: [RemoteSegment], localStart: Offset) {
+        let lost = segments.last { $0.used.lowerBound < localStart }
+        let remedy = lost.map {
+            ", or accept the loss by deleting the records before offset "
+                + "\(min($0.used.upperBound, localStart)) with martlet delete-records"
+        }
+        let found = segments.first.map {
+            "\(segments.count) of its segments are missing or incomplete in the store, starting "
+                + "with \($0.key); restore the objects that martlet remote-storage verify lists"
+                + (remedy ?? ". This broker keeps and serves its own copy of their records")
+        }
+        if segments.last?.used.upperBound ?? .zero > localStart, !known.isWithheld {
+            known.distrust()
         }
         if let found, found != problem { services.report(.failed(name, reason: found)) }
         problem = found
@@ -97,7 +106,7 @@ final class ObsoleteObjects {
     ) {
         current().writer.sweep { [self] result in
             result.continuing(then) { found in
-                noteMissing(found.missing)
+                noteMissing(found.missing, localStart: current().survey.lineage.localStartOffset)
                 let survey = current().survey
                 let own = current().uploads?.objectKeys ?? []
                 let orphans = found.orphans.filter { !own.contains($0) }

@@ -32,7 +32,7 @@ final class PartitionUploader {
         case sweep
     }
 
-    /// What this leader knows about the partition's objects, and what it may do with them.
+    /// This leader's knowledge of the partition's objects, and its right to change them.
     private enum Access {
         /// No listing has begun in this epoch.
         case unread
@@ -414,7 +414,8 @@ final class PartitionUploader {
                 known.loader.sweep(catalog) { [self] result in
                     then(
                         result.map { found in
-                            obsolete.noteMissing(found.missing)
+                            obsolete.noteMissing(
+                                found.missing, localStart: survey.lineage.localStartOffset)
                             let superseded = listing.keys(supersededBy: catalog)
                             sweeps.hasOrphans = !(found.orphans + superseded).isEmpty
                             if !sweeps.hasOrphans { finishSweep() }

@@ -208,14 +208,14 @@ extension CatalogLoader {
             result.continuing(then) { objects in
                 store.scheduler.inBackground {
                     let keys = objects.map(\.key)
-                    let listed = Set(keys)
+                    let sizes = Dictionary(objects.map { ($0.key, $0.size) }) { $1 }
                     // A restored topic also uses segments under another topic's prefix.
-                    let needed = catalog.segments.map(\.logKey).filter { $0.hasPrefix(prefix) }
+                    let needed = catalog.segments.filter { $0.key.hasPrefix(prefix) }
                     return Sweep(
                         orphans: catalog.unreferencedKeys(among: keys).filter {
                             BucketLayout.segmentKey(ofObject: $0) != nil
                         },
-                        missing: needed.filter { !listed.contains($0) })
+                        missing: needed.filter { !$0.isWhole(among: sizes) })
                 } then: { (found: Sweep) in
                     var found = found
                     if PlantedBug.tierUnsweptUpload.isPlanted { found.orphans = [] }
@@ -230,8 +230,8 @@ extension CatalogLoader {
 package struct Sweep: Sendable {
     /// The keys that the catalog does not name.
     package var orphans: [String]
-    /// The keys of the records that the catalog serves, and the store lacks.
-    package let missing: [String]
+    /// The segments that the catalog serves, and whose objects are missing or truncated.
+    package let missing: [RemoteSegment]
 }
 
 extension Catalog {

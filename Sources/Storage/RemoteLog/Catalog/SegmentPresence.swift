@@ -30,11 +30,15 @@ extension StoreClient {
                 result.map { objects in
                     let usable = objects.filter { !(orArchived && $0.isArchived) }
                     let sizes = Dictionary(usable.map { ($0.key, $0.size) }) { $1 }
-                    return segments.filter { segment in
-                        segment.objectKeys.contains { sizes[$0] == nil }
-                            || !segment.isCompressed && sizes[segment.logKey] != segment.size
-                    }
+                    return segments.filter { !$0.isWhole(among: sizes) }
                 })
         }
+    }
+}
+
+extension RemoteSegment {
+    /// Returns whether a listing has all objects, and the `.log` object has the right size.
+    func isWhole(among sizes: [String: Int]) -> Bool {
+        objectKeys.allSatisfy { sizes[$0] != nil } && (isCompressed || sizes[logKey] == size)
     }
 }

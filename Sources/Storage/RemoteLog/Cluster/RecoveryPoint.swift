@@ -181,7 +181,7 @@ extension ClusterObjects {
         }
 
         /// Whether this object with sequence 0 was written when the store was new. It proves that
-        /// there is no point, because the first one deletes it.
+        /// no point exists, because the first one deletes it.
         package var isFirstOrigin: Bool { sequence == 0 && offset == 0 }
 
         /// The entry of this point's pins.

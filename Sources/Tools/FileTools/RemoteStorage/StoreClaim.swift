@@ -47,7 +47,12 @@ enum StoreClaim {
             try store.run { $0.put(StoreOwner(token: token, clusterID: clusterID), then: $1) }
         } else if objects.owners.contains(token) {
             if try undoRestores(after: token, objects, store) {
-                console.print("Undid a restore. Empty the log directories that it has written.")
+                // A claim after a rollback writes neither a plan nor directories.
+                let wasRestore = objects.backups.contains { $0.owner.generation > token.generation }
+                console.print(
+                    wasRestore
+                        ? "Undid a restore. Empty the log directories that it has written."
+                        : "Undid an unfinished restore or a claim with \(rollbackOption).")
             }
         } else {
             let conflict = try store.run {

@@ -332,19 +332,35 @@ import Testing
         #expect(test.hasReported("raised the log start offset of t-0 past offsets 0 to 1"))
     }
 
-    @Test(arguments: [false, true]) func sweepReportsMissingSegments(restarts: Bool) throws {
+    @Test(arguments: ["removed", "truncated", "unindexed"], [false, true])
+    func sweepReportsMissingSegments(fault: String, restarts: Bool) throws {
         let test = try UploadingNode()
         try test.produce(3)
         test.run(seconds: 6)
-        let key = try test.catalog.segments[0].logKey
-        let bytes = test.stores.objects.removeValue(forKey: key)
+        let segment = try test.catalog.segments[0]
+        let key = fault == "unindexed" ? segment.indexesKey : segment.logKey
+        let bytes = test.stores.objects[key]
+        test.stores.objects[key] = fault == "truncated" ? [] : nil
         if restarts { try test.kill() }
         test.run(seconds: 20)
-        #expect(
-            test.gauges?.problem?.contains("lacks 1 of its segments, starting with \(key)") == true)
+        let problem = try #require(test.gauges?.problem)
+        #expect(problem.contains("starting with \(segment.key);"))
+        #expect(problem.contains("before offset 1 with"))
         test.stores.objects[key] = bytes
         test.run(seconds: 5)
         #expect(test.gauges?.problem == nil)
+    }
+
+    @Test func leaderKeepsItsCopyOfAMissingSegment() throws {
+        let test = try UploadingNode(["local.retention.bytes": "100000"])
+        try test.produce(4)
+        test.run(seconds: 6)
+        test.stores.objects[try test.catalog.segments[1].logKey] = nil
+        test.run(seconds: 20)
+        #expect(test.gauges?.problem?.hasSuffix("its own copy of their records") == true)
+        try test.alter(["local.retention.bytes": "1"])
+        test.node.uploadAndTrim()
+        #expect(try test.starts == [0, 1])
     }
 
     /// KAFKA-16711.
