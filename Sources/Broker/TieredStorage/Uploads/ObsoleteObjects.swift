@@ -73,7 +73,8 @@ final class ObsoleteObjects {
         let lost = segments.last { $0.used.lowerBound < localStart }
         let remedy = lost.map {
             ", or accept the loss by deleting the records before offset "
-                + "\(min($0.used.upperBound, localStart)) with martlet delete-records"
+                + "\(min($0.used.upperBound, localStart)) with martlet delete-records. That also "
+                + "deletes the records that can still be read, so copy those first"
         }
         let found = segments.first.map {
             "\(segments.count) of its segments are missing or incomplete in the store, starting "
