@@ -111,6 +111,11 @@ public final class Consumer: Sendable {
         runner.read { $0.topicIDs(of: ids) }
     }
 
+    /// Removes and returns the positions that `auto.offset.reset` has replaced since the last call.
+    package func takeResets() -> [PositionReset] {
+        loop.enterUntimed { core in (core.takeResets(), false) }
+    }
+
     /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {
         try runner.move { core, _ throws(ClientError) in

@@ -40,6 +40,8 @@ final class ConsumedPartition {
     private var highestClaim: Offset?
     /// Why the position that is being looked up replaces an invalid one.
     var resetReason: String?
+    /// The invalid position that is being replaced; `nil` if the consumer had none.
+    var resetCause: PositionReset.Cause?
     /// The last offset that was added to a transaction since `startOffset`.
     var sentOffset: Offset?
     /// The last delivery that `commit(after:)` has declared done.
@@ -130,6 +132,7 @@ final class ConsumedPartition {
         startOffset = offset
         sentOffset = nil
         resetReason = nil
+        resetCause = nil
         rewinding = nil
         topicID = nil
         validatedEpoch = .none
@@ -146,6 +149,7 @@ final class ConsumedPartition {
         position = nil
         startOffset = nil
         resetReason = nil
+        resetCause = nil
         rewinding = nil
         topicID = nil
         bufferedBytes = 0

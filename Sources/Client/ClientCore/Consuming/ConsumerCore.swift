@@ -88,6 +88,8 @@ public struct ConsumerCore: ClientMachine {
     package var awaitsHandler = false
     var errors: [ClientError] = []
     var warnings: [String] = []
+    /// The resets of assigned partitions that `takeResets` has not returned.
+    var resets: [TopicPartition: PositionReset] = [:]
     /// The size in bytes of the fetched data that the application has not fully consumed.
     public internal(set) var bufferedBytes = 0
     var offsetQueries: [UInt64: OffsetQuery] = [:]
@@ -155,6 +157,7 @@ public struct ConsumerCore: ClientMachine {
         }
         for partition in removed { warnOfSkip(releasing: partition) }
         partitions = partitions.filter { wanted.contains($0.key) }
+        resets = resets.filter { wanted.contains($0.key) }
         for id in wanted.sorted() where partitions[id] == nil {
             partitions[id] = ConsumedPartition(
                 id, generation: takeGeneration(), settings.positionSearch ?? .latest)

@@ -71,17 +71,20 @@ extension ConsumerCore {
             partition.lookUp(settings.positionSearch ?? .latest, generation: takeGeneration())
             partition.ownedSince = partition.generation
             discard { $0.partition == id }
-            reset(partition, because: "\(place) belongs to a deleted topic with the same name")
+            reset(partition, .recreated, "\(place) belongs to a deleted topic with the same name")
         }
     }
 
     /// Applies `auto.offset.reset` to a partition whose position is invalid.
-    mutating func reset(_ partition: ConsumedPartition, because reason: String) {
+    mutating func reset(
+        _ partition: ConsumedPartition, _ cause: PositionReset.Cause, _ reason: String
+    ) {
         guard let search = settings.positionSearch else {
             return fail(partition, .offsetOutOfRange(reason))
         }
         partition.lookUp(search, generation: takeGeneration())
         partition.resetReason = reason
+        partition.resetCause = cause
     }
 
     // MARK: Requests
@@ -305,7 +308,9 @@ extension ConsumerCore {
         if error == .offsetOutOfRange {
             if partition.preferredReplica != nil { return delay(partition, now) }
             let place = "offset \(partition.fetchOffset) of \(partition.id)"
-            return reset(partition, because: place + " is not in the log")
+            // Fetched records that the reader has not taken are discarded with the position.
+            let unread = partition.position ?? partition.fetchOffset
+            return reset(partition, .outOfRange(unread), place + " is not in the log")
         }
         // `UNKNOWN_SERVER_ERROR` may be transient too.
         guard error.isRetriable || error == .unknownServerError else {

@@ -128,9 +128,7 @@ extension ConsumerCore {
                 partition.state = .unknown(search)
                 return delay(partition, now)
             }
-            if let reason = partition.resetReason {
-                warnings.append("\(reason); auto.offset.reset continues at offset \(part.offset)")
-            }
+            recordReset(of: partition, to: Offset(part.offset))
             partition.seek(
                 to: Offset(part.offset), epoch: LeaderEpoch(part.leaderEpoch),
                 generation: generation)
@@ -314,7 +312,9 @@ extension ConsumerCore {
             "\(partition.id) now ends at offset \(part.endOffset), but the consumer's position "
             + "was \(partition.fetchOffset)"
         guard settings.positionSearch != nil else { return fail(partition, .logTruncated(place)) }
-        guard isKnown else { return reset(partition, because: place) }
+        guard isKnown else {
+            return reset(partition, .outOfRange(partition.position ?? partition.fetchOffset), place)
+        }
         warnings.append("an election has removed records: \(place)")
         // Buffered records before the new end are still to be delivered.
         let end = Offset(part.endOffset)

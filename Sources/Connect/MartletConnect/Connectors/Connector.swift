@@ -1,7 +1,6 @@
 public import ConnectCore
 public import ConnectWorkerCore
 public import KafkaWire
-public import Logging
 public import MartletClient
 
 /// The requirements common to sources and sinks. Each instance is one task of a connector, and
@@ -49,29 +48,6 @@ extension Connector {
     { [] }
     public static func refreshInterval(_ settings: Settings) -> Duration? { nil }
     public func stop() async {}
-}
-
-/// A task's identity and logger.
-public struct TaskContext: Sendable {
-    /// The connector name and task number.
-    public let id: TaskID
-    /// The logger for messages to operators. The worker already logs thrown errors.
-    public let log: Logger
-    /// Counts the records that the task skipped because of an error.
-    let skipped: SkippedRecords
-
-    /// Creates a context for testing a connector.
-    public init(id: TaskID, log: Logger) {
-        self.id = id
-        self.log = log
-        skipped = SkippedRecords(id, log)
-    }
-
-    /// Counts a failed record that the connector skips because of its own settings, rather than
-    /// `errors.tolerance`.
-    ///
-    /// - Parameter location: the record's coordinates, for the log.
-    package func countSkipped(_ location: @autoclosure () -> String) { skipped.add(location()) }
 }
 
 /// A transient failure. The worker retries with increasing backoff.

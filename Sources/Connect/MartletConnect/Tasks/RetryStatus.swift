@@ -1,44 +1,77 @@
+import KafkaText
 import Synchronization
 
-/// Shows the error that a task is retrying in its status, so that it does not look healthy.
+/// Shows the errors that a task is retrying in its status, so that it does not look healthy.
 final class RetryStatus: Sendable {
     private struct State {
-        var isShown = false
+        /// The error that stops all of the task's work.
+        var error: String?
         var expiry: Task<Void, Never>?
+        /// The errors that stop only one topic, group or job, by its name.
+        var partialErrors = UTF8Dictionary<String>()
+
+        var trace: String? {
+            let subjects = partialErrors.keys.sortedByBytes()
+            let named = subjects.prefix(RetryStatus.maxSubjects).compactMap { subject in
+                partialErrors[subject].map { "\(subject): \($0)" }
+            }
+            var errors = [error].compactMap { $0 } + named
+            if subjects.count > named.count {
+                errors.append("and \(subjects.count - named.count) more, which the log names")
+            }
+            guard !errors.isEmpty else { return nil }
+            return "The task is retrying after an error: \(errors.joined(separator: "; "))"
+        }
     }
 
     /// The time after which an attempt that has not failed counts as a recovery. An idle source
     /// gives no other sign of one.
     private static let recoveryTime = Duration.seconds(60)
+    /// The maximum number of partial errors in a trace, which must fit into a status record.
+    private static let maxSubjects = 10
 
     private let state = Mutex(State())
     private let publish: @Sendable (String?) -> Void
 
-    /// - Parameter publish: sets the trace of the task's status, or removes it.
+    /// - Parameter publish: sets the trace of the task's status, or removes it. It must redact
+    ///   secrets.
     init(_ publish: @escaping @Sendable (String?) -> Void) { self.publish = publish }
 
-    /// Shows an error, whose secrets must be redacted.
+    /// Shows an error that stops all of the task's work.
     ///
     /// - Parameter delay: the time until the next attempt.
     func show(_ error: String, retryingIn delay: Duration) {
-        state.withLock { state in
+        update { state in
             state.expiry?.cancel()
-            state.isShown = true
+            state.error = error
             state.expiry = Task { [weak self] in
                 let wait = await result { try await Task.sleep(for: delay + Self.recoveryTime) }
                 if case .success = wait { self?.clear() }
             }
-            publish("The task is retrying after an error: \(error)")
         }
     }
 
-    /// Removes the error, if one is shown.
+    /// Removes the error of `show`, if there is one.
     func clear() {
+        guard state.withLock({ $0.error != nil }) else { return }
+        update { state in
+            state.expiry.take()?.cancel()
+            state.error = nil
+        }
+    }
+
+    /// Sets or removes the error of one topic, group or job. Returns whether it has changed.
+    func set(_ error: String?, of subject: String) -> Bool {
+        guard state.withLock({ $0.partialErrors[subject] != error }) else { return false }
+        update { $0.partialErrors[subject] = error }
+        return true
+    }
+
+    private func update(_ change: (inout State) -> Void) {
         state.withLock { state in
-            guard state.isShown else { return }
-            state.expiry?.cancel()
-            state = State()
-            publish(nil)
+            let old = state.trace
+            change(&state)
+            if state.trace != old { publish(state.trace) }
         }
     }
 }

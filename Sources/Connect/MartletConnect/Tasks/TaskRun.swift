@@ -22,7 +22,6 @@ struct TaskRun: Sendable {
     let context: TaskContext
     /// The values to redact in messages.
     let secrets: Secrets
-    let retries: RetryStatus
     /// Called once the task is ready to move records.
     let started: @Sendable () -> Void
     /// Called for each topic that the task has written to or read from.
@@ -33,6 +32,7 @@ struct TaskRun: Sendable {
     let isCurrent: @Sendable () -> Bool
 
     var log: Logger { context.log }
+    var retries: RetryStatus { context.retries }
 
     /// Counts a record that `errors.tolerance` skips, and logs why if `errors.log.enable` is set.
     func skip(_ failure: RecordFailure, _ location: @autoclosure () -> String) {

@@ -337,8 +337,12 @@ final class Worker: Sendable {
             errors: ErrorSettings(config),
             offsets: isSource ? try await offsets(for: config) : environment.offsets,
             takeover: isSource ? try await group?.takeover(id, run: run, config) : nil,
-            gate: gate, context: TaskContext(id: id, log: log), secrets: secrets,
-            retries: RetryStatus { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
+            gate: gate,
+            context: TaskContext(
+                id: id, log: log, secrets: secrets,
+                showTrace: { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
+                countMissed: { _ in }),
+            secrets: secrets,
             started: { self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) } },
             usesTopic: TopicUsageReporter(isOn: settings.tracksTopics) { topic in
                 self.recordTopicUse(topic, id)
