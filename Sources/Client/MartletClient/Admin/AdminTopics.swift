@@ -199,6 +199,28 @@ extension Admin {
             })
     }
 
+    /// Returns whether an ACL denies this principal writing to a topic. Returns `false` if the
+    /// topic does not exist, or the broker does not report permissions (KIP-430).
+    package func isWriteDenied(to topic: String) async throws(ClientError) -> Bool {
+        let response = try await call(
+            .any,
+            { version in
+                var request = MetadataRequest(topics: [.init(name: topic)])
+                if version >= 4 { request.allowAutoTopicCreation = false }
+                if version >= 8 { request.includeTopicAuthorizedOperations = true }
+                return request
+            }
+        ) { response, _ throws(ClientError) in
+            try ClientError.check(code: response.errorCode)
+            return response
+        }
+        guard let found = response.topics.first else { return false }
+        if KafkaError(code: found.errorCode) == .topicAuthorizationFailed { return true }
+        let writeBit: Int32 = 1 << 4
+        let operations = found.topicAuthorizedOperations
+        return found.errorCode == 0 && operations != .min && operations & writeBit == 0
+    }
+
     static func description(
         _ topic: MetadataResponse.MetadataResponseTopic
     ) -> TopicDescription {
