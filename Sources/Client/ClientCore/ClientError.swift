@@ -88,6 +88,11 @@ public enum ClientError: Error, Equatable, Sendable {
         kafkaError == .topicAuthorizationFailed || kafkaError == .groupAuthorizationFailed
     }
 
+    /// Whether a topic or partition does not exist.
+    package var isMissingTopic: Bool {
+        kafkaError == .unknownTopicOrPartition || kafkaError == .unknownTopicID
+    }
+
     /// The error code, if the error came from a broker.
     public var kafkaError: KafkaError? {
         if case .broker(let error, _) = self { error } else { nil }

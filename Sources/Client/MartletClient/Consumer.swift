@@ -128,6 +128,13 @@ public final class Consumer: Sendable {
         loop.enter { core, now in (core.readerStoppedWaiting(now), false) }
     }
 
+    /// The errors that keep the consumer from reading now, including those that it retries
+    /// silently. Empty for an idle topic and during a rebalance.
+    package var readErrors: [ClientError] { runner.read(\.readErrors) }
+
+    /// Whether an error has ended the group membership for good, so that every poll throws.
+    package var hasFailed: Bool { runner.read { $0.terminalError != nil } }
+
     /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {
         try runner.move { core, _ throws(ClientError) in

@@ -169,7 +169,7 @@ import Synchronization
             var reader = before
             let batch: ConsumerBatch?
             do throws(ClientError) { batch = try reader.next() } catch {
-                loop.enterUntimed { core in (core.failPartition(of: whole), false) }
+                loop.enterUntimed { core in (core.failPartition(of: whole, error), false) }
                 dropChunk(whole)
                 throw error
             }

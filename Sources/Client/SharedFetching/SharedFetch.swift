@@ -122,6 +122,9 @@ package final class SharedFetch: Sendable {
                 while .now < sweep, let batch = try await consumer.poll(timeout: sweep - .now) {
                     for reader in keep(batch) { reader.wake(batch.partition) }
                 }
+                if let error = consumer.readErrors.first(where: { !$0.isMissingTopic }) {
+                    throw error
+                }
             } while try dropUnused(consumer)
         } catch {
             // Wake all readers so that they fetch separately. Each then finds out whether the error

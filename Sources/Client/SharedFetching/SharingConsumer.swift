@@ -135,6 +135,8 @@ package final class SharingConsumer: Sendable {
             guard !own.isEmpty || state.shared.isEmpty else { return nil }
             guard state.nextJoin <= now else { return state.nextJoin }
             state.nextJoin = now + Self.joinInterval
+            // Pausing a partition would hide its error, and its lag is outdated then.
+            guard consumer.readErrors.allSatisfy(\.isMissingTopic) else { return state.nextJoin }
             for id in own where consumer.lag(of: id) == 0 {
                 try whileAssigned { () throws(ClientError) in
                     guard let read = consumer.processed(id),

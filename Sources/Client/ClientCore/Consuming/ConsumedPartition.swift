@@ -68,6 +68,8 @@ final class ConsumedPartition {
     /// The end of the retry backoff; no request is sent before it.
     var retryAt: ClientInstant?
     var failures = 0
+    /// The error of the last fetch or position lookup, which remains during its retry.
+    var lastError: ClientError?
     var highWatermark: Offset?
     var lastStableOffset: Offset?
     var logStartOffset: Offset?
@@ -138,6 +140,7 @@ final class ConsumedPartition {
         validatedEpoch = .none
         bufferedBytes = 0
         failures = 0
+        lastError = nil
         retryAt = nil
         preferredReplica = nil
         state = .fetching
@@ -153,6 +156,7 @@ final class ConsumedPartition {
         rewinding = nil
         topicID = nil
         bufferedBytes = 0
+        lastError = nil
         preferredReplica = nil
         state = .unknown(search)
     }

@@ -70,7 +70,7 @@ extension ConsumerCore {
     /// Stops consuming the partition of a chunk that cannot be decoded, until a seek or retry. The
     /// position stays before the corrupt batch, and the data fetched after it is dropped. The
     /// caller must still `release` the chunk.
-    package mutating func failPartition(of chunk: FetchedChunk) {
+    package mutating func failPartition(of chunk: FetchedChunk, _ error: ClientError? = nil) {
         guard let partition = partitions[chunk.partition], partition.generation == chunk.generation
         else { return }
         partition.generation = takeGeneration()
@@ -78,6 +78,7 @@ extension ConsumerCore {
         partition.fetchOffset = partition.position ?? chunk.fetchOffset
         partition.fetchEpoch = partition.positionEpoch
         partition.state = .failed()
+        partition.lastError = error
         discard { $0.partition == chunk.partition }
     }
 
@@ -86,6 +87,7 @@ extension ConsumerCore {
         _ partition: ConsumedPartition, _ error: ClientError, search: OffsetSearch? = nil
     ) {
         partition.state = .failed(error, search: search)
+        partition.lastError = error
         partition.retryAt = nil
         // The handler may still seek.
         if partition.handlerTicket == nil { emit(error) }

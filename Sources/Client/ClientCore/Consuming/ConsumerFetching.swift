@@ -214,6 +214,13 @@ extension ConsumerCore {
         }
         network.statistics.recordFetch(bytes: frame.count)
         if asked.usesSession { sessions[broker]?.succeeded(sessionID: answer.sessionID) }
+        // An incremental response omits the partitions that have neither records nor an error.
+        for (id, generation) in asked.generations {
+            guard let partition = partitions[id], partition.lastError != nil,
+                partition.generation == generation, case .fetching = partition.state
+            else { continue }
+            partition.lastError = nil
+        }
         for topic in answer.responses {
             let name =
                 completion.version >= 13 ? network.metadata.name(of: topic.topicID) : topic.topic
@@ -313,9 +320,11 @@ extension ConsumerCore {
             return reset(partition, .outOfRange(unread), place + " is not in the log")
         }
         // `UNKNOWN_SERVER_ERROR` may be transient too.
+        let failure = ClientError.broker(error, message: "cannot fetch from \(partition.id)")
         guard error.isRetriable || error == .unknownServerError else {
-            return fail(partition, .broker(error, message: "cannot fetch from \(partition.id)"))
+            return fail(partition, failure)
         }
+        partition.lastError = failure
         let endpoint = answer.nodeEndpoints.first { $0.nodeID == part.currentLeader.leaderID }
         let isNewer = network.metadata.adopt(
             leader: BrokerID(part.currentLeader.leaderID),

@@ -126,6 +126,7 @@ extension ConsumerCore {
             guard part.offset >= 0 else {
                 // No record is recent enough yet, so retry until one is produced.
                 partition.state = .unknown(search)
+                partition.lastError = nil
                 return delay(partition, now)
             }
             recordReset(of: partition, to: Offset(part.offset))
@@ -150,6 +151,7 @@ extension ConsumerCore {
         case .position(let generation, let search):
             guard let partition = partitions[item.partition], partition.generation == generation
             else { return }
+            partition.lastError = error
             if error.isRetriable { return delay(partition, now) }
             fail(partition, error, search: search)
         case .question(let number):

@@ -53,6 +53,8 @@ struct ConsumerGroup {
     var lastRead: ClientInstant?
     /// The error that has ended the membership for good.
     var failure: ClientError?
+    /// The denial that has ended the membership, until the consumer has joined again.
+    var denial: ClientError?
     /// When a membership that an ACL has ended starts again.
     var retryAt: ClientInstant?
     /// Whether a pattern has replaced topic names, or the reverse.
@@ -212,6 +214,7 @@ extension ConsumerCore {
     // MARK: Responses
 
     mutating func take(_ call: GroupCall, _ completion: Completion<Tag>, _ now: ClientInstant) {
+        defer { if group?.member.isMember == true { group?.denial = nil } }
         do throws(Member.Failure) {
             if call == .heartbeat, group?.settings.groupProtocol == .consumer {
                 return try takeTarget(completion, now)
@@ -286,11 +289,11 @@ extension ConsumerCore {
         if group?.subscription != nil {
             lose(order)
             group?.revocation = nil
-            if !error.isReadDenial { group?.failure = error }
-        } else if !error.isReadDenial {
-            for id in order {
-                guard case .awaitingCommitted = partitions[id]?.state else { continue }
-                partitions[id]?.state = .failed()
+            if error.isReadDenial { group?.denial = error } else { group?.failure = error }
+        } else {
+            for id in order where isAwaitingCommitted(id) {
+                partitions[id]?.lastError = error
+                if !error.isReadDenial { partitions[id]?.state = .failed() }
             }
         }
         group?.step(out: .failed)

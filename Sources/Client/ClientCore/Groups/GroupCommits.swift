@@ -182,6 +182,7 @@ extension ConsumerCore {
         case .success(let found): for id in ids { begin(id, at: found[id]) }
         case .failure(let error) where error.isReadDenial:
             emit(error)
+            for id in ids { partitions[id]?.lastError = error }
             awaitCommitted(ids, now, after: Self.denialPause)
         case .failure(let error): failGroup(error, now)
         }
