@@ -3,9 +3,14 @@
 import concurrent.futures
 import json
 import re
+import signal
+import time
 
+import confluent_kafka
+import file_damage
 import pytest
 import test_rest
+from confluent_kafka.admin import AdminClient, NewTopic
 from martlet_server import free_port, wait_for
 from prometheus import get
 from test_rest import V2, Gateway, produce
@@ -69,7 +74,219 @@ def test_an_error_does_not_drop_the_records_before_it(new_server, tmp_path, requ
     assert read() == [2]
     assert [read(), read()] == [403, 403]
     node.acls(f"{allow} Read")
-    assert read("&max_bytes=1") == [1]
+    assert wait_for(lambda: (found := read("&max_bytes=1")) != 403 and found, "records") == [1]
+
+
+class Reader:
+    """A consumer instance of the group `g`, and its new topics. It writes to `t`."""
+
+    def __init__(self, gateway, member=True, topics=("t",), reset="earliest"):
+        self.gateway, self.values = gateway, []
+        for topic in topics:
+            assert gateway.ask("POST", f"{gateway.cluster()}/topics", {"topic_name": topic})[0] == 201
+        instance = {"name": "one", "format": "json", "auto.offset.reset": reset}
+        assert gateway.ask("POST", "/consumers/g", instance)[0] == 200
+        if member:
+            self.ask("POST", "subscription", {"topics": list(topics)})
+        else:
+            self.ask("POST", "assignments", {"partitions": [{"topic": topic, "partition": 0} for topic in topics]})
+
+    def ask(self, method, path, body=None):
+        return self.gateway.ask(method, f"/consumers/g/instances/one/{path}", body)
+
+    def read(self):
+        """Returns the status and any error message. The read is shorter than every retry's backoff."""
+        status, reply = self.ask("GET", "records?timeout=20")
+        if status != 200:
+            return status, reply["message"]
+        self.values += [record["value"] for record in reply]
+        return status, ""
+
+    def write(self, *values):
+        wait_for(lambda: produce(self.gateway, "t", *({"value": one} for one in values))[0] == 200, "a write", 60)
+
+    def receives(self, *values):
+        """It has then read exactly these values, of which a rebalance may have repeated some."""
+        wait_for(lambda: self.read() and values[-1] in self.values, f"{values}", 60)
+        assert sorted(set(self.values)) == list(values)
+
+    def reads_only(self, status, text="", seconds=2.5):
+        """Every read has this outcome, for longer than the consumer takes to retry."""
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            found = self.read()
+            assert found[0] == status and text in found[1], found
+            time.sleep(0.02)
+
+    def fails(self, status, text):
+        wait_for(lambda: (found := self.read())[0] == status and text in found[1], f"{status} {text}", 60, 0.02)
+        self.reads_only(status, text)
+
+
+@pytest.fixture
+def node(new_server):
+    node = new_server(authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                      allow_everyone_if_no_acl_found="true", group_initial_rebalance_delay_ms=0,
+                      auto_create_topics_enable="false")
+    node.start()
+    node.acls("--add --allow-principal User:* --operation All --topic * --group *")
+    return node
+
+
+@pytest.fixture
+def new_reader(tmp_path, request):
+    def make(bootstrap, properties=None, **options):
+        gateway = Gateway(tmp_path, bootstrap, **(properties or {}))
+        request.addfinalizer(gateway.process.kill)
+        return Reader(gateway, **options)
+
+    return make
+
+
+@pytest.mark.parametrize("rule, options", [
+    pytest.param("Read --group g", {}, id="group"),
+    pytest.param("Read --topic t", {}, id="topic", marks=pytest.mark.slow),
+    pytest.param("Read --topic t", {"member": False}, id="assigned-topic", marks=pytest.mark.slow),
+    pytest.param("All --topic t", {"member": False}, id="assigned-describe", marks=pytest.mark.slow),
+    pytest.param("All --topic t", {"topics": ("t", "idle")}, id="describe-of-one-topic", marks=pytest.mark.slow),
+])
+def test_every_read_reports_a_denial_until_it_ends(node, new_reader, rule, options):
+    reader = new_reader(node.bootstrap, **options)
+    reader.write(0)
+    reader.receives(0)
+    # An idle topic is no error, also once the instance shares its fetch.
+    reader.reads_only(200)
+    node.acls(f"--add --deny-principal User:* --operation {rule}")
+    reader.fails(403, "AUTHORIZATION_FAILED")
+    node.acls(f"--remove --force --deny-principal User:* --operation {rule}")
+    wait_for(lambda: reader.read()[0] == 200, "an empty read", 60)
+    reader.write(1)
+    reader.receives(0, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("member", [False, True], ids=["assigned", "subscribed"])
+def test_reads_report_unreachable_brokers(node, new_reader, member):
+    reader = new_reader(node.bootstrap, member=member)
+    reader.write(0)
+    reader.receives(0)
+    reader.reads_only(200)
+    node.kill()
+    # An outage as short as a failover is not reported.
+    reader.reads_only(200, seconds=1)
+    reader.fails(500, "no broker is reachable")
+    node.start()
+    reader.write(1)
+    reader.receives(0, 1)
+
+
+@pytest.mark.slow
+def test_reads_report_that_the_gateway_cannot_authenticate(new_server, new_reader):
+    login = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+    port, users = free_port(), free_port()
+    node = new_server(port=port, **{
+        "listeners": f"PLAINTEXT://127.0.0.1:{port},USERS://127.0.0.1:{users}", "sasl.enabled.mechanisms": "PLAIN",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"})
+
+    def start(password):
+        node.stop()
+        node.overrides["listener.name.users.plain.sasl.jaas.config"] = f'{login} user_gateway="{password}";'
+        node.start()
+
+    start("secret")
+    reader = new_reader(f"127.0.0.1:{users}", {
+        "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
+        "sasl.jaas.config": f'{login} username="gateway" password="secret";'}, member=False)
+    reader.write(0)
+    reader.receives(0)
+    start("other")
+    reader.fails(401, "Authentication failed")
+    start("secret")
+    reader.write(1)
+    reader.receives(0, 1)
+
+
+def join(node, **settings):
+    """Returns another member of the group, once it has the topic's partition."""
+    other = confluent_kafka.Consumer(
+        {"bootstrap.servers": node.bootstrap, "group.id": "g", "enable.auto.commit": False} | settings)
+    other.subscribe(["t"])
+    wait_for(lambda: other.poll(0.1) or other.assignment(), "the other member", 60)
+    return other
+
+
+@pytest.mark.slow
+def test_a_member_that_cannot_join_reports_it_and_joins_later(node, new_reader):
+    reader = new_reader(node.bootstrap, member=False)
+    reader.ask("DELETE", "subscription")
+    other = join(node, **{"partition.assignment.strategy": "roundrobin"})
+    reader.ask("POST", "subscription", {"topics": ["t"]})
+    reader.write(0)
+    reader.fails(400, "INCONSISTENT_GROUP_PROTOCOL")
+    other.close()
+    reader.receives(0)
+    reader.reads_only(200)
+
+
+@pytest.mark.slow
+def test_a_fenced_member_reports_it_and_joins_again(node, new_reader):
+    reader = new_reader(node.bootstrap, {"group.instance.id": "same"})
+    reader.write(0)
+    reader.receives(0)
+    other = join(node, **{"group.instance.id": "same"})
+    other.close()
+    wait_for(lambda: "fenced" in reader.read()[1], "the error", 60)
+    reader.write(1)
+    reader.receives(0, 1)
+
+
+@pytest.mark.slow
+def test_a_rebalance_is_no_error(node, new_reader):
+    reader = new_reader(node.bootstrap)
+    reader.write(0)
+    reader.receives(0)
+    other = confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, "group.id": "g"})
+    other.subscribe(["t"])
+    # The reads span the rebalance, and last longer than a retriable error is withheld.
+    reader.reads_only(200, seconds=12)
+    other.close()
+    reader.write(1)
+    reader.receives(0, 1)
+
+
+@pytest.mark.slow
+def test_reads_report_corrupt_records_and_skip_none(node, new_reader):
+    reader = new_reader(node.bootstrap, member=False)
+    reader.ask("DELETE", "subscription")
+    for value in range(3):
+        reader.write(value)
+    (segment,) = file_damage.segments(node, "t")
+    wait_for(lambda: len(file_damage.batches(segment)) == 3, "three batches")
+    file_damage.flip_record(segment, 1)
+    reader.ask("POST", "assignments", {"partitions": [{"topic": "t", "partition": 0}]})
+    reader.fails(500, "t-0")
+    assert reader.values == [0]
+    file_damage.flip_record(segment, 1)
+    reader.receives(0, 1, 2)
+
+
+@pytest.mark.parametrize("member, reset", [
+    (True, "latest"), pytest.param(True, "earliest", marks=pytest.mark.slow),
+    pytest.param(False, "latest", marks=pytest.mark.slow)])
+def test_a_recreated_topic_is_read_from_its_start(node, new_reader, member, reset):
+    reader = new_reader(node.bootstrap, member=member, reset=reset)
+    wait_for(lambda: reader.write(0) or (reader.read() and reader.values), "a first record", 60, 0.1)
+    reader.reads_only(200)
+    admin = AdminClient({"bootstrap.servers": node.bootstrap})
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+    reader.gateway.process.send_signal(signal.SIGSTOP)
+    admin.delete_topics(["t"])["t"].result(30)
+    admin.create_topics([NewTopic("t", 1, 1)])["t"].result(30)
+    for value in range(1, 1000):
+        producer.produce("t", str(value))
+    assert producer.flush(30) == 0
+    reader.gateway.process.send_signal(signal.SIGCONT)
+    reader.receives(*range(1000))
 
 
 def events(reply, count):

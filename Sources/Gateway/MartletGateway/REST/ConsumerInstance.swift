@@ -32,6 +32,9 @@ actor ConsumerInstance {
         var commitsAutomatically = true
     }
 
+    /// The minimum time between replacements of a failed consumer.
+    private static let replacementInterval = Duration.seconds(1)
+
     nonisolated let options: Options
     nonisolated let group: CommitBatcher.Group
     private let settings: ConsumerSettings
@@ -50,6 +53,9 @@ actor ConsumerInstance {
     private var deferredError: ClientError?
     /// Whether a poll has failed. The read after the error's report retries the failed partitions.
     private var needsRetry = false
+    private var readErrors = ReadErrorFilter<ContinuousClock.Instant>()
+    /// The error that made the instance replace its consumer, until the new one has joined.
+    private var replacement: (cause: ClientError, at: ContinuousClock.Instant)?
     /// The uncommitted position of each partition after the records returned so far.
     private var read: [TopicPartition: CommittedOffset] = [:]
     /// The offsets that can be auto-committed: the positions when the latest read request started.
@@ -135,6 +141,7 @@ actor ConsumerInstance {
         reader = nil
         pattern = nil
         deferredError = nil
+        replacement = nil
         topics = []
         rest = nil
         read = [:]
@@ -142,6 +149,28 @@ actor ConsumerInstance {
         origins = [:]
         topicIDs = [:]
         await old?.close()
+    }
+
+    /// Subscribes again with a new consumer if an error has ended the membership for good. Its
+    /// partitions were lost then, so they continue at the group's committed offsets.
+    ///
+    /// - Throws: that error, so that the client receives it even if the new consumer joins at once.
+    private func replaceFailedConsumer() throws {
+        guard let old = reader, old.consumer.hasFailed, let cause = old.consumer.readErrors.first,
+            replacement.map({ .now >= $0.at + Self.replacementInterval }) ?? true
+        else { return }
+        if replacement?.cause != cause {
+            log.warning("A consumer instance of \(group.id) has failed, and rejoins: \(cause)")
+        }
+        replacement = (cause, .now)
+        reader = SharingConsumer(try Consumer(settings, logger: log), fetch)
+        Task { await old.close() }
+        if pattern != nil, let text = topics.first {
+            try subscribe(pattern: text)
+        } else {
+            try subscribe(to: topics)
+        }
+        throw cause
     }
 
     func assign(_ partitions: [TopicPartition]) throws {
@@ -300,11 +329,11 @@ actor ConsumerInstance {
     /// buffered.
     ///
     /// - Parameter memory: grows with the response, which ends early if the budget is exhausted.
-    /// - Throws: 409, 40903 while another request is reading.
+    /// - Throws: 409, 40903 while another request is reading. Instead of an empty array, the error
+    ///   that keeps the consumer from reading.
     func records(
         timeout: Duration?, maxBytes: Int, reserving memory: MemoryBudget.Reservation
     ) async throws -> [UInt8] {
-        let reader = try reading()
         guard !isReading else {
             throw RESTError(
                 409, 40903,
@@ -314,10 +343,7 @@ actor ConsumerInstance {
         }
         isReading = true
         defer { isReading = false }
-        await commitSoon()
-        if let error = deferredError.take() { throw error }
-        if needsRetry { reader.consumer.retryFailedPartitions() }
-        needsRetry = false
+        let reader = try await startRead()
         var records = ConsumedRecords(options.format)
         let end = ContinuousClock.now + (timeout ?? options.timeout)
         while records.isEmpty || records.bytes.count < maxBytes {
@@ -332,6 +358,7 @@ actor ConsumerInstance {
                     deferredError = error
                 }
             }
+            if try rewindRecreatedTopics(reader) { continue }
             guard let batch = rest else { break }
             let topicID = reader.consumer.topicIDs(of: [batch.partition])[batch.partition]
             let isCurrent = reader.consumer.owns(ConsumedInput(after: batch))
@@ -356,8 +383,39 @@ actor ConsumerInstance {
             guard rest == nil, memory.growIfAvailable(to: size) else { break }
         }
         if records.isEmpty, let failure = pattern?.failure { throw failure }
+        if let error = readError(of: reader.consumer), records.isEmpty { throw error }
         records.end()
         return records.bytes
+    }
+
+    /// Acknowledges the earlier reads, and retries what has failed.
+    private func startRead() async throws -> SharingConsumer {
+        await commitSoon()
+        if let error = deferredError.take() { throw error }
+        try replaceFailedConsumer()
+        let reader = try reading()
+        if needsRetry { reader.consumer.retryFailedPartitions() }
+        needsRetry = false
+        // The wait for records counts toward the duration of a retriable error.
+        _ = readError(of: reader.consumer)
+        return reader
+    }
+
+    /// Returns the error that keeps the consumer from reading. A missing topic is not one, because
+    /// clients subscribe to topics before they are created.
+    private func readError(of consumer: Consumer) -> ClientError? {
+        if consumer.groupMetadata?.memberID.isEmpty == false { replacement = nil }
+        let errors = consumer.readErrors.filter { !$0.isMissingTopic }
+        return readErrors.error(among: errors, now: .now) ?? replacement?.cause
+    }
+
+    /// Returns to the start of each recreated topic in which `auto.offset.reset` has skipped
+    /// records, since all were written after the instance started reading. Returns whether it has.
+    private func rewindRecreatedTopics(_ reader: SharingConsumer) throws -> Bool {
+        let resets = reader.consumer.takeResets().filter { $0.cause == .recreated }
+        guard !resets.isEmpty, settings.offsetReset != .earliest else { return false }
+        try seek(toBeginning: true, resets.map(\.partition))
+        return true
     }
 
     /// Adds the records that fit, at least one. Returns their number and any error that stopped it.
