@@ -39,7 +39,8 @@ def worker(node, tmp_path, request):
     request.addfinalizer(worker.kill)
     worker.start()
     (tmp_path / "file").write_text("one\n")
-    worker.call("PUT", "/connectors/c/config", source("c", "lines", tmp_path / "file"), 201)
+    worker.call("PUT", "/connectors/c/config", source("c", "lines", tmp_path / "file") | {
+        "errors.retry.delay.max.ms": "500"}, 201)
     wait_for(lambda: positions(worker) == [4], "the first offset", 60)
     return worker
 
@@ -56,13 +57,16 @@ def test_a_source_never_starts_from_old_offsets(node, worker, tmp_path):
 
     # The worker still starts, because sinks do not need the topic.
     worker.stop()
-    worker.start()
-    worker.wait_for_states("c", "RUNNING", "FAILED")
-    assert "g-offsets" in worker.get("/connectors/c/status")["tasks"][0]["trace"]
+    worker.output.unlink()
+    worker.spawn()
+    wait_for(worker.has_joined, "a member", 60)
+    wait_for(lambda: "g-offsets" in str(worker.get("/connectors/c/status", status=None)), "a waiting task", 60)
+    assert worker.states("c") == ["RUNNING", "RUNNING"]
+    assert "cannot read the internal topic g-offsets" in worker.get("/health", status=500)["message"]
 
     node.acls(f"--remove --force {denial('g-offsets')}")
     wait_for(lambda: positions(worker) == [8], "the second offset", 60)
-    worker.call("POST", "/connectors/c/tasks/0/restart", status=204)
+    wait_for(worker.is_healthy, "a healthy worker", 60)
     append("three")
     wait_for(lambda: positions(worker) == [14], "the third offset", 60)
     assert lines(node) == ["one", "two", "three"]
@@ -90,7 +94,9 @@ def test_a_worker_joins_again_once_it_may(node, worker, tmp_path):
     node.acls(f"--add {denied}")
     wait_for(lambda: worker.output.read_text().count("cannot join the Connect group") > 1, "two denials", 60)
     worker.wait_for_states("c", "UNASSIGNED", "UNASSIGNED")
+    assert "GROUP_AUTHORIZATION_FAILED" in worker.get("/health", status=500)["message"]
     (tmp_path / "file").write_text("one\ntwo\n")
     node.acls(f"--remove --force {denied}")
     wait_for(lambda: positions(worker) == [8], "the second offset", 60)
     assert lines(node) == ["one", "two"]
+    assert worker.is_healthy()

@@ -180,6 +180,56 @@ public struct ClusterCore: Sendable {
         tell(.topic(topic, connector: task.connector, found: (task.number, atMs)))
     }
 
+    /// Applies a record of the status topic. If a late record of a previous owner replaces the
+    /// status of this worker's connector or task, the worker publishes that status again.
+    package mutating func read(_ record: StatusRecord) {
+        statuses.read(record)
+        guard let status = record.status, status.generation < lastGeneration, owns(record),
+            status.workerID != workerID || status.status.state == .unassigned
+        else { return }
+        switch record {
+        case .connector(let name, _): writtenConnectors[name] = nil
+        case .task(let id, _): writtenTasks[id] = nil
+        case .topic: break
+        }
+    }
+
+    /// Publishes the statuses of this worker's connectors and tasks again, for a recreated topic.
+    package mutating func republishStatuses() {
+        writtenConnectors = writtenConnectors.filter { !owns(.connector($0.key, nil)) }
+        writtenTasks = writtenTasks.filter { !owns(.task($0.key, nil)) }
+    }
+
+    /// Returns whether a record whose write has failed is still true, so that it may be repeated.
+    package func isCurrent(_ record: StatusRecord) -> Bool {
+        let exists: Bool
+        let known: AssignedStatus?
+        switch record {
+        case .topic(_, let name, let found):
+            return found == nil || configured.all.connectors.contains(name)
+        case .connector(let name, _):
+            exists = configured.all.connectors.contains(name)
+            known = statuses.connectors[name]
+        case .task(let id, _):
+            exists = configured.all.tasks.contains(id)
+            known = statuses.tasks[id]
+        }
+        guard let status = record.status else { return !exists }
+        guard exists else { return false }
+        if owns(record) { return status.workerID == workerID }
+        // Once the work is revoked, another worker may run it without having reported that yet.
+        return status.status.state == .unassigned && !statuses.isOutdated(record)
+            && known?.generation ?? .min <= status.generation
+    }
+
+    private func owns(_ record: StatusRecord) -> Bool {
+        switch record {
+        case .connector(let name, _): assignment?.share.connectors.contains(name) == true
+        case .task(let id, _): assignment?.share.tasks.contains(id) == true
+        case .topic: false
+        }
+    }
+
     // MARK: Reconciliation
 
     /// Returns the effects to perform, in order. Call it after every change to the worker.

@@ -7,7 +7,8 @@ internal import KafkaWire
 ///
 /// It rejoins only after the worker has stopped the revoked connectors and tasks (`released`), so
 /// no other worker starts them early. A worker that cannot reach its coordinator for a session
-/// timeout revokes everything, since others may then run it.
+/// timeout revokes everything, since others may then run it. No error is final: after one, or if it
+/// lags in the config topic, the member is absent for a while (`GroupAbsence`).
 package struct ConnectMember: MemberMachine {
     package struct Settings: Sendable {
         package var group: WorkerGroup.Settings
@@ -37,10 +38,10 @@ package struct ConnectMember: MemberMachine {
         /// does not include have stopped.
         case assigned(GroupAssignment)
         case left
-        /// The group's ACL is missing. The member revokes its work, and keeps trying to join.
-        case denied(ClientError)
-        /// A fatal error, which a retry would not fix.
-        case failed(ClientError)
+        /// The member has revoked its work for this reason, and keeps trying to join.
+        case failed(String)
+        /// The member leaves the group. Call `caughtUp` after reading the config topic to its end.
+        case lagging
     }
 
     package typealias Member = GroupMember<GroupCall>
@@ -61,6 +62,9 @@ package struct ConnectMember: MemberMachine {
     /// The send time of the last request that the coordinator responded to.
     private var lastContact: ClientInstant?
     private var requestedAt: ClientInstant?
+    /// Since when the member has needed a coordinator to join.
+    private var searchesSince: ClientInstant?
+    private var absence = GroupAbsence()
     private var isReady = false
     private var isLeaving = false
     private var hasEnded = false
@@ -91,6 +95,17 @@ package struct ConnectMember: MemberMachine {
         if releasing == number { releasing = nil }
     }
 
+    /// Lets the member join again after `lagging`.
+    package mutating func caughtUp() { absence.caughtUp() }
+
+    /// Returns why the worker cannot take part in its group, or nil if it can.
+    package func problem(now: ClientInstant) -> String? {
+        if let reason = absence.reason { return reason }
+        return searchesSince.flatMap { $0 + settings.sessionTimeout <= now ? Self.noContact : nil }
+    }
+
+    private static let noContact = "its coordinator has been unavailable for session.timeout.ms"
+
     /// Leaves the group, then outputs `left`. Call it after all tasks have stopped.
     package mutating func leave() { isLeaving = true }
 
@@ -100,36 +115,38 @@ package struct ConnectMember: MemberMachine {
         repeat {
             network.advance(now: now)
             for completion in network.takeCompletions() { take(completion, now) }
-            do throws(ClientError) { try act(now) } catch { fail(error) }
+            do throws(ClientError) { try act(now) } catch { fail(error, now) }
         } while !network.completions.isEmpty
         nextWake = [
             network.nextWake(now: now), member.nextWake(after: now), reassignmentTime, lostAt,
-            waitsSince.map { $0 + settings.syncTimeout },
+            waitsSince.map { $0 + settings.syncTimeout }, absence.nextWake,
         ].compactMap { $0 }.filter { $0 > now }.min()
     }
 
     private mutating func act(_ now: ClientInstant) throws(ClientError) {
-        guard !member.hasEnded else {
-            if isLeaving, !hasEnded { outputs.append(.left) }
-            hasEnded = hasEnded || isLeaving
+        guard !isLeaving else {
+            if !member.hasEnded { member.leave(&network, now) }
+            if member.hasEnded, !hasEnded { outputs.append(.left) }
+            hasEnded = member.hasEnded
             return
         }
-        guard !isLeaving else { return member.leave(&network, now) }
         if let lostAt, lostAt <= now {
             releaseAll()
             member.mustRejoin = true
+            outputs.append(.failed(Self.noContact))
         }
+        checkLag(now)
         if !member.isHeartbeatInFlight {
             try member.sendHeartbeat(&network, now)
             if member.isHeartbeatInFlight { requestedAt = now }
         }
-        guard isReady, releasing == nil, member.isDue(now) else { return }
+        guard isReady, releasing == nil, !staysOut(now), member.isDue(now) else { return }
         switch member.state {
-        case .out: try join(now)
+        case .out: if !group.mustCatchUp { try join(now) }
         case .assigning(let generation): try assign(generation, now)
         case .stable:
             if let reassignmentTime, reassignmentTime <= now { member.mustRejoin = true }
-            guard member.mustRejoin || group.isOutdated else { break }
+            guard member.mustRejoin || group.isOutdated, !group.mustCatchUp else { break }
             if group.kind == .eager, !group.share.isEmpty { return releaseAll() }
             reassignmentTime = nil
             member.rejoin()
@@ -138,21 +155,46 @@ package struct ConnectMember: MemberMachine {
     }
 
     /// When the coordinator may expire this worker's session, so that it must stop its connectors
-    /// and tasks. Nil during a rebalance, or if it has none.
+    /// and tasks. Nil while the coordinator holds its request in a rebalance, or if it has none.
     private var lostAt: ClientInstant? {
-        guard member.isStable, !group.share.isEmpty else { return nil }
-        return lastContact.map { $0 + settings.sessionTimeout }
+        guard !group.share.isEmpty else { return nil }
+        return (member.isStable ? lastContact : searchesSince).map { $0 + settings.sessionTimeout }
+    }
+
+    /// Starts an absence if the worker cannot reach the group's offset in the config topic. It
+    /// would otherwise hold work that it cannot start, and delay every rebalance.
+    private mutating func checkLag(_ now: ClientInstant) {
+        switch member.state {
+        case .out, .stable: break
+        default: return absence.ignoreLag()
+        }
+        guard absence.phase == .present, let needed = group.assignment?.configOffset else { return }
+        guard group.configured.offset < needed else {
+            return member.isStable ? absence.joined() : absence.ignoreLag()
+        }
+        let limit = max(settings.syncTimeout, settings.sessionTimeout)
+        guard let reason = absence.lags(behind: needed, limit: limit, now: now) else { return }
+        releaseAll()
+        outputs += [.failed(reason), .lagging]
+    }
+
+    /// Continues an absence after the revoked work has stopped. Returns whether it still lasts.
+    private mutating func staysOut(_ now: ClientInstant) -> Bool {
+        if absence.phase == .leaving {
+            if !member.hasEnded { member.leave(&network, now) }
+            guard member.hasEnded else { return true }
+            member.step()
+            group.reset()
+            reassignmentTime = nil
+            absence.left()
+        }
+        return !absence.mayJoin(now: now)
     }
 
     private mutating func join(_ now: ClientInstant) throws(ClientError) {
-        // If the leader assigned nothing because it was behind in the config topic, do not rejoin
-        // before this worker has read up to the offset that the leader reported.
-        if let assignment = group.assignment, assignment.isOutdated,
-            group.configured.offset < assignment.configOffset
-        {
-            return
-        }
+        searchesSince = searchesSince ?? now
         guard let node = member.readyCoordinator(&network, now) else { return }
+        searchesSince = nil
         let offers: [Member.Offer]
         do throws(WireError) {
             offers = try group.offers().map { .init(name: $0.name, metadata: $0.metadata) }
@@ -198,18 +240,17 @@ package struct ConnectMember: MemberMachine {
             if case .assigned(let bytes)? = event { take(bytes, now) }
         } catch {
             switch error {
-            case .retrying: break
+            case .retrying:
+                // The session continues while the group waits for this worker's tasks to stop.
+                guard completion.tag == .heartbeat,
+                    let response = try? network.answer(completion, HeartbeatRequest.self, now),
+                    KafkaError(code: response.errorCode) == .rebalanceInProgress
+                else { break }
+                lastContact = requestedAt
             case .evicted:
                 member.step()
                 if !group.share.isEmpty { releaseAll() }
-            case .fatal(let error)
-            where error.kafkaError == .groupAuthorizationFailed && !isLeaving && !member.hasEnded:
-                let wasMember = member.isMember
-                member.step()
-                if wasMember { releaseAll() }
-                member.backOff(&network, now)
-                outputs.append(.denied(error))
-            case .fatal(let error): fail(error)
+            case .fatal(let error): fail(error, now)
             }
         }
     }
@@ -217,7 +258,8 @@ package struct ConnectMember: MemberMachine {
     private mutating func take(_ bytes: [UInt8], _ now: ClientInstant) {
         do throws(WireError) { try group.take(bytes) } catch {
             return fail(
-                .malformedResponse("invalid assignment from the Connect group leader: \(error)"))
+                .malformedResponse("invalid assignment from the Connect group leader: \(error)"),
+                now)
         }
         let delay = group.assignment?.delayMs ?? 0
         reassignmentTime = delay > 0 ? now + .milliseconds(Int64(delay)) : nil
@@ -232,47 +274,29 @@ package struct ConnectMember: MemberMachine {
     private mutating func reportAssignment() {
         lastNumber += 1
         releasing = lastNumber
+        // A former leader must not write to the config topic.
+        let isMember = member.isMember && absence.phase == .present
         outputs.append(
             .assigned(
                 GroupAssignment(
-                    number: lastNumber, share: group.share, generation: member.epoch,
+                    number: lastNumber, share: group.share,
+                    generation: isMember ? member.epoch : -1,
                     leaderURL: group.assignment?.leaderURL ?? "",
                     configOffset: group.assignment?.configOffset ?? -1,
-                    leadership: group.leadership, delayMs: group.assignment?.delayMs ?? 0)))
+                    leadership: isMember ? group.leadership : nil,
+                    delayMs: group.assignment?.delayMs ?? 0)))
     }
 
-    private mutating func fail(_ error: ClientError) {
-        guard !member.hasEnded else { return }
-        member.step(out: .failed)
-        releaseAll()
-        outputs.append(.failed(error))
-    }
-}
-
-/// A worker's assignment in its group.
-package struct GroupAssignment: Sendable, Equatable {
-    package var number: UInt64
-    package var share: WorkSet
-    /// The generation, or -1 if the worker is not a member.
-    package var generation: Int32
-    package var leaderURL: String
-    /// The config topic offset to reach before starting any of the assigned work.
-    package var configOffset: Int64
-    /// Nil unless this worker is the leader.
-    package var leadership: WorkerGroup.Leadership?
-    /// Milliseconds until a lost worker's work is reassigned, or 0 if there is none.
-    package var delayMs: Int32
-
-    package init(
-        number: UInt64, share: WorkSet, generation: Int32 = 1, leaderURL: String = "",
-        configOffset: Int64 = -1, leadership: WorkerGroup.Leadership? = nil, delayMs: Int32 = 0
-    ) {
-        self.number = number
-        self.share = share
-        self.generation = generation
-        self.leaderURL = leaderURL
-        self.configOffset = configOffset
-        self.leadership = leadership
-        self.delayMs = delayMs
+    private mutating func fail(_ error: ClientError, _ now: ClientInstant) {
+        guard !isLeaving, absence.phase != .leaving else { return member.step(out: .left) }
+        guard absence.phase == .present else { return }
+        let hadAssignment = member.isMember || !group.share.isEmpty
+        member.step()
+        searchesSince = nil
+        waitsSince = nil
+        outputs.append(.failed(absence.failed(error, now: now)))
+        if hadAssignment { releaseAll() }
+        // Leave at once, since a member without work has no release to wake it.
+        if releasing == nil { _ = staysOut(now) }
     }
 }

@@ -66,6 +66,12 @@ package struct WorkerGroup: Sendable {
     /// about to.
     package mutating func releaseAll() { share = WorkSet() }
 
+    /// Forgets the last generation, after the worker has left the group.
+    mutating func reset() {
+        assignment = nil
+        follow(settings.kind)
+    }
+
     /// Records that another worker is the leader.
     package mutating func follow(_ kind: WorkerProtocol) {
         self.kind = kind
@@ -134,6 +140,12 @@ package struct WorkerGroup: Sendable {
         assignment = new
         guard !new.isOutdated else { return }
         share = kind == .eager ? new.given : share.subtracting(new.revoked).union(new.given)
+    }
+
+    /// Whether the leader assigned nothing because it was behind in the config topic, and this
+    /// worker has not reached the reported offset either. It must not rejoin until it has.
+    var mustCatchUp: Bool {
+        assignment.map { $0.isOutdated && configured.offset < $0.configOffset } ?? false
     }
 
     /// Whether the worker must rejoin the group: the set of connectors and tasks changed after the

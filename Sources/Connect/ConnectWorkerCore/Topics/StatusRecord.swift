@@ -44,6 +44,14 @@ public enum StatusRecord: Sendable, Equatable {
         }
     }
 
+    /// The status of a connector or task; nil for a tombstone or a topic.
+    var status: AssignedStatus? {
+        switch self {
+        case .connector(_, let status), .task(_, let status): status
+        case .topic: nil
+        }
+    }
+
     /// The encoded value, or nil for a tombstone.
     public var value: [UInt8]? {
         switch self {

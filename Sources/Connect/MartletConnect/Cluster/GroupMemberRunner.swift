@@ -21,15 +21,20 @@ final class GroupMemberRunner: Sendable {
         }
     }
 
+    private let groupID: String
     private let departure = LeaveState()
     private let loop: ClientLoop<ConnectMember>
 
-    /// - Parameter tell: called with each assignment, in order.
+    /// - Parameters:
+    ///   - catchUp: called when the worker must read the config topic to its end, and then call
+    ///     `caughtUp`.
+    ///   - tell: called with each assignment, in order.
     init(
         _ settings: ConnectMember.Settings, _ network: NetworkSettings, _ log: Logger,
-        tell: @escaping @Sendable (GroupAssignment) -> Void
+        catchUp: @escaping @Sendable () -> Void, tell: @escaping @Sendable (GroupAssignment) -> Void
     ) throws(ClientError) {
         let departure = departure
+        groupID = settings.groupID
         loop = try ClientLoop(
             ConnectMember(settings, network, seed: .random(in: 0 ... .max)), kind: .admin,
             network: network, log: log
@@ -38,18 +43,29 @@ final class GroupMemberRunner: Sendable {
                 switch output {
                 case .assigned(let assignment): tell(assignment)
                 case .left: departure.end()
-                case .denied(let error):
-                    log.error(
-                        """
-                        the worker cannot join the Connect group \(settings.groupID) until it is \
-                        allowed to Read it: \(error)
-                        """)
-                case .failed(let error):
-                    log.critical(
-                        "the worker cannot join the Connect group \(settings.groupID): \(error)")
-                    departure.end()
+                case .lagging: catchUp()
+                case .failed(let reason):
+                    log.error("\(Self.message(settings.groupID, reason))")
                 }
             }
+        }
+    }
+
+    /// Why the worker cannot take part in its group, or nil if it can.
+    var problem: String? {
+        loop.enter { member, now in (member.problem(now: now), false) }
+            .map { Self.message(groupID, $0) }
+    }
+
+    private static func message(_ groupID: String, _ reason: String) -> String {
+        "the worker cannot join the Connect group \(groupID), and runs no tasks: \(reason)"
+    }
+
+    /// Reports that the worker has read the config topic to its end, after `catchUp`.
+    func caughtUp() {
+        loop.enter { member, _ in
+            member.caughtUp()
+            return ((), true)
         }
     }
 

@@ -15,6 +15,7 @@ final class LeaderWriter: Sendable {
         try settings.apply(clients.shared(["client.id": "connect-\(groupID)-configs-leader"]))
         // Kafka's Java workers use the same transactional id.
         settings.transactionalID = "connect-cluster-\(groupID)"
+        settings.network.createsTopics = false
         self.settings = settings
     }
 

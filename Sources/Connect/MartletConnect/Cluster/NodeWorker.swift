@@ -122,14 +122,11 @@ public final class NodeWorker: Sendable {
     ) async throws -> DistributedWorker {
         let clients = ClientConfigs(worker: given, connector: [:], log: log)
         let admin = try Admin(clients.admin(clientID: "connect-node"), logger: log)
-        let found = await result { try await admin.describeCluster().nodes.count }
+        let topics = NodeWorkerTopics(given, admin, log)
+        let found = await result { try await topics.waitForBrokers() }
         await admin.close()
         let nodes = try found.get()
-        var properties = given
-        for topic in ["config", "offset", "status"] {
-            let key = "\(topic).storage.replication.factor"
-            properties[key] = properties[key] ?? "\(min(3, nodes))"
-        }
+        let properties = topics.properties(brokers: nodes)
         let worker = try await DistributedWorker.start(
             properties: properties, connectors: connectors, build: build, levels: levels, log: log)
         if nodes > 1, worker.isLocal {

@@ -8,12 +8,17 @@ import Synchronization
 /// workers' global topic holds a copy, which is the fallback for partitions missing from the
 /// connector's topic.
 struct OwnOffsetStorage: TransactionalOffsets {
-    let own: TopicOffsetStorage
+    /// The name of the connector's topic.
+    let name: String
+    /// Returns the connector's topic, which is opened on first use, so that a task can retry that.
+    let own: @Sendable () async throws -> TopicOffsetStorage
+    /// Returns the connector's topic if it is open.
+    let opened: @Sendable () -> TopicOffsetStorage?
     let common: TopicOffsetStorage
     let log: Logger
 
     func offsets(of connector: String) async throws -> SourceOffsets {
-        let first = try await own.offsets(of: connector)
+        let first = try await own().offsets(of: connector)
         let second = try await common.offsets(of: connector)
         return SourceOffsets { first[$0] ?? second[$0] }
     }
@@ -21,7 +26,7 @@ struct OwnOffsetStorage: TransactionalOffsets {
     func all(
         of connector: String
     ) async throws -> [(partition: ConnectMap, offset: ConnectMap)] {
-        let found = try await own.all(of: connector)
+        let found = try await own().all(of: connector)
         let known = Set(found.map(\.partition))
         return found
             + (try await common.all(of: connector)).filter { !known.contains($0.partition) }
@@ -30,6 +35,7 @@ struct OwnOffsetStorage: TransactionalOffsets {
     func store(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
     ) async throws {
+        let own = try await own()
         // Delete from the global topic first, so that the fallback cannot restore a deleted offset.
         let deleted = offsets.filter { $0.offset == nil }
         if !deleted.isEmpty { try await common.store(connector, deleted) }
@@ -39,7 +45,11 @@ struct OwnOffsetStorage: TransactionalOffsets {
 
     func records(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
-    ) -> [ProducerRecord] { own.records(connector, offsets) }
+    ) -> [ProducerRecord] {
+        (opened() ?? common).records(connector, offsets).map {
+            ProducerRecord(topic: name, key: $0.key, value: $0.value)
+        }
+    }
 
     func committed(
         _ connector: String, _ offsets: [(partition: ConnectMap, offset: ConnectMap?)]
@@ -93,8 +103,12 @@ final class OwnOffsetTopics: Sendable {
         let place = Location(
             topic: topic.name, servers: clients.worker["bootstrap.servers"] ?? "")
         guard place != commonLocation else { return common }
-        let own = try await mutex.take { try await open(place, topic, clients) }
-        return OwnOffsetStorage(own: own, common: common, log: log)
+        return OwnOffsetStorage(
+            name: topic.name,
+            own: { [topic] in
+                if let known = self.opened.withLock({ $0[place] }) { return known }
+                return try await self.mutex.take { try await self.open(place, topic, clients) }
+            }, opened: { self.opened.withLock { $0[place] } }, common: common, log: log)
     }
 
     private func open(
@@ -104,11 +118,20 @@ final class OwnOffsetTopics: Sendable {
         let id = "connect-\(settings.groupID)-\(topic.name)"
         let storage = try TopicOffsetStorage(topic, clients, clientID: id)
         let admin = try Admin(clients.admin(clientID: id), logger: log)
-        let outcome = await result { try await storage.start(admin) }
+        let outcome = await result {
+            // Without Describe, an existing topic would count as one that may not be created.
+            if case .failure(let error)? = try await admin.describeTopics([topic.name])[topic.name],
+                error.isDenial
+            {
+                throw error
+            }
+            try await storage.start(admin, requiresRecords: false)
+        }
         await admin.close()
         if case .failure(let error) = outcome {
             await storage.close()
-            throw error
+            guard (error as? ClientError)?.mayBeCorrected == true else { throw error }
+            throw RetriableError("cannot open the offsets topic \(topic.name): \(error)")
         }
         opened.withLock { $0[place] = storage }
         return storage

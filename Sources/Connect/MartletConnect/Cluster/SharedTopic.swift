@@ -7,6 +7,14 @@ import Synchronization
 /// A compacted topic that holds state shared by a group's workers. Each worker reads it from the
 /// beginning and also writes to it.
 final class SharedTopic: Sendable {
+    /// The response to a deletion of the topic while it is in use.
+    enum DeletionPolicy {
+        /// Create it again, and read it from the start. The closure is called before that read.
+        case recreate(@Sendable () -> Void)
+        /// Stop reading and writing, because the reader's state would not match a new topic.
+        case stop
+    }
+
     private struct Waiter {
         let ends: [TopicPartition: Offset]
         let continuation: CheckedContinuation<Void, any Error>
@@ -19,24 +27,28 @@ final class SharedTopic: Sendable {
         var positions: [TopicPartition: Offset] = [:]
         /// The end offsets of a write that could not be read back yet, and the reason.
         var unread: (ends: [TopicPartition: Offset], reason: String)?
+        var readProblem: String?
         var reading: Task<Void, Never>?
+        var watching: Task<Void, Never>?
         var isClosed = false
-        /// When to repeat a denied creation; `nil` if none is outstanding.
-        var nextCreation: ContinuousClock.Instant?
+        /// Whether reading has ended because of `DeletionPolicy.stop`.
+        var isLost = false
 
         func hasReached(_ ends: [TopicPartition: Offset]) -> Bool {
             ends.allSatisfy { $1 <= positions[$0] ?? Offset(0) }
         }
     }
 
-    /// The time between attempts to create a topic whose ACL is missing.
-    private static let creationInterval = Duration.seconds(10)
     /// The time between attempts to read after an error that the consumer does not retry.
     private static let readInterval = Duration.seconds(1)
+    /// The time between checks that the topic still exists.
+    private static let watchInterval = Duration.seconds(5)
 
     private let topic: StorageTopic
+    private let onDeletion: DeletionPolicy
     private let log: Logger
-    private let producer: Producer
+    private let keeper: TopicKeeper
+    private let writer: TopicWriter
     private let consumer: Consumer
     /// The client for listing the topic's high watermarks. The `read_committed` consumer's end
     /// offsets would exclude open transactions.
@@ -48,25 +60,34 @@ final class SharedTopic: Sendable {
     ///   - read: called with all records, in order within each partition.
     init(
         _ topic: StorageTopic, _ clients: ClientConfigs, clientID: String,
+        onDeletion: DeletionPolicy = .recreate({}),
         read: @escaping @Sendable ([ConsumerRecord]) -> Void
     ) throws {
         self.topic = topic
+        self.onDeletion = onDeletion
         self.read = read
         log = clients.log
-        var producing = ProducerSettings(network: .init(bootstrap: []).ignoringCancellation)
-        try producing.apply(
-            clients.shared(["client.id": clientID, "delivery.timeout.ms": "2147483647"]))
-        producer = try Producer(producing, logger: log)
+        writer = try TopicWriter(topic.name, clients, clientID: clientID)
         var consuming = ConsumerSettings(network: NetworkSettings(bootstrap: []))
         try consuming.apply(
             clients.shared([
                 "client.id": clientID, "auto.offset.reset": "earliest",
                 "enable.auto.commit": "false", "isolation.level": "read_committed",
             ]))
+        consuming.network.createsTopics = false
         consumer = try Consumer(consuming, logger: log)
         var adminSettings = AdminSettings(network: NetworkSettings(bootstrap: []))
         try adminSettings.apply(clients.shared(["client.id": clientID]))
         admin = try Admin(adminSettings, logger: log)
+        let isReplaceable = if case .recreate = onDeletion { true } else { false }
+        keeper = TopicKeeper(topic, isReplaceable: isReplaceable, admin, log)
+    }
+
+    /// The reasons why the topic cannot be read or written now.
+    var problems: [String] {
+        if state.withLock({ $0.isLost }) { return [keeper.loss.trace] }
+        if let problem = keeper.problem { return [problem] }
+        return [state.withLock { $0.readProblem }, writer.problem].compactMap { $0 }
     }
 
     /// Creates the topic if needed, reads it to the end, and keeps reading in the background. Does
@@ -78,7 +99,7 @@ final class SharedTopic: Sendable {
     func start(_ admin: Admin, requiresRecords: Bool = true) async throws {
         try await create(admin)
         let partitions = try await consumer.partitions(of: topic.name)
-        try await check(admin)
+        try await keeper.check(admin)
         if topic.partitions == 1, partitions.count != 1 {
             throw RunFailure(
                 "the config topic \(topic.name) has \(partitions.count) partitions, but "
@@ -92,67 +113,41 @@ final class SharedTopic: Sendable {
         do { try await wait(for: ends) } catch { if requiresRecords { throw error } }
     }
 
-    /// Creates the topic if it does not exist.
+    /// Creates the topic if it does not exist, and watches it until `close`.
     ///
     /// - Parameter isOptional: whether a denied creation is only logged, and left to
     ///   `retryCreation`.
     /// - Throws: `RunFailure` if the topic is missing and cannot or may not be created.
     func create(_ admin: Admin, isOptional: Bool = false) async throws {
-        guard topic.isCreated else {
-            if try await admin.listTopics().contains(where: { $0.name == topic.name }) { return }
-            throw RunFailure(
-                "the internal topic \(topic.name) does not exist; create it with "
-                    + "cleanup.policy=compact, or set \(StorageTopic.creationKey)=true")
-        }
-        do throws(ClientError) {
-            let isNew = try await admin.createTopicIfMissing(
-                topic.name, partitions: topic.partitions,
-                replicationFactor: topic.replicationFactor, configs: topic.configs)
-            if isNew { log.info("created topic \(topic.name)") }
-        } catch {
-            let problem = "cannot create topic \(topic.name): \(error)"
-            if error.kafkaError == .invalidReplicationFactor {
-                throw RunFailure(
-                    "\(problem). Set \(topic.replicationFactorKey) to at most the number of brokers"
-                )
+        try await keeper.create(admin, isOptional: isOptional)
+        state.withLock { state in
+            guard state.watching == nil else { return }
+            state.watching = Task { [weak self] in
+                while case .success = await result({ try await Task.sleep(for: Self.watchInterval) }
+                ) {
+                    guard let self else { return }
+                    await self.inspect()
+                }
             }
-            guard error.isDenial else { throw error }
-            guard !isOptional else {
-                log.warning("\(problem)")
-                return state.withLock { $0.nextCreation = .now }
-            }
-            throw RunFailure(
-                "\(problem) Allow Create, Read and Write on it, or create it with "
-                    + "cleanup.policy=compact and allow Read and Write")
         }
     }
 
-    /// Repeats a denied creation if that is due, as the user who writes to the topic. Returns
-    /// whether the topic exists. Until it does, a write could create it without compaction.
-    func retryCreation() async -> Bool {
-        guard let due = state.withLock({ $0.nextCreation }) else { return true }
-        guard due <= .now else { return false }
-        do {
-            try await create(admin)
-            state.withLock { $0.nextCreation = nil }
-            return true
-        } catch {
-            log.warning("not writing to the internal topic \(topic.name): \(error)")
-            state.withLock { $0.nextCreation = .now + Self.creationInterval }
-            return false
-        }
-    }
+    /// Repeats a failed creation if that is due. Returns whether the topic exists. Until it does, a
+    /// write would wait for `max.block.ms`.
+    func retryCreation() async -> Bool { await keeper.retryCreation() }
 
-    private func check(_ admin: Admin) async throws {
-        let resource = ConfigResource.topic(topic.name)
-        let reply = try await admin.describeConfigs([resource], names: ["cleanup.policy"])
-        guard case .success(let entries)? = reply[resource] else { return }
-        let policy = entries.first { $0.name == "cleanup.policy" }?.value ?? "compact"
-        guard policy == "compact" else {
-            throw RunFailure(
-                "the internal topic \(topic.name) has cleanup.policy=\(policy), which would delete "
-                    + "the state of the Connect cluster; set it to compact"
-            )
+    private func inspect() async {
+        let count = await keeper.inspect()
+        // They would wait for a new topic indefinitely, and then be written to it.
+        if keeper.isLost { await writer.failPendingWrites() }
+        guard let count else { return }
+        await writer.recheck(admin)
+        let assigned = consumer.assignment.count
+        guard assigned > 0, assigned != count else { return }
+        let partitions = (0..<Int32(count)).map { TopicPartition(topic: topic.name, partition: $0) }
+        do { try consumer.assign(partitions) } catch {
+            log.error(
+                "cannot read the new partitions of the internal topic \(topic.name): \(error)")
         }
     }
 
@@ -161,36 +156,40 @@ final class SharedTopic: Sendable {
     /// Reads until the task is cancelled, also after errors: a missing ACL or rejected credentials
     /// may be corrected.
     private func readOn() async {
-        var nextAttempt: ContinuousClock.Instant?
-        while !Task.isCancelled {
-            do throws(ClientError) {
-                if let due = nextAttempt, due <= .now {
-                    nextAttempt = nil
-                    consumer.retryFailedPartitions()
-                }
-                try await readBatch()
-                endWaits()
-            } catch {
-                if Task.isCancelled { break }
-                let problem = "cannot read the internal topic \(topic.name): \(error)"
-                if error.isRetriable {
-                    log.warning("\(problem); retrying")
-                } else if nextAttempt == nil {
-                    // The other partitions' errors follow, and are reported by a later attempt if
-                    // they outlast this one.
-                    nextAttempt = .now + Self.readInterval
-                    let failure = RunFailure(problem + (error.isDenial ? ". Allow Read on it" : ""))
-                    log.error("\(failure); retrying")
-                    failWaits(failure)
-                }
-            }
+        var filter = ReadErrorFilter<ContinuousClock.Instant>()
+        var nextAttempt = ContinuousClock.now
+        while !Task.isCancelled, !state.withLock({ $0.isLost }) {
+            var errors: [ClientError] = []
+            do throws(ClientError) { try await readBatch() } catch { errors = [error] }
+            endWaits()
+            errors += consumer.readErrors
+            report(filter.error(among: errors, now: .now))
+            guard !errors.isEmpty, nextAttempt <= .now else { continue }
+            nextAttempt = .now + Self.readInterval
+            consumer.retryFailedPartitions()
         }
         state.withLock { $0.isClosed = true }
         failWaits(ClientError.closed)
     }
 
+    private func report(_ error: ClientError?) {
+        let problem = error.map {
+            "cannot read the internal topic \(topic.name): \($0)"
+                + ($0.isDenial ? ". Allow Read on it" : "")
+        }
+        let old = state.withLock { exchange(&$0.readProblem, with: problem) }
+        guard let problem else {
+            if old != nil { log.info("the internal topic \(topic.name) is readable again") }
+            return
+        }
+        if old == nil { log.error("\(problem); retrying") }
+        if error?.isRetriable == false { failWaits(RunFailure(problem)) }
+    }
+
     private func readBatch() async throws(ClientError) {
-        if let batch = try await consumer.poll(timeout: .milliseconds(200)) {
+        let batch = try await consumer.poll(timeout: .milliseconds(200))
+        guard follow(consumer.takeResets()) else { return }
+        if let batch {
             read(Array(batch.records))
             state.withLock { $0.positions[batch.partition] = batch.nextOffset }
         }
@@ -200,6 +199,26 @@ final class SharedTopic: Sendable {
             let positions = consumer.positions.mapValues(\.offset)
             state.withLock { $0.positions.merge(positions) { max($0, $1) } }
         }
+    }
+
+    /// Applies `onDeletion` if the topic was recreated. Returns whether reading continues.
+    private func follow(_ resets: [PositionReset]) -> Bool {
+        guard !resets.isEmpty else { return true }
+        state.withLock { state in
+            for reset in resets { state.positions[reset.partition] = reset.offset }
+        }
+        guard resets.contains(where: { $0.cause == .recreated }) else { return true }
+        guard case .recreate(let notify) = onDeletion else {
+            log.error("\(keeper.loss)")
+            state.withLock { $0.isLost = true }
+            failWaits(keeper.loss)
+            return false
+        }
+        // The offsets that callers wait for may belong to the deleted topic.
+        state.withLock { $0.unread = nil }
+        failWaits(RunFailure("the internal topic \(topic.name) was deleted and created again"))
+        notify()
+        return true
     }
 
     private func failWaits(_ error: any Error) {
@@ -239,6 +258,7 @@ final class SharedTopic: Sendable {
             try await withCheckedThrowingContinuation {
                 (continuation: CheckedContinuation<Void, any Error>) in
                 let outcome = state.withLock { state -> Result<Void, any Error>? in
+                    if state.isLost { return .failure(keeper.loss) }
                     if state.hasReached(ends) || Task.isCancelled { return .success(()) }
                     if state.isClosed { return .failure(ClientError.closed) }
                     state.waits[id] = Waiter(ends: ends, continuation: continuation)
@@ -259,6 +279,7 @@ final class SharedTopic: Sendable {
     func write(
         _ records: [(key: [UInt8], value: [UInt8]?)], as leader: LeaderWriter? = nil
     ) async throws {
+        if state.withLock({ $0.isLost }) || keeper.isLost { throw keeper.loss }
         // The caller has decided without that write, and could undo or repeat it.
         if let unread = state.withLock({ $0.unread }) {
             throw RunFailure("an earlier change is not applied yet: \(unread.reason)")
@@ -268,7 +289,7 @@ final class SharedTopic: Sendable {
         }
         let places: [RecordMetadata]
         if let leader {
-            places = try await leader.write(records)
+            places = try await writer.write(records, as: leader)
         } else {
             places = try await send(records)
         }
@@ -286,28 +307,28 @@ final class SharedTopic: Sendable {
     /// Writes records in order, and waits until they are acknowledged.
     @discardableResult
     func send(_ records: [ProducerRecord]) async throws(ClientError) -> [RecordMetadata] {
-        var places: [RecordMetadata] = []
-        for record in records { places.append(try await producer.send(record)) }
-        return places
+        try await writer.send(records)
     }
 
-    /// Writes a record without waiting for its acknowledgement.
-    func post(key: [UInt8], value: [UInt8]?) async {
-        let log = log
-        let name = topic.name
-        do throws(ClientError) {
-            try await producer.enqueue(ProducerRecord(topic: name, key: key, value: value)) {
-                if case .failure(let error) = $0 {
-                    log.error("cannot write to the internal topic \(name): \(error)")
-                }
-            }
-        } catch { log.error("cannot write to the internal topic \(name): \(error)") }
+    /// Writes records in order, and returns the error of each, or nil if it was written.
+    func sendEach(_ records: [(key: [UInt8], value: [UInt8]?)]) async -> [ClientError?] {
+        await writer.sendEach(
+            records.map { ProducerRecord(topic: topic.name, key: $0.key, value: $0.value) })
     }
+
+    /// Writes a record without waiting for its acknowledgement. A failure is only logged.
+    func post(key: [UInt8], value: [UInt8]?) async {
+        await writer.post(ProducerRecord(topic: topic.name, key: key, value: value))
+    }
+
+    /// Fails the pending writes and all later ones.
+    func abandonWrites() async { await writer.close(flushingFor: .zero) }
 
     /// Closes the clients after flushing pending writes for at most 5 s.
     func close() async {
-        await producer.abandon(afterFlushingFor: .seconds(5))
-        let reading = state.withLock { $0.reading }
+        await writer.close(flushingFor: .seconds(5))
+        let (reading, watching) = state.withLock { ($0.reading, $0.watching) }
+        watching?.cancel()
         reading?.cancel()
         await reading?.value
         await consumer.close()

@@ -22,27 +22,16 @@ extension WorkerCluster {
     }
 
     /// Reads the config topic to the end, and returns whether the task instance should still run.
+    /// Retries indefinitely.
     func confirms(run: UInt64) async throws -> Bool {
-        try await configs.refresh()
+        try await retrying("read the config topic") { try await configs.refresh() }
         return worker.update { $0.isWanted(run: run) }
     }
 
     /// Retries indefinitely until all earlier tasks are fenced.
     func fenceEarlierTasks(of name: String) async throws {
-        var delays = Backoff.connect(longest: 10_000)
-        var random = SystemRandomNumberGenerator()
-        while true {
-            let outcome = await result { try await self.requestFencing(name) }
-            guard case .failure(let error) = outcome else { return }
-            try Task.checkCancellation()
-            let delay = delays.next(using: &random)
-            log.warning(
-                """
-                cannot fence the previous tasks of connector \(name), retrying in \(delay) ms: \
-                \(error)
-                """
-            )
-            try await Task.sleep(for: .milliseconds(delay))
+        try await retrying("fence the previous tasks of connector \(name)") {
+            try await requestFencing(name)
         }
     }
 

@@ -28,8 +28,15 @@ final class TopicOffsetStorage: TransactionalOffsets, EncodedOffsets {
 
     func close() async { await topic.close() }
 
+    /// The reasons why the topic cannot be read or written now.
+    var problems: [String] { topic.problems }
+
+    /// - Throws: `RetriableError` while the topic cannot be read, so that a source waits for it.
     func offsets(of connector: String) async throws -> SourceOffsets {
-        try await topic.refresh()
+        do { try await topic.refresh() } catch {
+            try Task.checkCancellation()
+            throw RetriableError("cannot read the source offsets from topic \(name): \(error)")
+        }
         return SourceOffsets { [contents] partition in
             contents.stored.withLock { $0[connector, partition] }
         }
@@ -47,7 +54,10 @@ final class TopicOffsetStorage: TransactionalOffsets, EncodedOffsets {
     ) async throws {
         // Wait only for the acknowledgement, not until this worker has consumed the offsets:
         // another source's open transaction may block the `read_committed` consumer.
-        try await topic.send(records(connector, offsets))
+        do throws(ClientError) { try await topic.send(records(connector, offsets)) } catch {
+            guard error.mayBeCorrected else { throw error }
+            throw RetriableError("cannot write the source offsets to topic \(name): \(error)")
+        }
     }
 
     func current() async throws -> StoredOffsets {

@@ -23,7 +23,7 @@ final class WorkerCluster: Sendable {
     /// The TLS settings for requests to other workers.
     let tls: TLSSettings
     private let offsets: TopicOffsetStorage
-    private let statuses: SharedTopic
+    private let statuses: StatusTopic
     private let runner: GroupMemberRunner
     /// Signals changes of the worker's assignment and of the leader.
     let assignments = AsyncCondition()
@@ -34,6 +34,9 @@ final class WorkerCluster: Sendable {
     /// time.
     private let fencings = Mutex(UTF8Dictionary<AsyncMutex>())
     private let keyRenewalTask = Mutex<Task<Void, Never>?>(nil)
+    /// The member's requests to read the config topic to its end.
+    private let lags = AsyncStream<Void>.makeStream()
+    private let catchUpTask = Mutex<Task<Void, Never>?>(nil)
     private let allStopped = AsyncStream<Void>.makeStream()
     /// The URL that a worker without a REST API advertises, as in Kafka. Such workers write task
     /// configs themselves instead of sending them to the leader.
@@ -59,7 +62,7 @@ final class WorkerCluster: Sendable {
             ? nil : try LeaderWriter(clients, groupID: settings.groupID)
         let id = "connect-\(settings.groupID)"
         configs = try SharedTopic(
-            settings.storageTopic("config"), clients, clientID: "\(id)-configs"
+            settings.storageTopic("config"), clients, clientID: "\(id)-configs", onDeletion: .stop
         ) { records in
             worker.updateCluster { cluster, core in
                 for record in records {
@@ -70,23 +73,20 @@ final class WorkerCluster: Sendable {
                 }
             }
         }
-        statuses = try SharedTopic(
-            settings.storageTopic("status"), clients, clientID: "\(id)-statuses"
-        ) { records in
-            worker.updateCluster { cluster, _ in
-                for record in records {
-                    let key = String(decoding: record.key ?? [], as: UTF8.self)
-                    if let record = StatusRecord(key: key, value: record.value) {
-                        cluster.statuses.read(record)
-                    }
-                }
-            }
-        }
+        statuses = try StatusTopic(worker, clients, clientID: "\(id)-statuses")
         var network = NetworkSettings(bootstrap: [])
         try network.apply(clients.shared(["client.id": id]))
-        runner = try GroupMemberRunner(.init(settings, url: url), network, log) { assignment in
-            worker.updateCluster { cluster, _ in cluster.assigned(assignment) }
-        }
+        let lags = lags.continuation
+        runner = try GroupMemberRunner(
+            .init(settings, url: url), network, log, catchUp: { lags.yield() },
+            tell: { assignment in
+                worker.updateCluster { cluster, _ in cluster.assigned(assignment) }
+            })
+    }
+
+    /// The reasons why the worker cannot take part in its group or use an internal topic now.
+    var problems: [String] {
+        [runner.problem].compactMap { $0 } + configs.problems + offsets.problems + statuses.problems
     }
 
     /// Reads the internal topics and joins the group.
@@ -96,7 +96,7 @@ final class WorkerCluster: Sendable {
         do {
             // Sinks run without these two topics, and an offset lookup first reads to the end.
             try await offsets.start(admin, requiresRecords: false)
-            try await statuses.start(admin, requiresRecords: false)
+            try await statuses.start(admin)
             try await configs.start(admin)
         } catch {
             await close()
@@ -105,6 +105,7 @@ final class WorkerCluster: Sendable {
         worker.join(self)
         worker.updateCluster { cluster, _ in cluster.begin() }
         Task { await self.run() }
+        catchUpTask.withLock { $0 = Task { await self.catchUp() } }
         runner.updateConfigured(worker.updateCluster { cluster, _ in cluster.configured })
     }
 
@@ -113,6 +114,7 @@ final class WorkerCluster: Sendable {
         worker.updateCluster { cluster, _ in cluster.stop(number: Self.lastNumber) }
         for await _ in allStopped.stream { break }
         keyRenewalTask.withLock { $0 }?.cancel()
+        catchUpTask.withLock { $0 }?.cancel()
         await close()
     }
 
@@ -132,9 +134,7 @@ final class WorkerCluster: Sendable {
     private func run() async {
         for await effect in worker.clusterEffects.stream {
             switch effect {
-            case .write(let record):
-                let record = withVersion(record)
-                await statuses.post(key: Array(record.key.utf8), value: record.value)
+            case .write(let record): statuses.write(record)
             case .released(Self.lastNumber): allStopped.continuation.yield()
             case .released(let number):
                 reportAssignment()
@@ -149,17 +149,28 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    /// Returns the record with the connector plugin's version filled in.
-    private func withVersion(_ record: StatusRecord) -> StatusRecord {
-        func version(_ name: String) -> String? { worker.profile(of: name)?.version }
-        switch record {
-        case .connector(let name, var status?):
-            status.version = status.version ?? version(name)
-            return .connector(name, status)
-        case .task(let id, var status?):
-            status.version = status.version ?? version(id.connector)
-            return .task(id, status)
-        default: return record
+    /// Lets the worker return to its group whenever it has left because of a lag.
+    private func catchUp() async {
+        for await _ in lags.stream {
+            let outcome = await result {
+                try await retrying("read the config topic") { try await configs.refresh() }
+            }
+            if case .success = outcome { runner.caughtUp() }
+        }
+    }
+
+    /// Repeats an operation with a backoff until it succeeds, and logs each failure.
+    ///
+    /// - Parameter action: the operation as it follows "cannot" in the log.
+    /// - Throws: `CancellationError`.
+    func retrying(_ action: String, _ body: () async throws -> Void) async throws {
+        var delays = Backoff.connect(longest: 10_000)
+        var random = SystemRandomNumberGenerator()
+        while case .failure(let error) = await result(body) {
+            try Task.checkCancellation()
+            let delay = delays.next(using: &random)
+            log.warning("cannot \(action), retrying in \(delay) ms: \(error)")
+            try await Task.sleep(for: .milliseconds(delay))
         }
     }
 
@@ -179,19 +190,11 @@ final class WorkerCluster: Sendable {
 
     /// Publishes task configs through the leader, retrying indefinitely.
     private func publish(_ name: String, _ tasks: [[String: String]], _ number: UInt64) async {
-        var delays = Backoff.connect(longest: 10_000)
-        var random = SystemRandomNumberGenerator()
-        while worker.update({ $0.awaitsTasks(name, number: number) }) {
-            let outcome = await result { try await self.setTasks(name, tasks) }
-            guard case .failure(let error) = outcome else { return }
-            let delay = delays.next(using: &random)
-            log.info(
-                """
-                cannot write the task configs of connector \(name), retrying in \(delay) ms: \
-                \(error)
-                """
-            )
-            _ = await result { try await Task.sleep(for: .milliseconds(delay)) }
+        _ = await result {
+            try await retrying("write the task configs of connector \(name)") {
+                guard worker.update({ $0.awaitsTasks(name, number: number) }) else { return }
+                try await setTasks(name, tasks)
+            }
         }
     }
 
@@ -247,12 +250,10 @@ final class WorkerCluster: Sendable {
         }
     }
 
-    func forgetTopics(of name: String) async {
+    /// Deletes a connector's active topics from the status topic.
+    func forgetTopics(of name: String) {
         let topics = worker.updateCluster { cluster, _ in cluster.statuses.topics(of: name) }
-        for topic in topics {
-            let record = StatusRecord.topic(topic, connector: name, found: nil)
-            await statuses.post(key: Array(record.key.utf8), value: nil)
-        }
+        for topic in topics { statuses.write(.topic(topic, connector: name, found: nil)) }
     }
 
     /// Restarts the background task that replaces the session key when it expires, or cancels it if
@@ -261,35 +262,34 @@ final class WorkerCluster: Sendable {
         keyRenewalTask.withLock { keeper in
             keeper?.cancel()
             let isLeader = worker.updateCluster { cluster, _ in cluster.isLeader }
-            keeper = isLeader ? Task { await self.renewKeys() } : nil
+            keeper = isLeader ? Task { _ = await result { try await self.renewKeys() } } : nil
         }
     }
 
-    private func renewKeys() async {
-        if let leader, case .failure(let error) = await result({ try await leader.claim() }) {
-            log.warning(
-                "cannot fence previous leaders; retrying at the next config change: \(error)")
-        }
-        while !Task.isCancelled {
-            let old = worker.updateCluster { cluster, _ in cluster.sessionKey }
-            let now = Int64(Date().timeIntervalSince1970 * 1000)
-            let end = old.map { Date(timeIntervalSince1970: Double($0.createdMs) / 1000) }
-            let rest = end.map { settings.keyLifetime - .seconds(-$0.timeIntervalSinceNow) }
-            if let rest, rest > .zero {
-                _ = await result { try await Task.sleep(for: rest) }
-                continue
-            }
-            var random = SystemRandomNumberGenerator()
-            let key = (0..<settings.keyLength).map { _ in UInt8.random(in: 0...255, using: &random)
-            }
-            let outcome = await result {
-                try await self.write(.sessionKey(SessionKey(key: key, createdMs: now)))
-            }
-            if case .failure(let error) = outcome {
-                log.warning("cannot write the session key to the config topic: \(error)")
-                _ = await result { try await Task.sleep(for: .seconds(1)) }
+    /// Throws only when it is cancelled.
+    private func renewKeys() async throws {
+        if let leader { try await retrying("fence previous leaders") { try await leader.claim() } }
+        while true {
+            try Task.checkCancellation()
+            if let rest = remainingKeyLifetime { try await Task.sleep(for: rest) }
+            try await retrying("write the session key to the config topic") {
+                // An earlier attempt may have been stored although it failed.
+                guard remainingKeyLifetime == nil else { return }
+                let key = (0..<settings.keyLength).map { _ in UInt8.random(in: 0...255) }
+                let now = Int64(Date().timeIntervalSince1970 * 1000)
+                try await write(.sessionKey(SessionKey(key: key, createdMs: now)))
             }
         }
+    }
+
+    /// The time until the session key expires; nil if it has expired or there is none.
+    private var remainingKeyLifetime: Duration? {
+        guard let key = worker.updateCluster({ cluster, _ in cluster.sessionKey }) else {
+            return nil
+        }
+        let created = Date(timeIntervalSince1970: Double(key.createdMs) / 1000)
+        let rest = settings.keyLifetime - .seconds(-created.timeIntervalSinceNow)
+        return rest > .zero ? rest : nil
     }
 }
 

@@ -46,12 +46,7 @@ final class ConnectAPI: Sendable {
                     "version": .string(ConnectVersion.kafka), "commit": .string(build),
                     "kafka_cluster_id": .string(clusterID),
                 ]))
-        case .health:
-            return Reply(
-                body: .map([
-                    "status": "healthy",
-                    "message": "The worker has started and is ready to handle requests.",
-                ]))
+        case .health: return health()
         case .plugins, .pluginConfig, .validate: return try await plugins(route, body)
         case .loggers, .logger, .setLogger: return try await loggers(route, body)
         case .offsets, .setOffsets, .deleteOffsets: return try await offsets(route, body)
@@ -65,6 +60,21 @@ final class ConnectAPI: Sendable {
     }
 
     // MARK: Queries
+
+    /// Responds with 500, as Kafka's worker does, while the worker cannot do its work (KIP-1017).
+    private func health() -> Reply {
+        let problems = cluster?.problems ?? []
+        guard problems.isEmpty else {
+            let message = "The worker is not healthy: " + problems.joined(separator: "; ")
+            return Reply(
+                status: 500, body: .map(["status": "unhealthy", "message": .string(message)]))
+        }
+        return Reply(
+            body: .map([
+                "status": "healthy",
+                "message": "The worker has started and is ready to handle requests.",
+            ]))
+    }
 
     private func read(_ route: APIRoute) throws(APIError) -> Reply {
         switch route {
@@ -207,7 +217,7 @@ final class ConnectAPI: Sendable {
         case .resetTopics(let name):
             try checkTopicTracking(reset: true)
             worker.update { $0.resetTopics(of: name) }
-            await cluster?.forgetTopics(of: name)
+            cluster?.forgetTopics(of: name)
             return Reply(status: 202)
         case .restartTask(let id):
             _ = try known(id.connector)
