@@ -107,7 +107,10 @@ class Reader:
 
     def receives(self, *values):
         """It has then read exactly these values, of which a rebalance may have repeated some."""
-        wait_for(lambda: self.read() and values[-1] in self.values, f"{values}", 60)
+        deadline = time.monotonic() + 60
+        while values[-1] not in self.values:
+            last = self.read()
+            assert time.monotonic() < deadline, (last, self.values[-5:])
         assert sorted(set(self.values)) == list(values)
 
     def reads_only(self, status, text="", seconds=2.5):
@@ -201,9 +204,11 @@ def test_reads_report_that_the_gateway_cannot_authenticate(new_server, new_reade
     reader.receives(0)
     start("other")
     reader.fails(401, "Authentication failed")
+    # A credential check deletes the instance within 5 s, as it does that of any user.
+    reader.reads_only(401, seconds=6)
     start("secret")
     reader.write(1)
-    reader.receives(0, 1)
+    reader.fails(404, "Create one")
 
 
 def join(node, **settings):

@@ -65,6 +65,16 @@ import Testing
         #expect(cluster.hasRefused)
     }
 
+    @Test func aSecurityFailureLastsUntilAConnectionSucceeds() throws {
+        let driver = try assigned()
+        let failure = SecurityFailure.noCredentials("the token has expired")
+        driver.distrust = failure
+        try driver.run { driver.core.readErrors == [.security(failure)] }
+        #expect(driver.core.readErrors == [.security(failure)])
+        driver.distrust = nil
+        try expectRecovery(driver)
+    }
+
     @Test func aRetriableErrorIsReportedOnlyOnceItHasLasted() {
         var filter = ReadErrorFilter<ContinuousClock.Instant>()
         let start = ContinuousClock.now

@@ -8,7 +8,7 @@ import MartletClient
 struct NodeWorkerTopics {
     private static let kinds = ["config", "offset", "status"]
     private static let maxReplicas = 3
-    /// How long the worker waits for brokers. They may never come: a voter need not be a broker.
+    /// How long the worker waits for brokers. They may never start: a voter need not be a broker.
     private static let timeout = Duration.seconds(60)
     private static let interval = Duration.milliseconds(200)
 

@@ -388,7 +388,7 @@ actor ConsumerInstance {
         return records.bytes
     }
 
-    /// Acknowledges the earlier reads, and retries what has failed.
+    /// Acknowledges the earlier reads, and retries a failed consumer or partitions.
     private func startRead() async throws -> SharingConsumer {
         await commitSoon()
         if let error = deferredError.take() { throw error }
