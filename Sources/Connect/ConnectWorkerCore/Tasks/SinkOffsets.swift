@@ -41,8 +41,9 @@ public struct SinkOffsets: Sendable {
     ///   - next: the offset after the last record.
     public mutating func deliver(_ partition: TopicPartition, from first: Int64, to next: Int64) {
         guard let place = partitionStates[partition] else { return }
+        // Input that starts before the last commit follows a truncation, and must be committed too.
         partitionStates[partition] = PartitionState(
-            delivered: next, committed: place.committed ?? first)
+            delivered: next, committed: min(place.committed ?? first, first))
     }
 
     /// Returns the offsets that are delivered but not committed.

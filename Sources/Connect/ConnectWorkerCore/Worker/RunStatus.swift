@@ -34,6 +34,28 @@ public struct RunStatus: Sendable, Equatable {
     }
 }
 
+/// The traces of running tasks. `doctor` recognizes a stall by the same prefix.
+extension RunStatus {
+    private static let stallPrefix = "The task is stalled: "
+    private static let retryPrefix = "The task is retrying after an error: "
+
+    /// Returns the trace of a running task on one line, or nil if it is healthy.
+    package static func trace(stall: String?, errors: [String]) -> String? {
+        let retry = errors.isEmpty ? nil : retryPrefix + errors.joined(separator: "; ")
+        guard let stall else { return retry }
+        return stallPrefix + stall + (retry.map { ". \($0)" } ?? "")
+    }
+
+    /// Whether a running task has input and makes no progress.
+    package var isStalled: Bool { state == .running && trace?.hasPrefix(Self.stallPrefix) == true }
+
+    /// Whether a running connector or task is retrying after an error.
+    package var isRetrying: Bool {
+        guard state == .running, let trace else { return false }
+        return !isStalled || trace.contains(Self.retryPrefix)
+    }
+}
+
 /// Identifies one task of a connector.
 public struct TaskID: Sendable, Hashable, Comparable, CustomStringConvertible {
     public let connector: String

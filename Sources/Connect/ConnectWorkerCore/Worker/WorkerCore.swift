@@ -54,6 +54,11 @@ public struct WorkerCore: Sendable {
         /// The error of the connector's last start, kept until the callers that wait for it are
         /// notified.
         var startFailure: String?
+        /// Whether a start has succeeded here since the last change of config or restart.
+        var hasStarted = false
+        /// The error of the last start if it is being retried, and the number of such starts in a
+        /// row.
+        var retry: (trace: String, attempts: Int)?
         /// The connector config that the task configs were generated from.
         var appliedConfig: [String: String]?
         var taskConfigs: [[String: String]] = []
@@ -63,6 +68,13 @@ public struct WorkerCore: Sendable {
         var isRemoved = false
         var waiters: [UInt64] = []
         var topics = UTF8Set()
+
+        /// Requests a start that counts as the first, so that an error may fail the connector.
+        mutating func requestStart() {
+            isDue = true
+            hasStarted = false
+            retry = nil
+        }
     }
 
     var connectors = UTF8Dictionary<Connector>()
@@ -102,7 +114,7 @@ public struct WorkerCore: Sendable {
                 renew(name, config, target)
             } else {
                 connectors[name]?.config = config
-                connectors[name]?.isDue = true
+                connectors[name]?.requestStart()
             }
             settle(name)
         case .tasks(let name, let configs):
@@ -115,7 +127,7 @@ public struct WorkerCore: Sendable {
         case .target(let name, let target):
             // A stopped connector has no tasks, so it must start again to regenerate them.
             if connectors[name]?.target == .stopped, target != .stopped {
-                connectors[name]?.isDue = true
+                connectors[name]?.requestStart()
             }
             connectors[name]?.target = target
             settle(name)
@@ -143,7 +155,7 @@ public struct WorkerCore: Sendable {
         for name in connectors.keys.sortedByBytes() {
             if !owns(name) {
                 connectors[name]?.start = nil
-                connectors[name]?.isDue = true
+                connectors[name]?.requestStart()
                 connectors[name]?.status = RunStatus(.unassigned)
             }
             for number in connectors[name]?.tasks.indices ?? 0..<0 {
@@ -169,30 +181,11 @@ public struct WorkerCore: Sendable {
     public func owns(_ connector: String) -> Bool { share?.connectors.contains(connector) ?? true }
     public func owns(_ task: TaskID) -> Bool { share?.tasks.contains(task) ?? true }
 
-    /// Regenerates the task configs of a running connector. If they are unchanged, the tasks keep
-    /// running.
-    ///
-    /// - Parameter number: identifies the connector start that scheduled this refresh. The call
-    ///   has no effect if the connector has been started again since.
-    public mutating func refresh(_ name: String, after number: UInt64) {
-        guard let connector = connectors[name], connector.lastStart == number, owns(name),
-            connector.status.state == .running
-        else { return }
-        connectors[name]?.isDue = true
-        settle(name)
-    }
-
-    /// Returns whether the connector start identified by `number` is still in progress, which it is
-    /// until its task configs have been applied.
-    public func awaitsTasks(_ name: String, number: UInt64) -> Bool {
-        connectors[name]?.start == number
-    }
-
     /// Restarts a connector, some of its tasks, or both.
     public mutating func restart(_ name: String, connector: Bool, tasks: [Int]) {
         guard connectors[name] != nil else { return }
         if connector, owns(name) {
-            connectors[name]?.isDue = true
+            connectors[name]?.requestStart()
             connectors[name]?.status = RunStatus(.restarting)
         }
         for number in tasks
@@ -219,52 +212,21 @@ public struct WorkerCore: Sendable {
 
     // MARK: Events
 
-    /// Reports a connector's task configs, or its failure to start.
-    ///
-    /// - Returns: the change to apply if the tasks must be replaced, otherwise nil.
-    public mutating func connectorStarted(
-        _ name: String, number: UInt64, _ outcome: Result<[[String: String]], RunFailure>
-    ) -> ConfigChange? {
-        guard var connector = connectors[name], connector.start == number else { return nil }
-        switch outcome {
-        case .failure(let failure):
-            connector.status = RunStatus(.failed, trace: failure.trace)
-            connector.startFailure = failure.trace
-        case .success(let configs):
-            connector.status = RunStatus(.running)
-            let isSame =
-                connector.taskConfigs.elementsEqual(configs, by: Self.haveSameValues)
-                && connector.appliedConfig.map { Self.haveSameValues($0, connector.config) } == true
-            if !isSame {
-                connectors[name] = connector
-                return .tasks(name, configs)
-            }
-        }
-        connector.start = nil
-        connectors[name] = connector
-        settle(name)
-        return nil
-    }
-
-    /// Returns whether two configs are equal, comparing values by bytes: `==` would miss a change
-    /// between two Unicode spellings of a path.
-    private static func haveSameValues(_ a: [String: String], _ b: [String: String]) -> Bool {
-        a.mapValues { UTF8Key($0) } == b.mapValues { UTF8Key($0) }
-    }
-
-    /// Reports that the task instance `run` is processing records or is paused.
+    /// Reports that the task instance `run` is processing records, or is paused and writes nothing
+    /// more. The error that it is retrying stays.
     public mutating func taskIsRunning(run: UInt64, isPaused: Bool) {
-        guard let id = runs[run], connectors[id.connector]?.tasks[id.number].isStopping == false
-        else { return }
-        connectors[id.connector]?.tasks[id.number].status =
-            RunStatus(isPaused ? .paused : .running)
+        guard let id = runs[run], task(id)?.isStopping == false else { return }
+        connectors[id.connector]?.tasks[id.number].status.state = isPaused ? .paused : .running
     }
 
     /// Reports the error that the task instance `run` is retrying, or nil once it has recovered.
-    /// The task's state does not change.
+    /// A task that is retrying its start counts as running or paused.
     public mutating func taskIsRetrying(run: UInt64, _ trace: String?) {
-        guard let id = runs[run], task(id)?.isStopping == false else { return }
+        guard let id = runs[run], let task = task(id), !task.isStopping else { return }
         connectors[id.connector]?.tasks[id.number].status.trace = trace
+        if trace != nil, [.unassigned, .restarting].contains(task.status.state) {
+            taskIsRunning(run: run, isPaused: task.isPaused)
+        }
     }
 
     /// Reports that the task instance `run` has stopped or failed.
@@ -294,7 +256,8 @@ public struct WorkerCore: Sendable {
 
     // MARK: Reconciliation
 
-    private mutating func settle(_ name: String) {
+    /// Starts, stops and pauses a connector and its tasks as its state requires.
+    mutating func settle(_ name: String) {
         guard let connector = connectors[name] else { return }
         if connector.isRemoved || connector.target == .stopped {
             // A start in progress may never report, and must not block the next one.
@@ -357,7 +320,8 @@ public struct WorkerCore: Sendable {
         guard let connector = connectors[name] else { return }
         let isPaused = connector.target == .paused
         if connector.status.state != .failed, owns(name) {
-            connectors[name]?.status = RunStatus(isPaused ? .paused : .running)
+            connectors[name]?.status = RunStatus(
+                isPaused ? .paused : .running, trace: connector.retry?.trace)
         }
         for (number, task) in connector.tasks.enumerated() {
             guard let run = task.run, !task.isStopping, task.isPaused != isPaused else { continue }

@@ -24,7 +24,8 @@ public protocol Connector: Sendable {
     /// when a worker starts. Must change nothing. It is cancelled after 30 s.
     static func checkConnection(_ settings: Settings) async -> [(key: String, error: String)]
 
-    /// Divides the work into tasks. Returns each task's overrides of the connector's config.
+    /// Divides the work into tasks. Returns each task's overrides of the connector's config. A
+    /// `RetriableError` is retried, and so is any error after a call has succeeded.
     ///
     /// - Parameter count: `tasks.max`.
     static func tasks(_ settings: Settings, atMost count: Int) async throws -> [[String: String]]
@@ -125,7 +126,7 @@ public struct SourceOffsets: Sendable {
 ///
 /// The worker never calls its methods concurrently.
 public protocol SinkConnector: Connector {
-    /// Writes records in order. The worker handles thrown errors as follows:
+    /// Writes at most `max.poll.records` records in order. The worker handles thrown errors as follows:
     /// - `RetriableError`: it retries the same records after a backoff.
     /// - `RejectedRecords`: it treats the other records as written, and applies `errors.tolerance`
     ///   to the rejected ones.

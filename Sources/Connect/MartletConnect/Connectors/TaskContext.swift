@@ -1,7 +1,7 @@
+import ClientCore
 public import ConnectWorkerCore
 import KafkaWire
 public import Logging
-package import MartletClient
 
 /// A task's identity and logger.
 public struct TaskContext: Sendable {
@@ -60,8 +60,51 @@ public struct TaskContext: Sendable {
         if retries.set(nil, of: subject) { log.info("task \(id) has resumed \(subject)") }
     }
 
+    /// Logs an error that stops all of the task's work, and shows it in the task's status.
+    func reportRetry(_ error: RetriableError, in delay: Duration) {
+        log.warning(
+            """
+            task \(id) hit a retriable error, retrying in \(delay.wholeMilliseconds) ms: \
+            \(secrets.hide(error.description))
+            """, metadata: ["event": "task-retrying"])
+        retries.show(error.description, retryingIn: delay)
+    }
+
+    /// Reports an error, and backs off before the retry. Throws if the task is cancelled.
+    func wait(_ delays: inout Backoff, after error: RetriableError) async throws {
+        var random = SystemRandomNumberGenerator()
+        let delay = Duration.milliseconds(delays.next(using: &random))
+        reportRetry(error, in: delay)
+        try await Task.sleep(for: delay)
+    }
+
+    /// Repeats `attempt` with a backoff for as long as it throws `RetriableError`.
+    nonisolated(nonsending) func retrying<Value>(
+        maxDelayMs: Int64, _ attempt: nonisolated(nonsending) () async throws -> Value
+    ) async throws -> Value {
+        var delays = Backoff.connect(longest: maxDelayMs)
+        var hasFailed = false
+        while true {
+            do {
+                let value = try await attempt()
+                if hasFailed { retries.clear() }
+                return value
+            } catch let error as RetriableError {
+                hasFailed = true
+                try await wait(&delays, after: error)
+            }
+        }
+    }
+
+    /// Shows in the task's status that it makes no progress, or for nil that it does.
+    func reportStall(_ reason: String?) {
+        guard retries.setStall(reason) else { return }
+        guard let reason else { return log.info("task \(id) is no longer stalled") }
+        log.warning("task \(id) is stalled: \(reason)", metadata: ["event": "task-stalled"])
+    }
+
     /// Logs and counts the input that a consumer has lost by resetting its position.
-    package func report(_ reset: PositionReset) {
+    func report(_ reset: PositionReset) {
         if let range = reset.skipped { return reportMissed(range, of: reset.partition) }
         log.warning(
             """

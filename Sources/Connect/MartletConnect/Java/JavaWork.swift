@@ -55,7 +55,10 @@ extension Worker {
             host: try environment.javaHost(), title: "task \(id)", start: start, gate: gate
         ) { event in
             if event.op == "running" {
-                self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) }
+                self.update { core in
+                    core.taskIsRetrying(run: run, nil)
+                    core.taskIsRunning(run: run, isPaused: gate.isPaused)
+                }
             } else if let topic = event["topic"].string {
                 self.recordTopicUse(topic, id)
             }

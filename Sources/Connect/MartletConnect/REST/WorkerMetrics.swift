@@ -42,16 +42,29 @@ extension ConnectAPI {
                 let tasks = status.tasks.enumerated().filter { core.owns(TaskID(name, $0.offset)) }
                     .flatMap { number, task -> [Sample] in
                         let own = [("task", "\(number)")]
-                        let isRetrying = task.state == .running && task.trace != nil
-                        let exits = worker.taskExits.count(of: TaskID(name, number))
+                        let id = TaskID(name, number)
+                        let exits = worker.taskExits.count(of: id)
+                        let missed = worker.missedRecords.withLock { $0[id] ?? 0 }
                         return [
                             ("kafka_connect_connector_task_status", shown(task) + own, 1),
-                            ("martlet_connect_task_retrying", labels + own, isRetrying ? 1 : 0),
+                            (
+                                "martlet_connect_task_retrying", labels + own,
+                                task.isRetrying ? 1 : 0
+                            ),
+                            ("martlet_connect_task_stalled", labels + own, task.isStalled ? 1 : 0),
+                            (
+                                "martlet_connect_task_missed_records_total", labels + own,
+                                Double(missed)
+                            ),
                             ("martlet_connect_task_recent_exits", labels + own, Double(exits)),
                         ]
                     }
                 guard core.owns(name) else { return tasks }
-                return tasks + [("kafka_connect_connector_status", shown(status.connector), 1)]
+                let isRetrying = status.connector.isRetrying
+                return tasks + [
+                    ("kafka_connect_connector_status", shown(status.connector), 1),
+                    ("martlet_connect_connector_retrying", labels, isRetrying ? 1 : 0),
+                ]
             }
         }
     }

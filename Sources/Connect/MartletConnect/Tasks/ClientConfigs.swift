@@ -12,9 +12,8 @@ struct ClientConfigs: Sendable {
     let connector: [String: String]
     let log: Logger
 
-    /// `max.poll.records`: the maximum number of records per sink write, rounded up to a whole
-    /// batch.
-    var pollLimit: Int {
+    /// `max.poll.records`: the maximum number of records in a sink's write.
+    var maxPollRecords: Int {
         properties("consumer", [:])["max.poll.records"].flatMap { Int($0) } ?? 500
     }
 
@@ -49,12 +48,14 @@ struct ClientConfigs: Sendable {
     /// Returns the settings of a consumer in the connector's group, with auto-commit off by
     /// default.
     func consumer(_ id: TaskID) throws(ClientError) -> ConsumerSettings {
-        let given = properties(
+        var given = properties(
             "consumer",
             [
                 "client.id": "connector-consumer-\(id)", "group.id": "connect-\(id.connector)",
                 "auto.offset.reset": "earliest", "enable.auto.commit": "false",
             ])
+        // The task applies this key. The consumer warns that it ignores an invalid value.
+        if given["max.poll.records"].flatMap({ Int($0) }) != nil { given["max.poll.records"] = nil }
         var settings = ConsumerSettings(network: .init(bootstrap: []).ignoringCancellation)
         try settings.apply(given)
         warnOnFailure { () throws(ClientError) in _ = try ConsumerSettings(properties: given) }

@@ -24,6 +24,8 @@ final class DeadLetterQueue: Sendable {
     }
 
     /// Creates the topic if it does not exist.
+    ///
+    /// - Throws: `RetriableError` while the cluster is unavailable; otherwise `RunFailure`.
     func create() async throws {
         let key = "errors.deadletterqueue.topic.replication.factor"
         let replicationFactor = task.config[key].flatMap(Int16.init) ?? 3
@@ -38,6 +40,9 @@ final class DeadLetterQueue: Sendable {
         guard case .failure(let error) = outcome,
             (error as? ClientError)?.kafkaError != .topicAlreadyExists
         else { return }
+        if (error as? ClientError)?.isRetriable == true {
+            throw RetriableError("cannot create the dead letter queue topic \(topic): \(error)")
+        }
         throw RunFailure(
             "cannot create the dead letter queue topic \(topic) with \(key)=\(replicationFactor): "
                 + "\(error)"

@@ -38,6 +38,11 @@ struct ProduceFailure: Error, CustomStringConvertible {
         }
     }
 
+    /// Whether an ACL denies the topic or its creation, which leaves the producer usable.
+    var isDenial: Bool {
+        isTopicCreation ? error.isDenial : error.kafkaError == .topicAuthorizationFailed
+    }
+
     /// The failure as `errors.log.enable` reports it.
     var recordFailure: RecordFailure {
         RecordFailure(

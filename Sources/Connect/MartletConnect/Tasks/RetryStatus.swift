@@ -1,7 +1,9 @@
+import ConnectWorkerCore
 import KafkaText
 import Synchronization
 
-/// Shows the errors that a task is retrying in its status, so that it does not look healthy.
+/// Shows a task's stall and the errors that it is retrying in its status, so that it does not look
+/// healthy.
 final class RetryStatus: Sendable {
     private struct State {
         /// The error that stops all of the task's work.
@@ -9,6 +11,8 @@ final class RetryStatus: Sendable {
         var expiry: Task<Void, Never>?
         /// The errors that stop only one topic, group or job, by its name.
         var partialErrors = UTF8Dictionary<String>()
+        /// Why the task makes no progress.
+        var stall: String?
 
         var trace: String? {
             let subjects = partialErrors.keys.sortedByBytes()
@@ -19,8 +23,7 @@ final class RetryStatus: Sendable {
             if subjects.count > named.count {
                 errors.append("and \(subjects.count - named.count) more, which the log names")
             }
-            guard !errors.isEmpty else { return nil }
-            return "The task is retrying after an error: \(errors.joined(separator: "; "))"
+            return RunStatus.trace(stall: stall, errors: errors)
         }
     }
 
@@ -64,6 +67,13 @@ final class RetryStatus: Sendable {
     func set(_ error: String?, of subject: String) -> Bool {
         guard state.withLock({ $0.partialErrors[subject] != error }) else { return false }
         update { $0.partialErrors[subject] = error }
+        return true
+    }
+
+    /// Sets or removes the reason for a stall. Returns whether it has changed.
+    func setStall(_ reason: String?) -> Bool {
+        guard state.withLock({ $0.stall != reason }) else { return false }
+        update { $0.stall = reason }
         return true
     }
 

@@ -164,15 +164,25 @@ final class SchemaLookups: Sendable {
 }
 
 extension TaskRun {
-    /// Converts a record, performing the schema lookups that its converters need. Retries
-    /// indefinitely while the registry is unavailable.
+    /// Converts a record like `attemptConversion`, but retries indefinitely while the registry is
+    /// unavailable.
     ///
     /// - Throws: `RecordFailure` or `CancellationError`.
-    func convert<Value: Sendable>(
+    nonisolated(nonsending) func convert<Value: Sendable>(
         with pipeline: inout RecordPipeline,
         _ body: (inout RecordPipeline) throws(RecordFailure) -> Value
     ) async throws -> Value {
-        var delays = Backoff.connect(longest: errors.maxDelay)
+        try await retrying { try await attemptConversion(with: &pipeline, body) }
+    }
+
+    /// Converts a record, performing the schema lookups that its converters need.
+    ///
+    /// - Throws: `RecordFailure`; `RetriableError` if the registry is unavailable;
+    ///   `CancellationError`.
+    nonisolated(nonsending) func attemptConversion<Value: Sendable>(
+        with pipeline: inout RecordPipeline,
+        _ body: (inout RecordPipeline) throws(RecordFailure) -> Value
+    ) async throws -> Value {
         while true {
             let failure: RecordFailure
             do throws(RecordFailure) { return try body(&pipeline) } catch { failure = error }
@@ -187,8 +197,6 @@ extension TaskRun {
                         same fields, because \(secrets.hide(reason))
                         """)
                 }
-            } catch let error as RetriableError {
-                try await wait(&delays, after: error)
             } catch let error as DataError {
                 throw RecordFailure(
                     failure.stage, failure.className, exception: DataError.javaClassName,

@@ -47,24 +47,30 @@ extension TaskRun {
     /// Creates the connector instance, retrying indefinitely on `RetriableError`.
     func connector<Kind: Connector>(_ type: Kind.Type) async throws -> Kind {
         let settings = try Kind.Settings(config: config)
-        var delays = Backoff.connect(longest: errors.maxDelay)
-        while true {
-            do { return try await Kind(settings, context) } catch let error as RetriableError {
-                try await wait(&delays, after: error)
-            }
-        }
+        return try await retrying { try await Kind(settings, context) }
     }
 
-    /// Backs off before a retry. Throws if the task is cancelled.
-    func wait(_ delays: inout Backoff, after error: RetriableError) async throws {
-        var random = SystemRandomNumberGenerator()
-        let delay = delays.next(using: &random)
-        let reason = secrets.hide(error.description)
-        log.warning(
-            "task \(id) hit a retriable error, retrying in \(delay) ms: \(reason)",
-            metadata: ["event": "task-retrying"])
-        retries.show(reason, retryingIn: .milliseconds(delay))
-        try await Task.sleep(for: .milliseconds(delay))
+    /// Repeats `attempt` with a backoff for as long as it throws `RetriableError`.
+    nonisolated(nonsending) func retrying<Value>(
+        _ attempt: nonisolated(nonsending) () async throws -> Value
+    ) async throws -> Value {
+        try await context.retrying(maxDelayMs: errors.maxDelay, attempt)
+    }
+
+    /// Runs `body`, and meanwhile shows in the task's status whether it is stalled.
+    ///
+    /// - Parameter stall: returns the reason for a stall, or nil. Called once a second.
+    func watchingProgress(
+        _ stall: @escaping @Sendable () -> String?, during body: () async throws -> Void
+    ) async throws {
+        let watch = Task {
+            while true {
+                try await Task.sleep(for: .seconds(1))
+                context.reportStall(stall())
+            }
+        }
+        defer { watch.cancel() }
+        try await body()
     }
 }
 

@@ -19,6 +19,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         var bytes = 0
         /// The first failed send. If set, the transaction must not be committed.
         var failure: ProduceFailure?
+        /// Whether the source has delivered records since the last commit.
+        var isWriting = false
+        var progress: TaskProgress
     }
 
     private let task: TaskRun
@@ -29,6 +32,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private let state: Mutex<State>
     /// Serializes batch writes and commits.
     private let mutex = AsyncMutex()
+    /// Delivers the error of a commit before a pause to the task.
+    private let failures = AsyncStream<any Error>.makeStream(bufferingPolicy: .bufferingOldest(1))
     /// Started when the task stops. After `offset.flush.timeout.ms` it closes the producer without
     /// flushing, to unblock calls that wait for Kafka.
     private let abandonTimer = Mutex<Task<Void, Never>?>(nil)
@@ -41,14 +46,17 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             task.clients.producer(task.id, transactionalID: id), logger: task.log)
         writer = try RecordWriter(task, producer)
         boundary = TransactionBoundary(task.config, worker: task.worker)
-        state = Mutex(State(transaction: SourceTransaction(boundary)))
+        var interval = task.worker.flushInterval
+        if case .interval(let own) = boundary { interval = own }
+        let progress = TaskProgress(commitInterval: interval)
+        state = Mutex(State(transaction: SourceTransaction(boundary), progress: progress))
     }
 
     /// Runs until the task is cancelled, or throws on a fatal error.
     func run() async throws {
         let outcome = await withTaskCancellationHandler {
             await result {
-                try await takeOver()
+                try await task.retrying { try await takeOver() }
                 let source = try await task.connector(Source.self)
                 task.started()
                 let outcome = await result { try await self.run(source) }
@@ -94,13 +102,20 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     }
 
     private func run(_ source: Source) async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await self.write(allOf: source) }
-            if case .interval(let interval) = boundary {
-                group.addTask { try await self.commitPeriodically(interval, source) }
+        task.gate.onPause { await self.pause(source) }
+        defer { task.gate.onPause(nil) }
+        try await task.watchingProgress(stall) {
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await self.write(allOf: source) }
+                if case .interval(let interval) = boundary {
+                    group.addTask { try await self.commitPeriodically(interval, source) }
+                }
+                group.addTask {
+                    for await failure in self.failures.stream { throw failure }
+                }
+                defer { group.cancelAll() }
+                _ = try await group.next()
             }
-            defer { group.cancelAll() }
-            _ = try await group.next()
         }
     }
 
@@ -110,7 +125,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         var hasFailed = state.withLock { $0.failure != nil } || !task.isCurrent()
         if case .failure(let error) = outcome, !(error is CancellationError) { hasFailed = true }
         if !hasFailed {
-            let last = await result { try await self.withMutex { try await self.commit(source) } }
+            let last = await result { try await self.mutex.take { try await self.commit(source) } }
             if case .failure(let error) = last {
                 task.log.error(
                     "task \(task.id) is stopping without committing its last records: \(error)")
@@ -134,10 +149,9 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
                 let offsets = try await takeover.offsets.offsets(of: task.id.connector)
                 var pipeline = task.pipeline
                 for try await batch in try await source.batches(after: offsets) {
-                    await task.gate.pass()
-                    // Cancellation opens the gate of a paused task, which must not write.
-                    if Task.isCancelled { return }
-                    try await withMutex { try await write(batch, of: source, &pipeline) }
+                    try await task.gate.whenOpen(holding: mutex) {
+                        try await write(batch, of: source, &pipeline)
+                    }
                     if !batch.isEmpty { delays.reset() }
                     task.retries.clear()
                 }
@@ -145,15 +159,15 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             } catch let error as RetriableError {
                 // Commit the open transaction before retrying, because the source restarts from the
                 // committed offsets.
-                try await withMutex { try await commit(source) }
-                try await task.wait(&delays, after: error)
+                try await mutex.take { try await commit(source) }
+                try await task.context.wait(&delays, after: error)
             }
         }
     }
 
     /// Commits the last records of an exhausted source, then idles until the task is cancelled.
     private func finish(_ source: Source) async throws {
-        try await withMutex { try await commit(source) }
+        try await mutex.take { try await commit(source) }
         task.log.info("task \(task.id) has reached the end of its source")
         task.finished()
         while true { try await Task.sleep(for: .seconds(3600)) }
@@ -162,6 +176,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
     private func write(
         _ batch: [SourceRecord], of source: Source, _ pipeline: inout RecordPipeline
     ) async throws {
+        if !batch.isEmpty { state.withLock { $0.isWriting = true } }
         for record in batch {
             if Task.isCancelled { return }
             try await write(record, &pipeline)
@@ -227,7 +242,7 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
             let now = ClientLoop<ProducerCore>.now
             let end = state.withLock { $0.transaction.end } ?? now + interval
             try await Task.sleep(for: max(end - now, .milliseconds(1)))
-            try await withMutex {
+            try await mutex.take {
                 let now = ClientLoop<ProducerCore>.now
                 if state.withLock({ $0.transaction.isDue(now) }) { try await commit(source) }
             }
@@ -257,6 +272,8 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         let ended = state.withLock { state in
             state.isOpen = false
             state.bytes = 0
+            state.isWriting = false
+            state.progress.commit()
             return state.transaction.finish()
         }
         await takeover.offsets.committed(task.id.connector, offsets)
@@ -266,22 +283,20 @@ final class TransactionalSourceTask<Source: SourceConnector>: Sendable {
         source.stored(offsets.compactMap { one in one.offset.map { (one.partition, $0) } })
     }
 
-    /// Runs `body` while holding `mutex`, and periodically logs a warning if it is slow to finish.
-    private func withMutex(_ body: () async throws -> Void) async throws {
-        let task = task
-        let slowWarning = Task {
-            while true {
-                try await Task.sleep(for: .seconds(30))
-                task.log.warning(
-                    """
-                    task \(task.id) is still waiting for Kafka; check that the brokers are \
-                    reachable and that its topics exist
-                    """
-                )
-            }
+    /// Commits the open transaction, so that a paused task has written all that it will.
+    private func pause(_ source: Source) async {
+        do { try await mutex.take { try await commit(source) } } catch {
+            failures.continuation.yield(error)
         }
-        defer { slowWarning.cancel() }
-        try await mutex.take(body)
+    }
+
+    /// Returns why the task is stalled, or nil if it is not.
+    @Sendable private func stall() -> String? {
+        let now = ClientLoop<ProducerCore>.now
+        return state.withLock { state in
+            state.progress.observe(hasInput: state.isWriting, now: now)
+            return state.progress.stall(at: now)
+        }
     }
 }
 

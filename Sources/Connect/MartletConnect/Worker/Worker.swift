@@ -35,6 +35,8 @@ final class Worker: Sendable {
 
     let environment: WorkerEnvironment
     let taskExits = TaskExits()
+    /// The input records that each task has missed since the worker started.
+    let missedRecords = Mutex<[TaskID: Int64]>([:])
     private let state: Mutex<State>
     private let runs = Mutex<[UInt64: Run]>([:])
     /// The connection to the group, or nil in standalone mode.
@@ -177,17 +179,8 @@ final class Worker: Sendable {
         }
     }
 
-    private func startConnector(_ name: String, _ config: [String: String], _ number: UInt64) async
-    {
-        // An upgrade or a new worker config may change the runtime that a stored config selects.
-        let previous = ConnectorRuntime(ofTask: update { $0.taskConfigs(of: name)?.first })
-        let choice = environment.choice(for: config)
-        if let error = choice.unrequestedMove(from: previous) {
-            return report(name, number, .failure(RunFailure(error)))
-        }
-        guard choice.runtime == .java else {
-            return await startNativeConnector(name, config, number)
-        }
+    /// Runs a Java connector's instance for the connector start `number`.
+    func startJavaConnector(_ name: String, _ config: [String: String], _ number: UInt64) {
         guard update({ $0.startInstance(name, number: number) }) else { return }
         log.info("connector \(name) runs in the JVM")
         javaConnectors.start(name, number) { gate in
@@ -198,43 +191,11 @@ final class Worker: Sendable {
         update { _ in }
     }
 
-    private func startNativeConnector(
-        _ name: String, _ config: [String: String], _ number: UInt64
-    ) async {
-        var secrets = Secrets(config, resolved: config)
-        let outcome = await result { () -> [[String: String]] in
-            let resolved = try environment.resolve(config)
-            secrets = Secrets(config, resolved: resolved)
-            let plugin = try environment.plugins.connector(resolved)
-            let count = resolved["tasks.max"].flatMap { Int($0) } ?? 1
-            let tasks = try await plugin.tasks(resolved, count).prefix(count)
-            return tasks.map { own in
-                let task = config.merging(own) { $1 }.merging(["task.class": plugin.taskClassName])
-                { $1 }
-                return environment.java == nil
-                    ? task : ConnectorRuntime.native.marking(task, plugin.kind)
-            }
-        }
-        report(name, number, outcome.mapError { RunFailure(secrets.hide("\($0)")) })
-        if case .success = outcome { await refreshLater(name, config, number) }
-    }
-
-    /// Reports the task configs or the failure of the connector start `number`, and applies or
-    /// publishes new task configs.
-    ///
-    /// - Parameter isRepeated: whether the start has reported before, as a Java connector may.
-    func report(
-        _ name: String, _ number: UInt64, _ outcome: Result<[[String: String]], RunFailure>,
-        isRepeated: Bool = false
-    ) {
-        if case .failure(let failure) = outcome {
-            log.error(
-                "connector \(name) failed to start: \(failure.trace)",
-                metadata: ["event": "connector-failed"])
-        }
+    /// Reports the outcome of the connector start `number` through `body`, and applies or publishes
+    /// the new task configs that it returns.
+    func finishStart(_ number: UInt64, _ body: (inout WorkerCore) -> ConfigChange?) {
         state.withLock { state in
-            if isRepeated { state.core.reopenStart(name, number: number) }
-            if let change = state.core.connectorStarted(name, number: number, outcome) {
+            if let change = body(&state.core) {
                 if state.cluster == nil {
                     state.core.apply(change)
                 } else {
@@ -272,18 +233,6 @@ final class Worker: Sendable {
             }
             runs[run] = Run(id: id, gate: gate, work: work, runtime: runtime)
         }
-    }
-
-    /// Regenerates the task configs after the connector's refresh interval, if any, to discover new
-    /// work.
-    private func refreshLater(
-        _ name: String, _ config: [String: String], _ number: UInt64
-    ) async {
-        guard let resolved = try? environment.variables.resolve(config),
-            let interval = try? environment.plugins.connector(resolved).refreshInterval(resolved)
-        else { return }
-        let pause = await result { try await Task.sleep(for: interval) }
-        if case .success = pause { update { $0.refresh(name, after: number) } }
     }
 
     /// Runs a task until it ends. Returns its failure, if any.
@@ -328,20 +277,25 @@ final class Worker: Sendable {
         _ run: UInt64, _ gate: PauseGate
     ) async throws -> TaskRun {
         let settings = environment.settings
-        let isSource = kind == .source
+        let errors = ErrorSettings(config)
+        let context = TaskContext(
+            id: id, log: log, secrets: secrets,
+            showTrace: { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
+            countMissed: { count in self.missedRecords.withLock { $0[id, default: 0] += count } })
+        var offsets = environment.offsets
+        var takeover: TaskTakeover?
+        if kind == .source {
+            try await context.retrying(maxDelayMs: errors.maxDelay) {
+                offsets = try await self.offsets(for: config)
+                takeover = try await group?.takeover(id, run: run, config)
+            }
+        }
         return TaskRun(
             id: id, config: config, worker: settings,
             clients: ClientConfigs(worker: settings.properties, connector: config, log: log),
             pipeline: try RecordPipeline(
                 config, worker: settings.properties, environment.catalog),
-            errors: ErrorSettings(config),
-            offsets: isSource ? try await offsets(for: config) : environment.offsets,
-            takeover: isSource ? try await group?.takeover(id, run: run, config) : nil,
-            gate: gate,
-            context: TaskContext(
-                id: id, log: log, secrets: secrets,
-                showTrace: { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
-                countMissed: { _ in }),
+            errors: errors, offsets: offsets, takeover: takeover, gate: gate, context: context,
             secrets: secrets,
             started: { self.update { $0.taskIsRunning(run: run, isPaused: gate.isPaused) } },
             usesTopic: TopicUsageReporter(isOn: settings.tracksTopics) { topic in
@@ -361,9 +315,15 @@ final class Worker: Sendable {
     }
 
     private func setPaused(_ isPaused: Bool, _ run: UInt64) {
-        guard let gate = runs.withLock({ $0[run]?.gate }) else { return }
-        gate.set(isPaused: isPaused)
-        update { $0.taskIsRunning(run: run, isPaused: isPaused) }
+        guard let changed = runs.withLock({ $0[run] }) else { return }
+        changed.gate.set(isPaused: isPaused)
+        guard isPaused else { return update { $0.taskIsRunning(run: run, isPaused: false) } }
+        // A Java task reports its own pause, between two of its writes.
+        guard changed.runtime == .native else { return }
+        Task {
+            let lasts = await changed.gate.drain()
+            update { if lasts() { $0.taskIsRunning(run: run, isPaused: true) } }
+        }
     }
 
     private func stopTask(_ run: UInt64) {
@@ -419,13 +379,5 @@ private final class TopicUsageReporter: Sendable {
 
     @Sendable func record(_ topic: String) {
         if isOn, seen.withLock({ $0.insert(topic).inserted }) { report(topic) }
-    }
-}
-
-extension ConnectorPlugin {
-    /// The task class name, by which a Java worker that takes over the connector loads the task.
-    fileprivate var taskClassName: String {
-        let isLonger = className.hasSuffix("Connector") && !className.hasPrefix("io.debezium.")
-        return (isLonger ? String(className.dropLast("Connector".count)) : className) + "Task"
     }
 }
