@@ -42,6 +42,8 @@ extension Check {
         Check("worker-unreachable", needs: .connect) { $0.unreachableWorkers() },
         Check("connector-failed", needs: .connect) { $0.failedConnectors() },
         Check("task-failed", needs: .connect) { $0.failedTasks() },
+        Check("task-stalled", needs: .connect) { $0.stalledTasks() },
+        Check("connector-retrying", needs: .connect) { $0.retryingConnectors() },
         Check("task-retrying", needs: .connect) { $0.retryingTasks() },
         Check("task-restarts", needs: .connect) { $0.restartingTasks() },
         Check("jvm-restarts", needs: .connect) { $0.restartingJVMs() },

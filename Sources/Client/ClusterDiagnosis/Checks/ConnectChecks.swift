@@ -28,6 +28,12 @@ extension ClusterSnapshot {
 
         /// Whether no worker runs it.
         var isUnassigned: Bool { state == "UNASSIGNED" }
+        /// Whether its worker reports that it runs without making progress.
+        var isStalled: Bool {
+            state == "RUNNING" && error?.hasPrefix("The task is stalled") == true
+        }
+        /// Whether it runs with an error, and is not stalled.
+        var isRetrying: Bool { state == "RUNNING" && error != nil && !isStalled }
     }
 }
 
@@ -69,11 +75,26 @@ extension ClusterSnapshot {
         }
     }
 
+    /// Returns a finding for each stalled task.
+    func stalledTasks() -> [Finding] {
+        connect.runs.compactMap { run in
+            guard let task = run.task, run.isStalled else { return nil }
+            return finding(run, "task \(task) makes no progress", command: nil)
+        }
+    }
+
+    /// Returns a finding for each running connector whose status has an error.
+    func retryingConnectors() -> [Finding] {
+        connect.runs.filter { $0.task == nil && $0.isRetrying }.map {
+            finding($0, "it cannot find or prepare all of its work", command: nil)
+        }
+    }
+
     /// Returns a finding for each running task whose status has an error.
     func retryingTasks() -> [Finding] {
         connect.runs.compactMap { run in
-            guard let task = run.task, run.state == "RUNNING", run.error != nil else { return nil }
-            return finding(run, "task \(task) makes no progress", command: nil)
+            guard let task = run.task, run.isRetrying else { return nil }
+            return finding(run, "task \(task) has an error", command: nil)
         }
     }
 

@@ -31,6 +31,22 @@ extension Condition {
                         summary: "Connector {{ $labels.connector }} has failed")
                 ])),
         Condition(
+            "connector-retrying", .warning, "a connector that retries after an error",
+            effect: "its tasks keep running, but the topics, groups or tables in its status and "
+                + "any new ones are not copied",
+            remedy: "correct the cause in the connector's status; the connector then resumes by "
+                + "itself",
+            manual: "guides/connect.md#health",
+            .fault(
+                events: ["connector-retrying"], metric: "martlet_connect_connector_retrying",
+                alerts: [
+                    Alert(
+                        "KafkaConnectorRetrying", in: .connect,
+                        "martlet_connect_connector_retrying > 0",
+                        for: "5m",
+                        summary: "Connector {{ $labels.connector }} keeps retrying after errors")
+                ])),
+        Condition(
             "task-failed", .critical, "a connector's task that has failed",
             effect: "it copies no records until it is restarted",
             remedy: "correct the cause in the task's status, and restart it",
@@ -47,7 +63,7 @@ extension Condition {
                 ])),
         Condition(
             "task-retrying", .warning, "a connector's task that retries after an error",
-            effect: "it copies no records until an attempt succeeds",
+            effect: "it does not copy the affected records until an attempt succeeds",
             remedy: "check the system that the task's status names; the task then resumes by "
                 + "itself",
             manual: "guides/connect.md#health",
@@ -60,6 +76,42 @@ extension Condition {
                         for: "5m",
                         summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} "
                             + "keeps retrying after errors")
+                ])),
+        Condition(
+            "task-stalled", .critical,
+            "a connector's task that has input and commits nothing, or repeats the same records",
+            effect: "it falls behind, and may write duplicates",
+            remedy: "check the system that it writes to, and any error in its status; if one "
+                + "write of a sink needs longer, raise consumer.override.max.poll.interval.ms",
+            manual: "guides/connect.md#health",
+            .fault(
+                events: ["task-stalled"], metric: "martlet_connect_task_stalled",
+                alerts: [
+                    Alert(
+                        "KafkaConnectTaskStalled", in: .connect,
+                        "martlet_connect_task_stalled > 0",
+                        for: "2m",
+                        summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} "
+                            + "is running, but makes no progress")
+                ])),
+        Condition(
+            "task-missed-records", .critical,
+            "records that were deleted before a sink or a mirror read them",
+            effect: "the copy has a gap",
+            remedy: "find the partition and the offsets in the worker's log, and raise the "
+                + "topic's retention or the connector's tasks.max",
+            manual: "guides/connect.md#health",
+            .trend(
+                events: ["task-missed-records"],
+                metric: "martlet_connect_task_missed_records_total",
+                alerts: [
+                    Alert(
+                        "KafkaConnectTaskMissedRecords", in: .connect,
+                        "martlet_connect_task_missed_records_total > 0 unless "
+                            + "martlet_connect_task_missed_records_total "
+                            + "== martlet_connect_task_missed_records_total offset 1h",
+                        summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} "
+                            + "has missed records that were deleted before it read them")
                 ])),
         Condition(
             "task-restarts", .warning,
