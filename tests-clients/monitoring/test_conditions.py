@@ -5,6 +5,7 @@ import os
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 
 import confluent_kafka
@@ -231,6 +232,29 @@ def new_worker(new_node, new_watch, tmp_path):
 
 def restart_worker(watch):
     os.kill(child(watch.nodes[0], "node-connect"), signal.SIGKILL)
+
+
+def test_connectors_make_no_progress(new_worker, tmp_path):
+    api, watch = new_worker({"offset.flush.interval.ms": 100})
+    node = watch.nodes[0]
+    create_topic(node, "orders")
+    assert not write(node, "orders", ["one"])
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        sink = {"connector.class": "io.confluent.connect.http.HttpSinkConnector", "topics": "orders",
+                "value.converter": java_plugins.STRING, "http.request.timeout.ms": 3_600_000,
+                "http.api.url": f"http://127.0.0.1:{silent.getsockname()[1]}/"}
+        api.call("PUT", "/connectors/http/config", sink, 201)
+        assert "committed nothing" in watch.shows("task-stalled")["task-stalled"]["cause"]
+        api.call("DELETE", "/connectors/http", status=204)
+
+    mirror = {"connector.class": "MirrorSourceConnector", "source.cluster.alias": "east", "target.cluster.alias": "west",
+              "source.cluster.bootstrap.servers": f"127.0.0.1:{free_port()}",
+              "target.cluster.bootstrap.servers": node.bootstrap, "admin.timeout.ms": 1000,
+              "source.admin.default.api.timeout.ms": 1000, "source.admin.request.timeout.ms": 1000}
+    api.call("PUT", "/connectors/mirror/config", mirror, 201)
+    watch.shows("connector-retrying")
+    api.call("DELETE", "/connectors/mirror", status=204)
+    watch.clears()
 
 
 def test_connectors_fail(new_worker, tmp_path):

@@ -185,6 +185,15 @@ struct SplitMix: RandomNumberGenerator {
         #expect(offsets.uncommitted() == [a: 9])
     }
 
+    @Test func commitsLowerOffsetsAfterTruncation() {
+        var offsets = SinkOffsets()
+        offsets.assign([a])
+        offsets.deliver(a, from: 0, to: 500)
+        offsets.commit([a: 500])
+        offsets.deliver(a, from: 0, to: 200)
+        #expect(offsets.committable([a: 200], of: offsets.uncommitted()) == [a: 200])
+    }
+
     @Test func rewindsToLastCommit() {
         var offsets = SinkOffsets()
         offsets.assign([a, b])

@@ -19,6 +19,10 @@ struct SharedWork {
         /// Runs whose stop was requested but has not completed.
         var stopping: [UInt64] = []
         var stopCount = 0
+        /// Runs that were told to pause.
+        var paused: Set<UInt64> = []
+        /// The refreshes of connectors that are scheduled.
+        var refreshes: [(due: ClientInstant, name: String, number: UInt64)] = []
         var wantsJoin = true
         var reassignmentTime: ClientInstant?
     }
@@ -34,6 +38,12 @@ struct SharedWork {
     /// Whether a member has left since the last generation began.
     private var hasLeavers = false
     let delay: Duration
+    /// Whether tasks report PAUSED at once. Otherwise the test does.
+    var reportsPauses = true
+    /// How often connectors look for new work, and the tasks or the error that they then find.
+    var refreshInterval: Duration?
+    var discoveredTasks: Int?
+    var discoveryError: String?
 
     init(delay: Duration = .seconds(300)) { self.delay = delay }
 
@@ -91,12 +101,13 @@ struct SharedWork {
     }
 
     mutating func endStops(of id: String) {
-        let ended = workers[id]?.stopping ?? []
-        workers[id]?.stopping = []
-        for run in ended {
-            workers[id]?.runs[run] = nil
-            workers[id]?.core.taskEnded(run: run, failure: nil)
-        }
+        for run in workers[id]?.stopping ?? [] { end(run, of: id, failure: nil) }
+    }
+
+    mutating func end(_ run: UInt64, of id: String, failure: RunFailure?) {
+        workers[id]?.stopping.removeAll { $0 == run }
+        workers[id]?.runs[run] = nil
+        workers[id]?.core.taskEnded(run: run, failure: failure)
     }
 
     mutating func pass(_ duration: Duration) {
@@ -123,6 +134,10 @@ struct SharedWork {
 
     private mutating func advance(_ id: String) {
         guard var worker = workers[id] else { return }
+        for (due, name, number) in worker.refreshes where due <= now {
+            worker.core.refresh(name, after: number)
+        }
+        worker.refreshes.removeAll { $0.due <= now }
         for effect in worker.cluster.update(&worker.core) {
             switch effect {
             case .released(let number): if worker.releasing == number { worker.releasing = nil }
@@ -146,22 +161,41 @@ struct SharedWork {
     private mutating func perform(_ effect: WorkerCore.Effect, _ worker: inout Worker) {
         switch effect {
         case .startConnector(let name, let config, let number):
-            let tasks = (0..<(Int(config["tasks"] ?? "") ?? 0)).map { ["n": "\($0)"] }
-            let change = worker.core.connectorStarted(name, number: number, .success(tasks))
+            let change = startConnector(name, config, number, &worker)
             if case .tasks(let name, let configs)? = change {
                 log += configs.enumerated().map { .task(TaskID(name, $0), $1) }
                 log.append(.commit(name, tasks: configs.count))
             }
         case .startTask(let id, _, let run, let isPaused):
             worker.runs[run] = id
+            if isPaused { worker.paused.insert(run) }
             worker.core.taskIsRunning(run: run, isPaused: isPaused)
         case .stopTask(let run):
             worker.stopping.append(run)
             worker.stopCount += 1
-        case .pauseTask(let run): worker.core.taskIsRunning(run: run, isPaused: true)
-        case .resumeTask(let run): worker.core.taskIsRunning(run: run, isPaused: false)
+        case .pauseTask(let run):
+            worker.paused.insert(run)
+            if reportsPauses { worker.core.taskIsRunning(run: run, isPaused: true) }
+        case .resumeTask(let run):
+            worker.paused.remove(run)
+            worker.core.taskIsRunning(run: run, isPaused: false)
         case .settled: break
         }
+    }
+
+    private func startConnector(
+        _ name: String, _ config: [String: String], _ number: UInt64, _ worker: inout Worker
+    ) -> ConfigChange? {
+        if let error = discoveryError {
+            let retry = worker.core.connectorIsRetrying(
+                name, number: number, error: error, configs: nil)
+            if let retry { worker.refreshes.append((now + retry.delay, name, number)) }
+            return nil
+        }
+        if let refreshInterval { worker.refreshes.append((now + refreshInterval, name, number)) }
+        let count = discoveredTasks ?? Int(config["tasks"] ?? "") ?? 0
+        let tasks = (0..<count).map { ["n": "\($0)"] }
+        return worker.core.connectorStarted(name, number: number, .success(tasks))
     }
 
     // MARK: Coordinator

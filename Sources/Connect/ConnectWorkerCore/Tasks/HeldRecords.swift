@@ -23,7 +23,7 @@ package struct HeldRecords<Record: Sendable>: Sendable {
     package func contains(_ topic: String) -> Bool { !isEmpty && entries[topic] != nil }
 
     /// Holds records, which may be added in any order.
-    package mutating func add(_ new: some Sequence<Entry>, of topic: String) {
+    package mutating func add(_ new: [Entry], of topic: String) {
         for entry in new {
             entries[topic, default: []].append(entry)
             bytes += entry.size

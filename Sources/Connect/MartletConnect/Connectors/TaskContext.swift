@@ -51,7 +51,7 @@ public struct TaskContext: Sendable {
     package func reportError(_ error: String, of subject: String) {
         guard retries.set(error, of: subject) else { return }
         log.warning(
-            "task \(id) is retrying \(subject), and continues with the rest: \(secrets.hide(error))",
+            "task \(id) is retrying \(subject) after an error: \(secrets.hide(error))",
             metadata: ["event": "task-retrying"])
     }
 

@@ -168,7 +168,7 @@ final class SourceSender<Source: SourceConnector>: Sendable {
             try await send(first, &pipeline)
             try await flush()
             guard !held.withLock({ $0.contains(topic) }) else {
-                held.withLock { $0.add(entries.dropFirst(), of: topic) }
+                held.withLock { $0.add(Array(entries.dropFirst()), of: topic) }
                 continue
             }
             task.context.reportRecovery(of: "topic \(topic)")
