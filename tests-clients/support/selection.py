@@ -25,6 +25,7 @@ LONGEST = [
     "postgres", "golden", "frames", "signals", "mirror", "manual", "tutorial", "hostile_broker",
     "connect_distributed", "connect_exactly_once", "exactly_once", "groups", "cluster",
     "operator_tools", "swift_client", "compaction_kill", "dashboards", "failover", "add_ons",
+    "connect_progress",
 ]  # fmt: skip
 # Files whose module fixtures are too expensive to set up in more than one worker.
 UNDIVIDED = {
