@@ -172,5 +172,6 @@ extension ClientError {
         if case .security = self { return true }
         return isRetriable || isDenial || kafkaError == .saslAuthenticationFailed
             || kafkaError == .transactionalIDAuthorizationFailed
+            || kafkaError == .groupAuthorizationFailed
     }
 }

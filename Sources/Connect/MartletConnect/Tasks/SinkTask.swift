@@ -182,9 +182,10 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
                 }
                 next = wantsInput ? try await consumer.poll(timeout: .zero) : nil
             }
-        } catch let error as ClientError where error.isTemporary {
+        } catch let error as ClientError where error.mayBeCorrected {
             // The consumer repeats the request by itself, and continues with its other partitions.
-            input.add(error)
+            // Its error is in the status until then.
+            input.update()
         }
         input.reportResets()
         core.withLock { $0.finishRead() }
