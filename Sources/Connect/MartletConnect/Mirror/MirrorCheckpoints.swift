@@ -38,27 +38,6 @@ struct MirrorCheckpoints: SourceConnector {
         MirrorSettings.check(settings)
     }
 
-    static func refreshInterval(_ settings: MirrorSettings) -> Duration? {
-        settings.refreshesGroups && settings.refreshGroupsSeconds > 0
-            ? .interval(seconds: settings.refreshGroupsSeconds) : nil
-    }
-
-    static func tasks(
-        _ settings: MirrorSettings, atMost count: Int
-    ) async throws -> [[String: String]] {
-        guard settings.isEnabled, settings.emitsCheckpoints, settings.emitsSyncs else { return [] }
-        // Check the regular expressions here too, because a config from the config topic is not
-        // validated again.
-        if let invalid = settings.patternErrors.first { throw RunFailure(invalid.error) }
-        let log = Logger(label: "martlet.connect.mirror")
-        let groups = try await MirrorClients.with(settings, log) { source, _ in
-            try await source.listGroups().filter { $0.protocolType != "connect" }.map(\.id)
-                .filter(settings.follows).sorted()
-        }
-        return groups.roundRobinConfigs(
-            atMost: count, key: MirrorSettings.CodingKeys.taskGroups.rawValue)
-    }
-
     init(_ settings: MirrorSettings, _ task: TaskContext) async throws {
         self.settings = settings
         log = task.log
