@@ -207,7 +207,9 @@ final class Worker: Sendable {
             secrets = Secrets(config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
             let count = resolved["tasks.max"].flatMap { Int($0) } ?? 1
-            let tasks = try await plugin.tasks(resolved, count).prefix(count)
+            let tasks = try await WorkerView.$current.withValue(view(for: name)) {
+                try await plugin.tasks(resolved, count).prefix(count)
+            }
             return tasks.map { own in
                 let task = config.merging(own) { $1 }.merging(["task.class": plugin.taskClassName])
                 { $1 }
@@ -395,6 +397,8 @@ struct WorkerEnvironment: Sendable {
     let log: Logger
     /// Called when a task's source is permanently exhausted.
     let sourceEnded: @Sendable (TaskID) -> Void
+    /// The configs of connectors that are known to run in other groups.
+    var foreignConnectors: [[String: String]] = []
 
     /// Returns a stored connector config ready for use, with its variables resolved.
     ///
