@@ -260,8 +260,8 @@ let swiftTargets: [Target] = [
         "Connect/MartletConnect",
         [
             "CJavaHost", "ClientCore", "CommandBasics", "ConnectCore", "ConnectWorkerCore",
-            "Hummingbird", "KafkaConfig", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
-            "Logging", "MartletClient", "MartletHTTPClient", "MartletHTTPServer",
+            "Hummingbird", "KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaTLS", "KafkaText",
+            "KafkaWire", "Logging", "MartletClient", "MartletHTTPClient", "MartletHTTPServer",
             "MartletRegistryClient", "MartletSignals", "NIOCore", "NIOSSL", "ServerTLS",
         ]),
     core("Connectors/MessagingWire", []),
