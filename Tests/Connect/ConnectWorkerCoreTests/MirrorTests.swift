@@ -17,7 +17,6 @@ import Testing
         #expect(policy.isHeartbeats("west.heartbeats") && !policy.isHeartbeats("west.beats"))
         #expect(policy.offsetSyncsTopic("west") == "mm2-offset-syncs.west.internal")
         #expect(policy.checkpointsTopic("east") == "east.checkpoints.internal")
-        for name in ["__a", "a.internal", "connect-internal"] { #expect(policy.isInternal(name)) }
     }
 
     @Test func identityPolicyKeepsTopicNames() {

@@ -65,10 +65,14 @@ public struct ReplicationPolicy: Sendable, Equatable {
 
     public func isHeartbeats(_ topic: String) -> Bool { originalTopic(topic) == Self.heartbeats }
 
-    /// Returns whether a topic is internal to Kafka, Connect or MirrorMaker.
+    /// Returns whether a topic is internal to Kafka or MirrorMaker (KIP-1074). The names of the
+    /// workers' topics have dots with any separator.
     public func isInternal(_ topic: String) -> Bool {
-        topic.hasPrefix("__") || topic.hasPrefix(".") || topic.hasSuffix("-internal")
-            || topic.hasSuffix(".internal") || topic.hasSuffix("\(internalSeparator)internal")
+        topic.hasPrefix("__") || topic.hasPrefix(".")
+            || [".", internalSeparator].contains { separator in
+                topic.hasPrefix("mm2") && topic.hasSuffix("\(separator)internal")
+                    || topic.hasSuffix("\(separator)checkpoints\(separator)internal")
+            }
     }
 
     /// Returns whether a topic has already passed through `cluster`, so that replicating it there

@@ -22,7 +22,8 @@ struct MirrorHeartbeats: SourceConnector {
         let admin = try settings.admin("target", task.log)
         let outcome = await result {
             try await admin.createMirrorTopic(
-                Self.topic, replicationFactor: settings.heartbeatsReplicationFactor)
+                Self.topic, replicationFactor: settings.heartbeatsReplicationFactor,
+                key: .heartbeatsReplicationFactor)
         }
         await admin.close()
         try outcome.get()
@@ -52,7 +53,14 @@ struct MirrorHeartbeats: SourceConnector {
 
 extension Admin {
     /// Creates a compacted, single-partition topic if it does not exist.
-    func createMirrorTopic(_ name: String, replicationFactor: Int) async throws {
+    ///
+    /// - Parameter key: the key that sets `replicationFactor`.
+    /// - Throws: `RetriableError`, because a missing ACL or broker may return. The caller must not
+    ///   write meanwhile, which could create the topic without compaction.
+    func createMirrorTopic(
+        _ name: String, replicationFactor: Int,
+        key: MirrorSettings.CodingKeys = .checkpointsReplicationFactor
+    ) async throws {
         do throws(ClientError) {
             try await createTopicIfMissing(
                 name, partitions: 1,
@@ -60,9 +68,8 @@ extension Admin {
                     ? nil : Int16(clamping: replicationFactor),
                 configs: ["cleanup.policy": "compact"])
         } catch {
-            throw RunFailure(
-                "cannot create topic \(name) with replication factor \(replicationFactor): \(error)"
-            )
+            throw RetriableError(
+                error.report("cannot create topic \(name)", error.creationRemedy(key)))
         }
     }
 }

@@ -109,7 +109,7 @@ extension MirrorSettings {
             "Whether replication.policy.separator is also used in the names of internal topics."),
         .init("topics", default: ".*", "The topics to replicate, as names or regular expressions."),
         .init(
-            "topics.exclude", default: ".*[\\-\\.]internal, .*\\.replica, __.*",
+            "topics.exclude", default: "mm2.*\\.internal, .*\\.replica, __.*",
             olderNames: ["topics.blacklist"],
             "The topics to exclude from replication, as names or regular expressions."),
         .init(
@@ -218,6 +218,9 @@ extension MirrorSettings {
         .init(name, default: value, allowed: .atLeast(-1), text)
     }
 
+    /// The name of the flow, such as `east->west`.
+    var flow: String { "\(source)->\(target)" }
+
     var replicationPolicy: ReplicationPolicy {
         ReplicationPolicy(
             ReplicationPolicy.kind(className: policy) ?? .prefix, separator: separator,
@@ -323,7 +326,7 @@ extension MirrorSettings {
 
 extension String {
     /// Returns whether the string equals or matches one of the names or regular expressions.
-    fileprivate func matchesAny(_ patterns: [String]) -> Bool {
+    func matchesAny(_ patterns: [String]) -> Bool {
         patterns.contains { $0.hasSameBytes(as: self) || isMatched(by: $0) }
     }
 }

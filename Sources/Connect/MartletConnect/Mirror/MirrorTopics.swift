@@ -3,139 +3,253 @@ import KafkaWire
 import Logging
 import MartletClient
 
-/// Keeps the partition counts, configs and ACLs of remote topics in sync with their source topics.
+/// One discovery of the partitions to replicate, which also creates and updates the remote topics.
+///
+/// An error stays with its topic or job. A partition is assigned only while it exists in the target
+/// and may be written, because a failed write would stop all of its task's topics, or create the
+/// topic with default configs. An error in the source removes no partition from its task.
 struct MirrorTopics {
-    let settings: MirrorSettings
-    let source: Admin
-    let target: Admin
-    let log: Logger
+    private let settings: MirrorSettings
+    private let clients: MirrorClients
+    /// The partition counts of the topics of the current tasks.
+    private let current: [String: Int32]
+    /// The errors of `refresh`, starting with those that keep records from being copied. Each names
+    /// its topic or job.
+    private(set) var errors: [String] = []
 
-    private var policy: ReplicationPolicy { settings.replicationPolicy }
+    /// - Parameter current: the partitions of the current tasks.
+    init(_ settings: MirrorSettings, _ clients: MirrorClients, current: [TopicPartition]) {
+        self.settings = settings
+        self.clients = clients
+        self.current = Dictionary(
+            current.map { ($0.topic, $0.partition + 1) }, uniquingKeysWith: max)
+    }
 
-    private func mirror(_ topic: String) -> String {
-        policy.remoteTopic(topic, of: settings.source)
+    private func remote(_ topic: String) -> String {
+        settings.replicationPolicy.remoteTopic(topic, of: settings.source)
     }
 
     /// Updates the remote topics, and returns the sorted partitions to replicate.
-    func refresh() async throws -> [TopicPartition] {
-        let names = try await source.listTopics().map(\.name).filter(settings.mirrors)
-        guard !names.isEmpty else { return [] }
-        let found = try await source.describeTopics(names)
-        var counts: [String: Int32] = [:]
-        for name in names {
-            // Skip topics that were deleted in the meantime.
-            if case .success(let topic)? = found[name] {
-                counts[name] = Int32(topic.partitions.count)
-            }
+    ///
+    /// - Throws: `RetriableError` if a cluster's topics cannot be listed.
+    mutating func refresh() async throws(RetriableError) -> [TopicPartition] {
+        let source = clients.source
+        let listed = try await required("list the topics of cluster \(settings.source)") {
+            () throws(ClientError) in try await source.listTopics()
         }
-        let configs = try await configs(of: counts.keys.sorted())
-        let known = try await target.listTopics().map(\.name)
-        let new = counts.keys.filter { !known.contains(mirror($0)) }.sorted()
-        try await create(new, counts, configs)
-        try await grow(counts.filter { !new.contains($0.key) })
-        if settings.syncsConfigs { try await syncConfigs(configs.filter { !new.contains($0.key) }) }
-        if settings.syncsACLs { try await syncACLs(Set(counts.keys)) }
+        let names = listed.map(\.name)
+        let candidates = names + current.keys + settings.topics.names(missingFrom: names)
+        let selected = Set(candidates).filter(isSelected).sorted()
+        guard !selected.isEmpty else { return [] }
+        var (counts, hidden) = try await describe(selected)
+        for topic in try await circling(counts.keys.sorted(), listed) { counts[topic] = nil }
+        let existing = try await findRemote(&counts)
+        let new = counts.filter { existing[$0.key] == nil }
+        counts = await grow(counts.filter { existing[$0.key] != nil }, from: existing)
+        let old = counts.keys.filter { !hidden.contains($0) }.sorted()
+        let created = await create(new.filter { !hidden.contains($0.key) })
+        counts.merge(created) { $1 }
+        var sync = MirrorSync(settings, clients)
+        if settings.syncsConfigs { await sync.syncConfigs(of: old) }
+        if settings.syncsACLs { await sync.syncACLs(of: Set(old + created.keys)) }
+        for topic in await unwritable(counts.keys.sorted()) { counts[topic] = nil }
+        errors += sync.errors
         return counts.sorted { $0.key < $1.key }.flatMap { topic, count in
             (0..<count).map { TopicPartition(topic: topic, partition: $0) }
         }
     }
 
-    /// Returns each topic's explicitly set configs, except sensitive and excluded ones.
-    private func configs(of topics: [String]) async throws -> [String: [String: String]] {
-        let replies = try await source.describeConfigs(topics.map { .topic($0) })
-        var configs: [String: [String: String]] = [:]
+    /// A regular expression does not select a topic that would be copied into one of the worker's
+    /// own internal topics.
+    private func isSelected(_ topic: String) -> Bool {
+        let isInternal = ["config", "offset", "status"].contains {
+            WorkerView.current?.properties["\($0).storage.topic"] == remote(topic)
+        }
+        return settings.mirrors(topic) && (!isInternal || settings.topics.contains(topic))
+    }
+
+    // MARK: Source
+
+    /// Returns the partition counts of the source topics that have not been deleted. Those that
+    /// cannot be described are `hidden`, and keep their current count.
+    private mutating func describe(
+        _ topics: [String]
+    ) async throws(RetriableError) -> (counts: [String: Int32], hidden: Set<String>) {
+        let source = clients.source
+        let replies = try await required("describe the topics of cluster \(settings.source)") {
+            () throws(ClientError) in try await source.describeTopics(topics)
+        }
+        var counts: [String: Int32] = [:]
+        var hidden: Set<String> = []
         for topic in topics {
-            let entries = try replies[.topic(topic)]?.get() ?? []
-            configs[topic] = [:]
-            for entry in entries where entry.source == .topic && !entry.isSensitive {
-                guard settings.copies(config: entry.name) else { continue }
-                configs[topic]?[entry.name] = entry.value
+            do throws(ClientError) {
+                counts[topic] = Int32(try replies.reply(for: topic).partitions.count)
+            } catch {
+                guard error.kafkaError != .unknownTopicOrPartition else { continue }
+                errors.append(
+                    error.report(
+                        "cannot describe topic \(topic) in cluster \(settings.source)",
+                        error.isDenial ? "Allow Read on it, or add it to topics.exclude" : nil))
+                counts[topic] = current[topic]
+                hidden.insert(topic)
             }
         }
-        return configs
+        return (counts, hidden)
     }
 
-    private func create(
-        _ topics: [String], _ counts: [String: Int32], _ configs: [String: [String: String]]
-    ) async throws {
-        guard !topics.isEmpty else { return }
-        let replicationFactor = Int16(clamping: settings.replicationFactor)
-        let replies = try await target.createTopics(
-            topics.map { topic in
-                NewTopic(
-                    mirror(topic), partitions: counts[topic],
-                    replicationFactor: replicationFactor == -1 ? nil : replicationFactor,
-                    configs: configs[topic] ?? [:])
-            })
-        for (topic, reply) in replies.sorted(by: { $0.key < $1.key }) {
-            if case .failure(let error) = reply, error.kafkaError != .topicAlreadyExists {
-                throw RunFailure(
-                    "cannot create topic \(topic) in cluster \(settings.target) with "
-                        + "replication.factor=\(settings.replicationFactor): \(error)"
-                )
-            }
-        }
-        log.info("mirroring \(topics.count) new topics: \(topics.joined(separator: ", "))")
+    /// Returns the topics in which the flow would read its own output. Heartbeats are selected
+    /// without a user's choice, so omitting them is not an error.
+    private mutating func circling(
+        _ topics: [String], _ listed: [TopicListing]
+    ) async throws(RetriableError) -> [String] {
+        let found = try await MirrorCircles(settings: settings, clients: clients)
+            .errors(among: topics, listed: listed, current: Set(current.keys))
+        errors += topics.filter { !settings.replicationPolicy.isHeartbeats($0) }
+            .compactMap { found[$0] }
+        return topics.filter { found[$0] != nil }
     }
 
-    private func grow(_ counts: [String: Int32]) async throws {
-        guard !counts.isEmpty else { return }
-        let found = try await target.describeTopics(counts.keys.map(mirror))
-        var missing: [String: Int32] = [:]
-        for (topic, count) in counts {
-            guard case .success(let old)? = found[mirror(topic)] else { continue }
-            if old.partitions.count < Int(count) { missing[mirror(topic)] = count }
+    // MARK: Target
+
+    /// Returns the partition counts of the existing remote topics, by source topic. Removes from
+    /// `counts` the topics whose remote topic may exist, but cannot be described.
+    private mutating func findRemote(
+        _ counts: inout [String: Int32]
+    ) async throws(RetriableError) -> [String: Int32] {
+        let target = clients.target
+        let topics = counts.keys.sorted()
+        let names = topics.map(remote)
+        let output = clients.output
+        let replies = try await required("describe the topics of cluster \(settings.target)") {
+            () throws(ClientError) -> [String: Result<TopicDescription, ClientError>] in
+            let replies = try await target.describeTopics(names)
+            // An admin principal of its own may be allowed only to create topics.
+            let denied = names.filter {
+                replies[$0] == .failure(.broker(.topicAuthorizationFailed, message: nil))
+            }
+            return denied.isEmpty
+                ? replies : replies.merging(try await output.describeTopics(denied)) { $1 }
         }
-        guard !missing.isEmpty else { return }
-        for reply in try await target.createPartitions(missing).values { try reply.get() }
+        var existing: [String: Int32] = [:]
+        for (topic, name) in zip(topics, names) {
+            do throws(ClientError) {
+                existing[topic] = Int32(try replies.reply(for: name).partitions.count)
+            } catch {
+                // The creation reports an invalid name with its reason.
+                if [.unknownTopicOrPartition, .invalidTopicException].contains(error.kafkaError) {
+                    continue
+                }
+                errors.append(
+                    error.report(
+                        "cannot describe topic \(name) in cluster \(settings.target)",
+                        error.isDenial ? writeRemedy(topic) : nil))
+                existing[topic] = error.isDenial ? nil : current[topic]
+                counts[topic] = existing[topic]
+            }
+        }
+        return existing
     }
 
-    private func syncConfigs(_ configs: [String: [String: String]]) async throws {
-        guard !configs.isEmpty else { return }
-        let resources = configs.keys.map { ConfigResource.topic(mirror($0)) }
-        let old = try await target.describeConfigs(resources)
-        var changes: [ConfigResource: [String: MartletClient.ConfigChange]] = [:]
-        for (topic, wanted) in configs {
-            let resource = ConfigResource.topic(mirror(topic))
-            var own: [String: MartletClient.ConfigChange] = [:]
-            let set = try (old[resource]?.get() ?? []).filter { $0.source == .topic }
-            for entry in set where wanted[entry.name] == nil {
-                guard settings.copies(config: entry.name) else { continue }
-                own[entry.name] = .delete
-            }
-            for (name, value) in wanted
-            where set.first(where: { $0.name == name })?.value != value {
-                own[name] = .set(value)
-            }
-            if !own.isEmpty { changes[resource] = own }
-        }
-        guard !changes.isEmpty else { return }
-        for reply in try await target.alterConfigs(changes).values { try reply.get() }
+    private func writeRemedy(_ topic: String) -> String {
+        "Allow Write on it, or add \(topic) to topics.exclude"
     }
 
-    /// Copies the ACLs of source topics to their remote topics. Only MirrorMaker writes to those,
-    /// so ALLOW WRITE is skipped and ALLOW ALL becomes ALLOW READ.
-    private func syncACLs(_ topics: Set<String>) async throws {
-        let rules: [AccessRule]
-        do throws(ClientError) {
-            rules = try await source.describeACLs(AccessRule(.topic, pattern: .literal))
-        } catch {
-            guard error.kafkaError != .securityDisabled else { return }
-            throw error
+    /// Creates the remote topics whose source configs can be read. Returns the created ones of
+    /// `counts`.
+    private mutating func create(_ counts: [String: Int32]) async -> [String: Int32] {
+        var sync = MirrorSync(settings, clients)
+        let configs = await sync.sourceConfigs(of: counts.keys.sorted(), areNew: true)
+        errors += sync.errors
+        let topics = configs.keys.sorted()
+        let factor = Int16(clamping: settings.replicationFactor)
+        let requests = topics.map { topic in
+            NewTopic(
+                remote(topic), partitions: counts[topic],
+                replicationFactor: factor == -1 ? nil : factor, configs: configs[topic] ?? [:])
         }
-        let own = rules.compactMap { rule -> AccessRule? in
-            guard let name = rule.name, topics.contains(name) else { return nil }
-            guard rule.permission != .allow || rule.operation != .write else { return nil }
-            var rule = rule
-            rule.name = mirror(name)
-            if rule.permission == .allow, rule.operation == .all { rule.operation = .read }
-            return rule
+        let target = clients.target
+        let replies = await results(for: requests.map(\.name)) { () throws(ClientError) in
+            try await target.createTopics(requests)
         }
-        guard !own.isEmpty else { return }
-        for reply in try await target.createACLs(own) {
-            if case .failure(let error) = reply {
-                log.warning("cannot create an ACL in cluster \(settings.target): \(error)")
+        var created: [String: Int32] = [:]
+        for topic in topics {
+            do throws(ClientError) {
+                _ = try replies.reply(for: remote(topic))
+                created[topic] = counts[topic]
+            } catch {
+                // If the topic has just appeared, the next attempt finds its partition count.
+                if error.kafkaError == .topicAlreadyExists { created[topic] = current[topic] }
+                errors.append(
+                    error.report(
+                        "cannot create topic \(remote(topic)) in cluster \(settings.target)",
+                        error.creationRemedy(.replicationFactor)
+                            ?? "Create it, or add \(topic) to topics.exclude"))
             }
         }
+        if !created.isEmpty {
+            let names = created.keys.sorted().joined(separator: ", ")
+            MirrorClients.log.info("mirroring \(created.count) new topics: \(names)")
+        }
+        return created
+    }
+
+    /// Adds the missing partitions. Returns `counts`, reduced to the partitions that now exist.
+    private mutating func grow(
+        _ counts: [String: Int32], from existing: [String: Int32]
+    ) async -> [String: Int32] {
+        let short = counts.filter { $0.value > existing[$0.key] ?? 0 }
+        let request = Dictionary(short.map { (remote($0.key), $0.value) }, uniquingKeysWith: max)
+        let target = clients.target
+        let replies = await results(for: Array(request.keys)) { () throws(ClientError) in
+            try await target.createPartitions(request)
+        }
+        var counts = counts
+        for (topic, count) in short.sorted(by: { $0.key < $1.key }) {
+            do throws(ClientError) { try replies.reply(for: remote(topic)) } catch {
+                counts[topic] = existing[topic]
+                errors.append(
+                    error.report(
+                        "cannot grow topic \(remote(topic)) in cluster \(settings.target) to "
+                            + "\(count) partitions, so only its first \(existing[topic] ?? 0) are "
+                            + "mirrored",
+                        error.isDenial ? "Allow Alter on it, or add the partitions" : nil))
+            }
+        }
+        return counts
+    }
+
+    /// Returns the topics whose remote topic the tasks' producers may not write to. If the query
+    /// fails, the topic stays assigned and its task reports any error.
+    private mutating func unwritable(_ topics: [String]) async -> [String] {
+        let output = clients.output
+        let replies = await output.each(topics.map(remote)) { name throws(ClientError) in
+            try await output.isWriteDenied(to: name)
+        }
+        let denied = topics.filter { replies[remote($0)] == .success(true) }
+        errors += denied.map { topic in
+            "cannot write to topic \(remote(topic)) in cluster \(settings.target). "
+                + writeRemedy(topic)
+        }
+        return denied
+    }
+}
+
+/// Returns the results of a request on several items. If the whole request fails, each item has its
+/// error. Sends no request without items.
+func results<Key: Hashable, Value>(
+    for items: [Key], _ request: () async throws(ClientError) -> [Key: Result<Value, ClientError>]
+) async -> [Key: Result<Value, ClientError>] {
+    guard !items.isEmpty else { return [:] }
+    do { return try await request() } catch {
+        return Dictionary(items.map { ($0, .failure(error)) }) { first, _ in first }
+    }
+}
+
+extension Dictionary {
+    /// Returns an item's value, or throws its error. An omitted item is an error too.
+    func reply<Success>(for item: Key) throws(ClientError) -> Success
+    where Value == Result<Success, ClientError> {
+        guard let reply = self[item] else { throw .malformedResponse("the response omits it") }
+        return try reply.get()
     }
 }
