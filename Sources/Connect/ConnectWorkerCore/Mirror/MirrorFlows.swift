@@ -17,10 +17,16 @@ public struct MirrorFlows: Sendable {
         public let worker: [String: String]
         /// The connector configs, each including its name.
         public let connectors: [[String: String]]
+        /// Whether it replicates topics. Otherwise it only emits heartbeats.
+        package let isEnabled: Bool
 
         public var name: String { "\(source)->\(target)" }
     }
 
+    /// The names of each flow's connectors.
+    package static let connectorNames = [
+        "MirrorSourceConnector", "MirrorCheckpointConnector", "MirrorHeartbeatConnector",
+    ]
     private static let package = "org.apache.kafka.connect.mirror."
     private static let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter"
 
@@ -34,17 +40,31 @@ public struct MirrorFlows: Sendable {
             .init(
                 "*.bootstrap.servers", .list, default: nil,
                 "The brokers of a cluster. Any other client or worker key can follow an alias too."),
+            servesHealthKey.untyped,
+            .init(
+                "listeners", .list, default: "http://localhost:8083",
+                "The URLs of the health endpoints. A worker's keys for HTTPS and authentication "
+                    + "apply too."),
+            .init(
+                "access.control.*", .string, default: nil,
+                "The web pages that may call the health endpoints, as in a worker."),
+            WorkerSettings.responseHeadersKey.untyped,
         ]
-        + restKeys.map { .irrelevant($0, "The processes need no REST API to share their work.") }
+        + advertisedKeys.map {
+            .irrelevant($0, "The processes send no requests to each other.")
+        }
 
-    private static let restKeys = [
-        "dedicated.mode.enable.internal.rest", "listeners", "rest.advertised.host.name",
-        "rest.advertised.port", "rest.advertised.listener", "access.control.allow.origin",
-        "access.control.allow.methods", "response.http.headers.config",
+    private static let servesHealthKey = TypedKey(
+        "dedicated.mode.enable.internal.rest", .boolean, default: false,
+        "Whether the process serves its health, metrics and statuses on `listeners`.")
+    private static let advertisedKeys = [
+        "rest.advertised.host.name", "rest.advertised.port", "rest.advertised.listener",
     ]
 
     /// The flows, in the order of the file's `clusters`.
     public private(set) var flows: [Flow] = []
+    /// The connector configs of all flows, including those that other processes run.
+    package private(set) var allConnectors: [[String: String]] = []
     private let properties: [String: String]
 
     /// - Parameter targets: the target clusters whose flows to include, or empty for all.
@@ -74,10 +94,10 @@ public struct MirrorFlows: Sendable {
                 let beats =
                     properties["\(prefix)emit.heartbeats.enabled"]
                     ?? properties["emit.heartbeats.enabled"] ?? "true"
-                guard isEnabled || beats.lowercased() == "true",
-                    targets.isEmpty || targets.contains(target)
-                else { continue }
-                flows.append(flow(source, target))
+                guard isEnabled || beats.lowercased() == "true" else { continue }
+                let flow = flow(source, target, isEnabled: isEnabled)
+                allConnectors += flow.connectors
+                if targets.isEmpty || targets.contains(target) { flows.append(flow) }
             }
         }
         guard isAnyEnabled else {
@@ -86,12 +106,31 @@ public struct MirrorFlows: Sendable {
         }
     }
 
-    private func flow(_ source: String, _ target: String) -> Flow {
+    /// The worker properties that configure the health listeners, or nil if they are disabled. As
+    /// in Kafka, `listeners` alone opens none.
+    package var listenerProperties: [String: String]? {
+        guard properties[Self.servesHealthKey.name]?.lowercased() == "true", let flow = flows.first
+        else { return nil }
+        // The keys that every worker requires, without the target cluster's credentials.
+        let required = flow.worker.filter { name, _ in
+            ["bootstrap.servers", "group.id", ".converter", ".storage.topic"]
+                .contains(where: name.hasSuffix) || name.hasPrefix("config.providers")
+        }
+        return required.merging(
+            properties.filter { Self.isListenerKey($0.key) || $0.key.hasPrefix("ssl.") }
+        ) { $1 }
+    }
+
+    private static func isListenerKey(_ name: String) -> Bool {
+        ["listeners", "rest.extension.", "access.control.", "response.http."]
+            .contains(where: name.hasPrefix)
+    }
+
+    private func flow(_ source: String, _ target: String, isEnabled: Bool) -> Flow {
         Flow(
             source: source, target: target, worker: worker(source, target),
-            connectors: [
-                "MirrorSourceConnector", "MirrorCheckpointConnector", "MirrorHeartbeatConnector",
-            ].map { connector($0, source, target) })
+            connectors: Self.connectorNames.map { connector($0, source, target) },
+            isEnabled: isEnabled)
     }
 
     /// Returns the client properties of a cluster.
@@ -132,7 +171,8 @@ public struct MirrorFlows: Sendable {
         var config = properties.filter { key, _ in
             key != "clusters" && !key.contains("->")
                 && !names.contains { key.hasPrefix("\($0).") }
-                && !Self.isWorkerKey(key) && !Self.restKeys.contains(key)
+                && !Self.isWorkerKey(key) && !Self.isListenerKey(key)
+                && key != Self.servesHealthKey.name && !Self.advertisedKeys.contains(key)
         }
         for (side, alias) in [("source", source), ("target", target)] {
             for (key, value) in cluster(alias) {

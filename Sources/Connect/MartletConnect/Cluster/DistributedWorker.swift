@@ -13,7 +13,8 @@ import MartletClient
 ///     await worker.stop()
 public final class DistributedWorker: Sendable {
     private let cluster: WorkerCluster
-    private let api: ConnectAPI
+    /// The worker's operations, which a worker without listeners has too.
+    let api: ConnectAPI
     private let listeners: RESTListeners
     private let performer: Task<Void, Never>
     /// The URLs of the REST listeners: `http://HOST:PORT` or `https://…`.
@@ -45,6 +46,19 @@ public final class DistributedWorker: Sendable {
         build: String = "martlet", levels: LogLevels = LogLevels(),
         hasAPI: Bool = true, log: Logger = Logger(label: "martlet.connect")
     ) async throws -> DistributedWorker {
+        try await start(
+            properties: properties, connectors: connectors, build: build, levels: levels,
+            hasAPI: hasAPI, workerID: nil, foreignConnectors: [], log: log)
+    }
+
+    /// - Parameters:
+    ///   - workerID: the ID in statuses, or nil for the advertised address.
+    ///   - foreignConnectors: the configs of connectors that run in other groups.
+    static func start(
+        properties: [String: String], connectors: [ConnectorPlugin], build: String,
+        levels: LogLevels, hasAPI: Bool, workerID: String?, foreignConnectors: [[String: String]],
+        log: Logger
+    ) async throws -> DistributedWorker {
         let (settings, variables) = try WorkerStart.settings(properties, .distributed, log)
         guard hasAPI || settings.exactlyOnceSources == .disabled else {
             throw ConfigError.invalidValue(
@@ -67,24 +81,25 @@ public final class DistributedWorker: Sendable {
             opened = admin
             let clusterID = try await WorkerStart.clusterID(admin, settings, log)
             let address = try settings.advertised(listeners.addresses)
+            let workerID = workerID ?? address.workerID
             let offsets = try TopicOffsetStorage(
                 settings.storageTopic("offset"), clients,
                 clientID: "connect-\(settings.groupID)-offsets")
             let java = JavaHost(
-                settings, .distributed, variables, offsets: offsets, workerID: address.workerID,
+                settings, .distributed, variables, offsets: offsets, workerID: workerID,
                 clusterID: clusterID, levels: levels, log: log)
             let worker = Worker(
                 WorkerEnvironment(
                     settings: settings, plugins: PluginTable(connectors: connectors),
                     catalog: .builtIn, offsets: offsets, variables: variables, java: java, log: log,
-                    sourceEnded: { _ in }),
-                cluster: ClusterCore(workerID: address.workerID))
+                    sourceEnded: { _ in }, foreignConnectors: foreignConnectors),
+                cluster: ClusterCore(workerID: workerID))
             let cluster = try WorkerCluster(
                 worker, offsets, clients, levels: levels,
                 url: hasAPI ? "\(address.url)/" : WorkerCluster.noAddress)
             try await cluster.start(admin)
             let api = ConnectAPI(
-                worker, cluster: cluster, admin: admin, levels: levels, workerID: address.workerID,
+                worker, cluster: cluster, admin: admin, levels: levels, workerID: workerID,
                 clusterID: clusterID, build: build)
             responder.serve(api)
             responder.setReady()
@@ -93,31 +108,6 @@ public final class DistributedWorker: Sendable {
             listeners.close()
             await opened?.close()
             throw error
-        }
-    }
-
-    /// Creates or updates the connectors with these configs in the background, checking every 500
-    /// ms until the config topic has them. A worker writes them only while it is the leader.
-    func keep(_ configs: [[String: String]]) {
-        let api = api
-        let cluster = cluster
-        Task {
-            for config in configs {
-                let name = config["name"] ?? ""
-                while cluster.worker.update({ $0.config(of: name) }) != config {
-                    let isLeader = cluster.worker.updateCluster { cluster, _ in cluster.isLeader }
-                    if isLeader {
-                        let request = ConnectAPI.Request(
-                            name: name, config: config, checksConnection: false)
-                        do throws(APIError) { _ = try await api.put(request, replaces: true) } catch
-                        {
-                            api.worker.environment.log.error(
-                                "cannot configure connector \(name): \(error.message)")
-                        }
-                    }
-                    try await Task.sleep(for: .milliseconds(500))
-                }
-            }
         }
     }
 

@@ -3,6 +3,7 @@ import ConnectWorkerCore
 import Foundation
 import KafkaConfig
 import Logging
+import MartletSignals
 
 /// The equivalent of `connect-mirror-maker.sh`. Runs all replication flows of a config file, each
 /// in its own worker. Processes with the same file share the work.
@@ -26,29 +27,55 @@ public struct MirrorProgram: Sendable {
     /// Runs until SIGTERM or SIGINT, then shuts down all workers gracefully. Bootstraps the
     /// process's logging to standard error.
     ///
-    /// - Parameter ready: called with the flow names once their workers have started.
-    /// - Throws: the same errors as `DistributedWorker.start`, after stopping all workers.
+    /// - Parameter ready: called with the names of the running flows, once each flow's worker has
+    ///   started or failed to. A flow that failed is retried while the others run.
+    /// - Throws: the same errors as `DistributedWorker.start`, after stopping all workers, if a
+    ///   worker's config is invalid or no enabled flow can start.
     public func run(whenReady ready: @Sendable ([String]) -> Void = { _ in }) async throws {
         let levels = LogLevels()
         LoggingSystem.bootstrap { levels.handler(label: $0) }
-        var workers: [DistributedWorker] = []
-        do {
-            for flow in flows.flows {
-                var log = Logger(label: "martlet.connect")
-                log[metadataKey: "flow"] = "\(flow.name)"
-                let worker = try await DistributedWorker.start(
-                    properties: flow.worker, build: build, levels: levels, hasAPI: false, log: log)
-                workers.append(worker)
-                worker.keep(flow.connectors)
-            }
-        } catch {
-            for worker in workers { await worker.stop() }
-            throw error
+        let runners = flows.flows.map {
+            MirrorFlowRunner($0, of: flows, build: build, levels: levels)
         }
-        let names = flows.flows.map(\.name)
-        await WorkerStart.untilStopped(AsyncStream<Void>.makeStream()) { ready(names) }
-        await withTaskGroup(of: Void.self) { group in
-            for worker in workers { group.addTask { await worker.stop() } }
+        let events = AsyncStream<Event>.makeStream()
+        let watch = TerminationWatch { events.continuation.yield(.signal) }
+        defer { watch.cancel() }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            for runner in runners {
+                group.addTask {
+                    await runner.run { events.continuation.yield(.attempted(runner.flow.name, $0)) }
+                }
+            }
+            if let properties = flows.listenerProperties {
+                group.addTask { await MirrorHealth(runners: runners).serve(properties) }
+            }
+            try await wait(for: events.stream, ready)
+        }
+    }
+
+    private enum Event {
+        /// A flow's first attempt to start has ended, with its error if it failed.
+        case attempted(String, (any Error)?)
+        case signal
+    }
+
+    /// Returns at the first signal, and throws if the process cannot do its work.
+    private func wait(for events: AsyncStream<Event>, _ ready: ([String]) -> Void) async throws {
+        let all = flows.flows.map(\.name)
+        let enabled = flows.flows.filter(\.isEnabled).map(\.name)
+        let essential = enabled.isEmpty ? all : enabled
+        var attempts = 0
+        var failed: Set<String> = []
+        if all.isEmpty { ready([]) }
+        for await event in events {
+            guard case .attempted(let name, let error) = event else { return }
+            if let error {
+                failed.insert(name)
+                if error is ConfigError || failed.isSuperset(of: essential) { throw error }
+            }
+            attempts += 1
+            if attempts == all.count { ready(all.filter { !failed.contains($0) }) }
         }
     }
 }

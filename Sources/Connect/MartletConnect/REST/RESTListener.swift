@@ -17,8 +17,13 @@ final class APIResponder: Sendable {
     private let api = Mutex<ConnectAPI?>(nil)
     private let isReady = Mutex(false)
     private let log: Logger
+    private let mirror: MirrorHealth?
 
-    init(_ log: Logger) { self.log = log }
+    /// - Parameter mirror: the endpoints of `connect-mirror-maker`, which replace a worker's.
+    init(_ log: Logger, mirror: MirrorHealth? = nil) {
+        self.log = log
+        self.mirror = mirror
+    }
 
     func serve(_ api: ConnectAPI) { self.api.withLock { $0 = api } }
 
@@ -36,10 +41,12 @@ final class APIResponder: Sendable {
 
     /// Handles `GET /metrics`.
     func metrics(_ request: Request) async -> Response {
-        guard let api = api.withLock({ $0 }) else {
+        let found =
+            if let mirror { await mirror.metrics() } else { await api.withLock { $0 }?.metrics() }
+        guard let found else {
             return response(to: request, failing: APIError(503, "The worker is still starting."))
         }
-        let text = ByteBuffer(string: await api.metrics())
+        let text = ByteBuffer(string: found)
         return Response(
             status: .ok, headers: [.contentType: "text/plain; version=0.0.4; charset=utf-8"],
             body: request.method == .head ? .init() : .init(byteBuffer: text))
@@ -56,6 +63,7 @@ final class APIResponder: Sendable {
     }
 
     private func reply(_ request: Request, _ route: APIRoute) async throws -> ConnectAPI.Reply {
+        if let mirror { return try await mirror.reply(route) }
         guard let api = api.withLock({ $0 }), route != .health || isReady.withLock({ $0 }) else {
             guard route == .health else { throw APIError(503, "The worker is still starting.") }
             return ConnectAPI.Reply(
