@@ -14,7 +14,7 @@ extension ClusterSnapshot {
 
     /// The status of a connector, or of one of its tasks.
     struct ConnectRun: Equatable {
-        /// The URL of the worker that returned it.
+        /// The URL of the worker that returned it, or empty if it is from a status topic.
         var url: String
         var connector: String
         /// The task's number; `nil` for the connector itself.
@@ -114,7 +114,9 @@ extension ClusterSnapshot {
                 + (run.error.map { ": \($0)" } ?? ""), command: command)
     }
 
-    private func restarting(_ run: ConnectRun) -> String {
+    /// Returns nil for MirrorMaker, whose worker IDs end in their flow, and which has no such API.
+    private func restarting(_ run: ConnectRun) -> String? {
+        guard !run.url.isEmpty, run.worker?.contains("->") != true else { return nil }
         let path = "/connectors/\(PercentEncoding.encode(run.connector))/restart"
         let url = run.url + path + "?includeTasks=true&onlyFailed=true"
         return "curl -X POST \(Formatting.quoted(url))"

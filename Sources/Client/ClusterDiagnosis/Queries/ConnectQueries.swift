@@ -26,6 +26,7 @@ struct ConnectQueries {
     static let metrics: Set<String> = [taskExits, jvmExits, workerInfo]
 
     private static let workerInfo = "martlet_connect_worker_info"
+    private static let noWorkers = "it has no workers, so none of its connectors is running"
     /// The number of a group's members that are tried until one responds.
     private static let maxAttempts = 3
     /// The largest response in bytes.
@@ -54,7 +55,13 @@ struct ConnectQueries {
                 session.recordGap(.connect, url, reason: failure.description, isExpected: false)
             }
         }
-        for group in snapshot.now.connectGroups { add(group: group, to: &state) }
+        for group in snapshot.now.connectGroups {
+            if let mirror = MirrorStatusQuery(group: group, snapshot.now) {
+                add(mirror, of: group, to: &state)
+            } else {
+                add(group: group, to: &state)
+            }
+        }
         let host = snapshot.reachableBrokers.first {
             $0.settings["martlet.connect.enabled"] == "true"
         }
@@ -74,8 +81,7 @@ struct ConnectQueries {
         guard let urls = session.call(.connect, subject, { try await Self.members(of: group, $0) })
         else { return }
         guard !urls.isEmpty else {
-            let reason = "it has no workers, so none of its connectors is running"
-            return session.recordGap(.connect, subject, reason: reason, isExpected: true)
+            return session.recordGap(.connect, subject, reason: Self.noWorkers, isExpected: true)
         }
         guard urls.allSatisfy({ state.metrics[Self.id(of: $0)] == nil }) else { return }
         var reason = "none of its workers was specified"
@@ -87,6 +93,22 @@ struct ConnectQueries {
         }
         session.recordGap(
             .connect, subject, reason: reason + "; pass one with --connect", isExpected: true)
+    }
+
+    /// Adds the state of a MirrorMaker flow, unless a specified process has reported it.
+    private func add(
+        _ mirror: MirrorStatusQuery, of group: String, to state: inout ClusterSnapshot.ConnectState
+    ) {
+        let subject = "group \(group)"
+        func query() -> [ClusterSnapshot.ConnectRun] {
+            guard let found = session.call(.connect, subject, mirror.runs) else { return [] }
+            if found == nil {
+                session.recordGap(.connect, subject, reason: Self.noWorkers, isExpected: true)
+            }
+            return found ?? []
+        }
+        let listed = Set(state.runs.filter { !$0.url.isEmpty }.compactMap(\.worker))
+        state.runs += confirmed(query).filter { $0.worker.map(listed.contains) != true }
     }
 
     /// Adds the connectors that a worker knows, and the metrics of the workers that run them.
@@ -106,12 +128,18 @@ struct ConnectQueries {
         return nil
     }
 
-    /// Returns a worker's connectors and tasks. One is unassigned only if it stays so for
-    /// `interval`, because each is for a moment when it starts or moves.
+    /// Returns a worker's connectors and tasks.
     private func confirmedRuns(at url: String) throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
-        func query() throws(HTTPFailure) -> [ClusterSnapshot.ConnectRun] {
+        try confirmed { () throws(HTTPFailure) in
             try Self.runs(in: try get([url + "/connectors?expand=status"])[0].get(), at: url)
         }
+    }
+
+    /// Returns the connectors and tasks of a query. One is unassigned only if it stays so for
+    /// `interval`, because each is for a moment when it starts or moves.
+    private func confirmed<Failure>(
+        _ query: () throws(Failure) -> [ClusterSnapshot.ConnectRun]
+    ) throws(Failure) -> [ClusterSnapshot.ConnectRun] {
         let first = try query()
         guard first.contains(where: \.isUnassigned) else { return first }
         Clocks.pause(milliseconds: interval)
@@ -161,14 +189,19 @@ struct ConnectQueries {
             connector -> [ClusterSnapshot.ConnectRun] in
             let status = connector.value["status"]
             let parts = [status?["connector"] ?? .null] + (status?["tasks"]?.array ?? [])
-            return parts.map { part in
-                let line = part["trace"]?.string?.prefix { !$0.isNewline }.prefix(maxErrorLength)
-                return ClusterSnapshot.ConnectRun(
-                    url: url, connector: connector.name, task: part["id"]?.integer,
-                    state: part["state"]?.string ?? "UNASSIGNED", worker: part["worker_id"]?.string,
-                    error: line.map { String($0) })
-            }
+            return parts.map { run($0, of: connector.name, task: $0["id"]?.integer, at: url) }
         }
+    }
+
+    /// Parses one status, from the REST API or the status topic.
+    static func run(
+        _ status: JSONValue, of connector: String, task: Int?, at url: String
+    ) -> ClusterSnapshot.ConnectRun {
+        let line = status["trace"]?.string?.prefix { !$0.isNewline }.prefix(maxErrorLength)
+        return ClusterSnapshot.ConnectRun(
+            url: url, connector: connector, task: task,
+            state: status["state"]?.string ?? "UNASSIGNED", worker: status["worker_id"]?.string,
+            error: line.map { String($0) })
     }
 
     /// Returns the `host:port` of a URL, which is the ID of the worker that advertises it.
