@@ -62,27 +62,28 @@ struct MirrorHealth: Sendable {
         }
     }
 
-    /// Returns the first flow's problem with status 503, or else a worker's usual response.
+    /// Returns the response of the first flow that is starting or unhealthy, as its worker would.
     private func health() async throws -> ConnectAPI.Reply {
+        func problem(_ code: Int, _ status: String, _ message: String) -> ConnectAPI.Reply {
+            .init(
+                status: code, body: .map(["status": .string(status), "message": .string(message)]))
+        }
         var reply = ConnectAPI.Reply()
         for runner in runners {
+            let flow = "Flow \(runner.flow.name)"
             if let error = runner.failures.first?.error {
-                return Self.unavailable("unhealthy", error)
+                return problem(500, "unhealthy", "\(flow): \(error)")
             }
             guard case .running(let api, _) = runner.state else {
-                return Self.unavailable("starting", "Flow \(runner.flow.name) is still starting.")
+                return problem(503, "starting", "\(flow) is still starting.")
             }
             reply = try await api.reply(.health, nil)
             guard reply.status == 200 else {
                 let message = reply.body?.map?["message"]?.string ?? ""
-                return Self.unavailable("unhealthy", "Flow \(runner.flow.name): \(message)")
+                return problem(reply.status, "unhealthy", "\(flow): \(message)")
             }
         }
         return reply
-    }
-
-    private static func unavailable(_ status: String, _ message: String) -> ConnectAPI.Reply {
-        .init(status: 503, body: .map(["status": .string(status), "message": .string(message)]))
     }
 
     /// Returns the statuses of the flows' connectors, on whichever processes they run.
