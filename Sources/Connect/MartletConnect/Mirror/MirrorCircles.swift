@@ -77,8 +77,7 @@ extension MirrorSettings {
     /// The flow's route. It is nil if the flow is disabled, or has transforms, which may rename
     /// topics or drop the records that return.
     fileprivate var route: MirrorRoute? {
-        let key = "transforms"
-        guard isEnabled, config[key, default: ""].allSatisfy(\.isWhitespace) else { return nil }
+        guard isEnabled, !hasTransforms else { return nil }
         return MirrorRoute(
             from: .init(alias: source, client: client("source", "admin")),
             to: .init(alias: target, client: client("target", "admin"))

@@ -80,12 +80,14 @@ struct MirrorClients: Sendable {
     static func with<Value: Sendable>(
         _ settings: MirrorSettings, _ body: (MirrorClients) async throws -> Value
     ) async throws -> Value {
+        var properties = settings.client("target", "admin")
+        if let worker = WorkerView.current?.properties {
+            let own = properties.filter { $0.key == "client.id" || $0.key.hasSuffix(".timeout.ms") }
+            properties = ClientConfigs(worker: worker, connector: settings.config, log: log)
+                .ofProducer.shared(own)
+        }
         var output = AdminSettings(network: NetworkSettings(bootstrap: []))
-        try output.apply(
-            WorkerView.current.map {
-                ClientConfigs(worker: $0.properties, connector: settings.config, log: log)
-                    .ofProducer.shared(["client.id": "\(settings.flow)|output-admin"])
-            } ?? settings.client("target", "admin"))
+        try output.apply(properties)
         let clients = MirrorClients(
             source: try settings.admin("source", log), target: try settings.admin("target", log),
             output: try Admin(output, logger: log))

@@ -221,6 +221,12 @@ extension MirrorSettings {
     /// The name of the flow, such as `east->west`.
     var flow: String { "\(source)->\(target)" }
 
+    /// Whether the worker transforms the records, which may then go to other topics.
+    var hasTransforms: Bool {
+        let key = "transforms"
+        return !config[key, default: ""].allSatisfy(\.isWhitespace)
+    }
+
     var replicationPolicy: ReplicationPolicy {
         ReplicationPolicy(
             ReplicationPolicy.kind(className: policy) ?? .prefix, separator: separator,

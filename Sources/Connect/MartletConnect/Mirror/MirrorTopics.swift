@@ -1,4 +1,5 @@
 import ConnectWorkerCore
+import KafkaProtocol
 import KafkaWire
 import Logging
 import MartletClient
@@ -218,14 +219,22 @@ struct MirrorTopics {
         return counts
     }
 
-    /// Returns the topics whose remote topic the tasks' producers may not write to. If the query
-    /// fails, the topic stays assigned and its task reports any error.
+    /// Returns the topics whose remote topic the tasks' producers may not write to (KIP-430). If
+    /// that is unknown, the topic stays assigned and its task reports any error.
     private mutating func unwritable(_ topics: [String]) async -> [String] {
-        let output = clients.output
-        let replies = await output.each(topics.map(remote)) { name throws(ClientError) in
-            try await output.isWriteDenied(to: name)
-        }
-        let denied = topics.filter { replies[remote($0)] == .success(true) }
+        guard !topics.isEmpty, !settings.hasTransforms else { return [] }
+        var request = MetadataRequest(topics: topics.map { .init(name: remote($0)) })
+        request.allowAutoTopicCreation = false
+        request.includeTopicAuthorizedOperations = true
+        let reply = try? await clients.output.send(request, to: .any, versions: 8...Int16.max)
+        let write: Int32 = 1 << 4
+        let names = (reply?.response.topics ?? []).filter { topic in
+            // A broker that does not report permissions returns none, not even Describe.
+            let operations = topic.topicAuthorizedOperations
+            return topic.errorCode == KafkaError.topicAuthorizationFailed.code
+                || topic.errorCode == 0 && operations > 0 && operations & write == 0
+        }.compactMap(\.name)
+        let denied = topics.filter { names.contains(remote($0)) }
         errors += denied.map { topic in
             "cannot write to topic \(remote(topic)) in cluster \(settings.target). "
                 + writeRemedy(topic)
