@@ -22,7 +22,7 @@ MARKERS = {
 # The files with the longest tests. They start first, so that no worker is left running alone.
 LONGEST = [
     "jms_amqp", "jms", "java_plugins", "console", "consumer_groups", "rest", "doctor", "connect_standalone",
-    "postgres", "golden", "frames", "signals", "mirror", "manual", "tutorial", "hostile_broker",
+    "postgres", "golden", "frames", "signals", "mirror", "mirror_discovery", "manual", "tutorial", "hostile_broker",
     "connect_distributed", "connect_exactly_once", "exactly_once", "groups", "cluster",
     "operator_tools", "swift_client", "compaction_kill", "dashboards", "failover", "add_ons",
 ]  # fmt: skip
