@@ -272,6 +272,14 @@ def test_the_process_exits_if_no_enabled_flow_can_start(start):
     assert mirror.process.wait(90) == 1 and "config.storage.replication.factor" in mirror.log(), mirror.log()
 
 
+def test_a_signal_ends_a_start_that_waits_for_its_cluster(west, start):
+    west.server.stop()
+    mirror = start({"west.admin.default.api.timeout.ms": 3_600_000})
+    mirror.until(lambda: mirror.request("/health")[0] == 503, "starting process")
+    mirror.process.terminate()
+    assert mirror.process.wait(60) == 0, mirror.log()
+
+
 # Circles
 
 
