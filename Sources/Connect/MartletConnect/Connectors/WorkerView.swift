@@ -11,6 +11,11 @@ struct WorkerView: Sendable {
     /// Returns the resolved configs of the started connectors, and of those that are known to run
     /// in other groups.
     let connectors: @Sendable () -> [[String: String]]
+
+    /// The worker's internal topics. A standalone worker has none.
+    var storageTopics: [String] {
+        ["config", "offset", "status"].compactMap { properties["\($0).storage.topic"] }
+    }
 }
 
 extension Worker {

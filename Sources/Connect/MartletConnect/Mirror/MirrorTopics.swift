@@ -63,9 +63,7 @@ struct MirrorTopics {
     /// A regular expression does not select a topic that would be copied into one of the worker's
     /// own internal topics.
     private func isSelected(_ topic: String) -> Bool {
-        let isInternal = ["config", "offset", "status"].contains {
-            WorkerView.current?.properties["\($0).storage.topic"] == remote(topic)
-        }
+        let isInternal = WorkerView.current?.storageTopics.contains(remote(topic)) == true
         return settings.mirrors(topic) && (!isInternal || settings.topics.contains(topic))
     }
 
