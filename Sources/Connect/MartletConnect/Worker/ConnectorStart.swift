@@ -55,7 +55,10 @@ extension Worker {
                 tasks.prefix(count).map { self.taskConfig($0, of: plugin, config) }
             }
             do {
-                report(name, number, .success(complete(try await plugin.tasks(resolved, count))))
+                let tasks = try await WorkerView.$current.withValue(view(for: name)) {
+                    try await plugin.tasks(resolved, count)
+                }
+                report(name, number, .success(complete(tasks)))
             } catch let error as IncompleteTasks {
                 configs = complete(error.configs)
                 throw error
