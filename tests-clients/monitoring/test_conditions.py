@@ -247,10 +247,10 @@ def test_connectors_make_no_progress(new_worker, tmp_path):
         assert "committed nothing" in watch.shows("task-stalled")["task-stalled"]["cause"]
         api.call("DELETE", "/connectors/http", status=204)
 
-    mirror = {"connector.class": "MirrorSourceConnector", "source.cluster.alias": "east", "target.cluster.alias": "west",
-              "source.cluster.bootstrap.servers": f"127.0.0.1:{free_port()}",
-              "target.cluster.bootstrap.servers": node.bootstrap, "admin.timeout.ms": 1000,
-              "source.admin.default.api.timeout.ms": 1000, "source.admin.request.timeout.ms": 1000}
+    mirror = {"connector.class": "MirrorSourceConnector", "source.cluster.alias": "east",
+              "target.cluster.alias": "west", "source.cluster.bootstrap.servers": f"127.0.0.1:{free_port()}",
+              "target.cluster.bootstrap.servers": node.bootstrap,
+              "admin.default.api.timeout.ms": 1000, "admin.request.timeout.ms": 1000}
     api.call("PUT", "/connectors/mirror/config", mirror, 201)
     watch.shows("connector-retrying")
     api.call("DELETE", "/connectors/mirror", status=204)

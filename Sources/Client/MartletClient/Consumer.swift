@@ -116,10 +116,6 @@ public final class Consumer: Sendable {
         loop.enterUntimed { core in (core.takeResets(), false) }
     }
 
-    /// The first reason for which a partition cannot be read; `nil` if there is none. An ordinary
-    /// rebalance is such a reason while it lasts.
-    package var obstacle: String? { runner.read(\.obstacle) }
-
     /// Runs `body` as if the reader were waiting for records, so that neither its time nor the time
     /// before it counts toward `max.poll.interval.ms`. The reader must not read meanwhile.
     package nonisolated(nonsending) func keepingMembership(during body: () async -> Void) async {

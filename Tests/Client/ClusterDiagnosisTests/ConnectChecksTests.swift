@@ -10,6 +10,12 @@ import Testing
         },
         DoctorChecksTests.Plant("connector-failed") { $0.connect.runs = [run(nil, "FAILED")] },
         DoctorChecksTests.Plant("task-failed") { $0.connect.runs = [run(0, "FAILED")] },
+        DoctorChecksTests.Plant("task-stalled") { snapshot in
+            var stalled = run(0, "RUNNING")
+            stalled.error = "The task is stalled: it has input"
+            snapshot.connect.runs = [stalled]
+        },
+        DoctorChecksTests.Plant("connector-retrying") { $0.connect.runs = [run(nil, "RUNNING")] },
         DoctorChecksTests.Plant("task-retrying") { $0.connect.runs = [run(0, "RUNNING")] },
         DoctorChecksTests.Plant("task-restarts") { $0.connect.metrics = exits("task", 3) },
         DoctorChecksTests.Plant("jvm-restarts") { $0.connect.metrics = exits("java", 3) },

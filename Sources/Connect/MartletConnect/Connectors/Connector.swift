@@ -126,7 +126,8 @@ public struct SourceOffsets: Sendable {
 ///
 /// The worker never calls its methods concurrently.
 public protocol SinkConnector: Connector {
-    /// Writes at most `max.poll.records` records in order. The worker handles thrown errors as follows:
+    /// Writes at most `max.poll.records` records in order. The worker handles thrown errors as
+    /// follows:
     /// - `RetriableError`: it retries the same records after a backoff.
     /// - `RejectedRecords`: it treats the other records as written, and applies `errors.tolerance`
     ///   to the rejected ones.
