@@ -160,6 +160,11 @@ public final class Consumer: Sendable {
     /// The paused partitions.
     public var paused: [TopicPartition] { runner.read(\.paused) }
 
+    /// Returns the partitions that an error of `poll` has stopped, and that are not retried yet.
+    package func partitions(stoppedBy error: ClientError) -> [TopicPartition] {
+        runner.read { $0.partitions(stoppedBy: error) }
+    }
+
     /// Reads again from the partitions that an error has stopped, without moving their positions.
     package func retryFailedPartitions() {
         loop.enter { core, now in (core.retryFailedPartitions(now: now), true) }

@@ -1,5 +1,5 @@
 import KafkaProtocol
-import KafkaWire
+package import KafkaWire
 
 /// Explains why a consumer receives no records.
 extension ConsumerCore {
@@ -16,6 +16,16 @@ extension ConsumerCore {
             return problem
         }
         return order.lazy.compactMap(obstacle(of:)).first
+    }
+
+    /// Returns the partitions that an error of a poll has stopped, and that are not retried yet.
+    package func partitions(stoppedBy error: ClientError) -> [TopicPartition] {
+        order.filter { id in
+            guard case .failed(let cause, _)? = partitions[id]?.state else { return false }
+            // A batch that the reader cannot decode leaves no cause.
+            if cause == nil, case .corruptRecords = error { return true }
+            return cause == error
+        }
     }
 
     private func obstacle(ofTopic name: String) -> String? {
