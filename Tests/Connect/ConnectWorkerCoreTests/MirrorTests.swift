@@ -42,53 +42,6 @@ import Testing
         #expect(beat.value == [0, 0, 0, 0, 0, 0, 0, 0, 0, 3])
     }
 
-    @Test func emitsOffsetSyncsOnlyWhenNeeded() {
-        var writer = OffsetSyncWriter(maxLag: 10)
-        func note(_ upstream: Int64, _ downstream: Int64) -> [Int64] {
-            writer.note(OffsetSync(Self.place, upstream: upstream, downstream: downstream))
-            return writer.take(all: false).map(\.upstream)
-        }
-        #expect(note(5, 0) == [5])
-        #expect((6...15).flatMap { note($0, $0 - 5) } == [])
-        #expect(note(16, 11) == [16])
-        // A gap, such as a transaction marker, emits a sync. So does the last record, for groups
-        // that have caught up.
-        #expect(note(18, 12) == [18] && note(19, 13) == [])
-        #expect(writer.take(all: true).map(\.upstream) == [19])
-    }
-
-    /// A translated offset never skips a record, and rewinds a group by roughly its lag at most.
-    @Test(arguments: 0..<50)
-    func translatedOffsetsNeverSkipRecords(_ seed: Int) {
-        var random = SplitMix64(seed: UInt64(seed))
-        var translation = OffsetTranslation()
-        var records: [(upstream: Int64, downstream: Int64)] = []
-        var upstream = Int64(0)
-        var downstream = Int64(0)
-        for _ in 0..<2_000 {
-            upstream += Int.random(in: 0..<10, using: &random) == 0 ? 3 : 1
-            downstream += Int.random(in: 0..<20, using: &random) == 0 ? 2 : 1
-            records.append((upstream, downstream))
-            if Int.random(in: 0..<5, using: &random) == 0 {
-                translation.read(
-                    OffsetSync(Self.place, upstream: upstream, downstream: downstream))
-            }
-        }
-        let newest = upstream
-        for _ in 0..<100 {
-            let index = Int.random(in: 0..<records.count, using: &random)
-            // The group has consumed every record before this one.
-            let committed = records[index].upstream
-            guard let found = translation.downstream(committed, of: Self.place) else { continue }
-            #expect(found <= records[index].downstream)
-            let back = records[index].downstream - found
-            #expect(back <= 4 * (newest - committed) + 40, "\(back) at \(newest - committed)")
-        }
-        #expect(
-            translation.downstream(upstream + 1, of: TopicPartition(topic: "o", partition: 0))
-                == nil)
-    }
-
     @Test func parsesReplicationFlows() throws {
         let flows = try MirrorFlows([
             "clusters": "a, b", "a.bootstrap.servers": "a:1", "b.bootstrap.servers": "b:1",

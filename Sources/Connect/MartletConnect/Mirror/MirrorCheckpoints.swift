@@ -4,35 +4,33 @@ import KafkaText
 import KafkaWire
 import Logging
 import MartletClient
-import Synchronization
 
 /// Translates consumer group offsets into target cluster offsets, so that consumers can fail over.
-struct MirrorCheckpoints: SourceConnector {
+///
+/// An error of a group or an internal topic is reported, and retried in the job's next run.
+actor MirrorCheckpoints: SourceConnector {
     static let className = "org.apache.kafka.connect.mirror.MirrorCheckpointConnector"
+    /// The number of groups that are queried at a time.
+    private static let concurrentGroups = 64
+    /// How long a task waits for permission to read its earlier checkpoints. It then continues
+    /// without them, because earlier versions did not need that permission.
+    private static let restoreTimeout = Duration.seconds(30)
 
     private let settings: MirrorSettings
-    private let log: Logger
+    private let task: TaskContext
     private let source: Admin
     private let target: Admin
-    private let syncs: SharedTopic
-    private let state: State
+    private let syncs: MirrorTopicReader
     private let startTime = ContinuousClock.now
+    private var schedule: CheckpointSchedule
+    private var core: GroupCheckpoints
+    private var hasTopic = false
+    private var hasSyncs = false
+    private var isRestored = false
+    /// When reading the checkpoints topic was first denied.
+    private var deniedSince: ContinuousClock.Instant?
 
-    private final class State: Sendable {
-        let translation = Mutex(OffsetTranslation())
-        /// The last emitted checkpoints, by group.
-        let lastEmitted = Mutex(UTF8Dictionary<[TopicPartition: Checkpoint]>())
-        let schedule: Mutex<CheckpointSchedule>
-
-        init(_ settings: MirrorSettings) {
-            let syncsGroups = settings.syncsGroups && settings.syncGroupsSeconds >= 0
-            schedule = Mutex(
-                CheckpointSchedule(
-                    checkpointInterval: .interval(seconds: settings.checkpointSeconds),
-                    syncInterval: syncsGroups ? .interval(seconds: settings.syncGroupsSeconds) : nil
-                ))
-        }
-    }
+    private var topic: String { settings.replicationPolicy.checkpointsTopic(settings.source) }
 
     static func check(_ settings: MirrorSettings) -> [(key: String, error: String)] {
         MirrorSettings.check(settings)
@@ -40,30 +38,17 @@ struct MirrorCheckpoints: SourceConnector {
 
     init(_ settings: MirrorSettings, _ task: TaskContext) async throws {
         self.settings = settings
-        log = task.log
-        let state = State(settings)
-        self.state = state
-        source = try settings.admin("source", log)
-        target = try settings.admin("target", log)
-        syncs = try settings.syncsTopic(log) { records in
-            state.translation.withLock { translation in
-                for record in records {
-                    guard let key = record.key, let value = record.value,
-                        let sync = try? OffsetSync(key: key, value: value)
-                    else { continue }
-                    translation.read(sync)
-                }
-            }
-        }
-        do {
-            try await target.createMirrorTopic(
-                settings.replicationPolicy.checkpointsTopic(settings.source),
-                replicationFactor: settings.checkpointsReplicationFactor)
-            try await syncs.start(settings.syncsLocation == "source" ? source : target)
-        } catch {
-            await stop()
-            throw error
-        }
+        self.task = task
+        source = try settings.admin("source", task.log)
+        target = try settings.admin("target", task.log)
+        syncs = try MirrorTopicReader(
+            settings.syncsTopicName,
+            settings.internalClient(settings.syncsLocation, "offset-syncs", task), task.log)
+        core = GroupCheckpoints(sourceAlias: settings.source)
+        let syncsGroups = settings.syncsGroups && settings.syncGroupsSeconds >= 0
+        schedule = CheckpointSchedule(
+            checkpointInterval: .interval(seconds: settings.checkpointSeconds),
+            syncInterval: syncsGroups ? .interval(seconds: settings.syncGroupsSeconds) : nil)
     }
 
     func stop() async {
@@ -72,63 +57,125 @@ struct MirrorCheckpoints: SourceConnector {
         await target.close()
     }
 
-    func batches(after offsets: SourceOffsets) -> AsyncThrowingStream<[SourceRecord], any Error> {
-        AsyncThrowingStream {
-            let (job, due) = state.schedule.withLock { $0.next }
-            try await Task.sleep(until: startTime + due)
-            state.schedule.withLock { $0.start(job, now: .now - startTime) }
-            do {
-                guard job == .emitCheckpoints else {
-                    for group in settings.taskGroups { try await commit(group) }
-                    return []
-                }
-                try await syncs.refresh()
-                var records: [SourceRecord] = []
-                for group in settings.taskGroups {
-                    let checkpoints = try await checkpoints(of: group)
-                    records += try checkpoints.map(record)
-                }
-                return records
-            } catch let error as ClientError where error.isRetriable {
-                throw RetriableError("cannot translate consumer group offsets: \(error)")
+    func batches(after offsets: SourceOffsets) async -> AsyncThrowingStream<
+        [SourceRecord], any Error
+    > {
+        // After a retry, the last checkpoints may not have been written.
+        core.forgetCheckpoints()
+        isRestored = false
+        _ = await restore()
+        return AsyncThrowingStream { try await self.runNextJob() }
+    }
+
+    private func runNextJob() async throws -> [SourceRecord] {
+        let (job, due) = schedule.next
+        try await Task.sleep(until: startTime + due)
+        schedule.start(job, now: .now - startTime)
+        guard job == .emitCheckpoints else {
+            await syncGroups()
+            return []
+        }
+        guard await restore() else { return [] }
+        await readSyncs()
+        return hasSyncs ? try await checkpoints().map(record) : []
+    }
+
+    // MARK: Checkpoints
+
+    /// Creates the checkpoints topic and reads it. Returns whether checkpoints may be emitted.
+    private func restore() async -> Bool {
+        guard !isRestored else { return true }
+        await task.attempt(to: "load the earlier checkpoints", of: "topic \(topic)") {
+            if !hasTopic {
+                try await target.createMirrorTopic(
+                    topic, replicationFactor: settings.checkpointsReplicationFactor)
+                hasTopic = true
             }
+            try await readCheckpoints()
+        }
+        return isRestored || deniedSince.map { $0 + Self.restoreTimeout <= .now } ?? false
+    }
+
+    private func readCheckpoints() async throws {
+        let reader = try MirrorTopicReader(
+            topic, settings.internalClient("target", "checkpoints", task), task.log)
+        let groups = Set(settings.taskGroups)
+        var restored = core
+        do {
+            try await reader.readToEnd(target) { key, value, headers in
+                guard let checkpoint = Checkpoint(key: key, value: value, headers: headers),
+                    groups.contains(checkpoint.group)
+                else { return }
+                restored.restore(checkpoint)
+            }
+        } catch {
+            await reader.close()
+            if (error as? ClientError)?.kafkaError == .topicAuthorizationFailed {
+                deniedSince = deniedSince ?? .now
+            }
+            throw error
+        }
+        await reader.close()
+        core = restored
+        isRestored = true
+        deniedSince = nil
+    }
+
+    /// Reads the new syncs. If that fails, those that were read before are still true.
+    private func readSyncs() async {
+        let admin = settings.syncsLocation == "source" ? source : target
+        await task.attempt(to: "read offset syncs", of: "topic \(syncs.topic)") {
+            try await syncs.readToEnd(admin) { key, value, headers in
+                guard var sync = OffsetSync(key: key, value: value, headers: headers) else {
+                    return
+                }
+                sync.partition = settings.remote(sync.partition)
+                core.read(sync)
+            }
+            hasSyncs = true
         }
     }
 
-    /// Returns a group's checkpoints that changed since they were last emitted.
-    private func checkpoints(of group: String) async throws -> [Checkpoint] {
-        let committed = try await source.listGroupOffsets(group)
-        let policy = settings.replicationPolicy
-        return state.lastEmitted.withLock { lastEmitted in
-            var new: [Checkpoint] = []
-            for (partition, offset) in committed.sorted(by: { $0.key < $1.key }) {
-                let upstream = offset.offset.rawValue
-                let found = state.translation.withLock { $0.downstream(upstream, of: partition) }
-                guard settings.mirrors(partition.topic), let downstream = found else { continue }
-                let topic = policy.remoteTopic(partition.topic, of: settings.source)
-                let remote = TopicPartition(topic: topic, partition: partition.partition)
-                let old = lastEmitted[group]?[remote]
-                // Emit a checkpoint only if the translated offset advanced or the group itself
-                // rewound. Dropping old offset syncs can lower a translation, which must not rewind
-                // the group.
-                guard old.map({ upstream < $0.upstream || downstream > $0.downstream }) ?? true
-                else { continue }
-                let checkpoint = Checkpoint(
-                    group: group, remote, upstream: upstream, downstream: downstream,
-                    metadata: offset.metadata)
-                lastEmitted[group, default: [:]][remote] = checkpoint
-                new.append(checkpoint)
-            }
-            return new
+    /// Returns the checkpoints that have changed.
+    private func checkpoints() async -> [Checkpoint] {
+        let committed = await forEachGroup(settings.taskGroups, in: settings.source) {
+            [source, settings] group in
+            let offsets = try await source.listGroupOffsets(group)
+            return Dictionary(
+                offsets.filter { settings.mirrors($0.key.topic) }
+                    .map { (settings.remote($0.key), $0.value) }, uniquingKeysWith: { $1 })
         }
+        let logs = await remoteLogs(with: committed.values.flatMap(\.keys))
+        return settings.taskGroups.flatMap { core.update($0, committed: committed[$0], logs: logs) }
+    }
+
+    /// Returns the available logs of the partitions that have a checkpoint, and of `others`.
+    private func remoteLogs(with others: [TopicPartition]) async -> [TopicPartition: PartitionLog] {
+        let partitions = Set(settings.taskGroups.flatMap { core.partitions(of: $0) } + others)
+        var logs: [TopicPartition: PartitionLog] = [:]
+        await task.attempt(to: "inspect remote topics", of: "cluster \(settings.target)") {
+            var problem: RunFailure?
+            let found = try await target.logs(of: partitions.sorted())
+            for (partition, log) in found.sorted(by: { $0.key < $1.key }) {
+                do throws(ClientError) { logs[partition] = try log.get() } catch {
+                    // A topic that is not mirrored yet, or was deleted, has no offsets to name.
+                    guard error.kafkaError != .unknownTopicOrPartition else { continue }
+                    problem = problem ?? RunFailure("\(partition): \(error)")
+                }
+            }
+            if let problem { throw problem }
+        }
+        return logs
     }
 
     private func record(_ checkpoint: Checkpoint) throws -> SourceRecord {
-        let topic = settings.replicationPolicy.checkpointsTopic(settings.source)
         let record = ConnectRecord(
             topic: topic, partition: 0, key: .init(.bytes, .bytes(try checkpoint.key())),
             value: .init(.bytes, .bytes(try checkpoint.value())),
-            timestamp: Int64(Date().timeIntervalSince1970 * 1000))
+            timestamp: Int64(Date().timeIntervalSince1970 * 1000),
+            headers: checkpoint.headers.map {
+                ConnectHeader($0.key, .init(.bytes, .bytes($0.value ?? [])))
+            })
         return SourceRecord(
             record,
             sourcePartition: [
@@ -137,33 +184,76 @@ struct MirrorCheckpoints: SourceConnector {
             ], sourceOffset: ["offset": .int64(0)])
     }
 
-    /// Commits translated offsets for a group that is inactive in the target cluster. Never
-    /// rewinds.
-    private func commit(_ group: String) async throws {
-        let known = state.lastEmitted.withLock { $0[group] ?? [:] }
-        guard !known.isEmpty else { return }
-        if case .success(let description)? = await target.describeGroups([group])[group],
-            !description.members.isEmpty
-        {
-            return
+    // MARK: Groups
+
+    /// Commits the translated offsets of the groups that are inactive in the target cluster.
+    private func syncGroups() async {
+        let groups = settings.taskGroups.filter { !core.partitions(of: $0).isEmpty }
+        guard !groups.isEmpty else { return }
+        let logs = await remoteLogs(with: [])
+        _ = await forEachGroup(groups, in: settings.target) { [target, core] group in
+            try await target.sync(group, core, logs)
         }
-        let old = (try? await target.listGroupOffsets(group)) ?? [:]
-        let new = known.filter { partition, checkpoint in
-            old[partition].map { $0.offset.rawValue < checkpoint.downstream } ?? true
-        }
-        guard !new.isEmpty else { return }
-        let offsets = new.mapValues { CommittedOffset(Offset($0.downstream)) }
-        for reply in try await target.alterGroupOffsets(group, offsets).values {
-            // Only log a failed commit: it is expected if a consumer has joined the group in the
-            // target cluster since the check above.
-            if case .failure(let error) = reply {
-                log.info(
-                    """
-                    cannot sync the offsets of group \(group) to cluster \(settings.target): \
-                    \(error)
-                    """
-                )
+    }
+
+    /// Calls `body` for each group, and reports its error or recovery. Returns the results of the
+    /// calls that succeeded.
+    private func forEachGroup<Value: Sendable>(
+        _ groups: [String], in cluster: String,
+        _ body: @escaping @Sendable (String) async throws -> Value
+    ) async -> UTF8Dictionary<Value> {
+        var values = UTF8Dictionary<Value>()
+        for first in stride(from: 0, to: groups.count, by: Self.concurrentGroups) {
+            let part = groups[first...].prefix(Self.concurrentGroups)
+            let outcomes = await withTaskGroup(of: (String, Result<Value, any Error>).self) {
+                calls in
+                for group in part {
+                    calls.addTask { (group, await result { try await body(group) }) }
+                }
+                var outcomes: [(String, Result<Value, any Error>)] = []
+                for await outcome in calls { outcomes.append(outcome) }
+                return outcomes
             }
+            if Task.isCancelled { break }
+            var timeouts = 0
+            for (group, outcome) in outcomes {
+                let subject = "group \(group) in cluster \(cluster)"
+                do {
+                    values[group] = try outcome.get()
+                    task.reportRecovery(of: subject)
+                } catch {
+                    task.reportError("cannot sync its offsets: \(error)", of: subject)
+                    if (error as? ClientError)?.isRetriable == true { timeouts += 1 }
+                }
+            }
+            // The cluster is unreachable, and the other groups would only delay the other job.
+            if timeouts == part.count { break }
+        }
+        return values
+    }
+}
+
+extension Admin {
+    /// Commits the offsets that `core` chooses for a group, unless the group has members.
+    fileprivate func sync(
+        _ group: String, _ core: GroupCheckpoints, _ logs: [TopicPartition: PartitionLog]
+    ) async throws {
+        var existing: [TopicPartition: CommittedOffset] = [:]
+        do throws(ClientError) {
+            let description = try await describeGroups([group])[group]?.get()
+            guard description?.members.isEmpty ?? true else { return }
+            existing = try await listGroupOffsets(group)
+        } catch {
+            guard error.kafkaError == .groupIDNotFound else { throw error }
+        }
+        let offsets = core.commits(for: group, existing: existing, logs: logs)
+        guard !offsets.isEmpty else { return }
+        var topicIDs: [TopicPartition: KafkaUUID] = [:]
+        for partition in offsets.keys { topicIDs[partition] = logs[partition]?.topic?.topicID }
+        let replies = try await alterGroupOffsets(group, offsets, topicIDs: topicIDs)
+        for (_, reply) in replies.sorted(by: { $0.key < $1.key }) {
+            // A consumer may have joined the group since the check above.
+            if case .failure(let error) = reply, !error.isRebalance { throw error }
         }
     }
 }

@@ -10,18 +10,9 @@ struct MirrorSource: SourceConnector {
     static let className = "org.apache.kafka.connect.mirror.MirrorSourceConnector"
     typealias Settings = MirrorSettings
 
-    private let settings: MirrorSettings
-    private let task: TaskContext
-    private let consumer: Consumer
-    private let syncs: SharedTopic?
-    private let pairs: PendingOffsetSyncs
-
-    /// The offset syncs of acknowledged records, queued until the polling loop writes them to the
-    /// offset-syncs topic.
-    fileprivate final class PendingOffsetSyncs: Sendable {
-        let writer: Mutex<OffsetSyncWriter>
-        init(_ maxLag: Int64) { writer = Mutex(OffsetSyncWriter(maxLag: maxLag)) }
-    }
+    private let copies: PartitionCopies
+    private let reader: MirrorReader
+    private let syncs: OffsetSyncSender?
 
     static func check(_ settings: MirrorSettings) -> [(key: String, error: String)] {
         MirrorSettings.check(settings)
@@ -34,49 +25,20 @@ struct MirrorSource: SourceConnector {
     }
 
     init(_ settings: MirrorSettings, _ task: TaskContext) async throws {
-        self.settings = settings
-        self.task = task
-        var consuming = ConsumerSettings(network: NetworkSettings(bootstrap: []))
-        try consuming.apply(
-            settings.client(
-                "source", "consumer",
-                ["auto.offset.reset": "earliest", "enable.auto.commit": "false"]))
-        consumer = try Consumer(consuming, logger: task.log)
-        pairs = PendingOffsetSyncs(settings.maxOffsetLag)
-        syncs = settings.emitsSyncs ? try settings.syncsTopic(task.log) : nil
-        if let syncs {
-            let admin = try settings.admin(settings.syncsLocation, task.log)
-            // Records are replicated even without permission to write offset syncs.
-            let outcome = await result { try await syncs.create(admin, isOptional: true) }
-            await admin.close()
-            try outcome.get()
-        }
+        copies = PartitionCopies(settings)
+        reader = try MirrorReader(settings, task, copies)
+        syncs = settings.emitsSyncs ? try OffsetSyncSender(settings, task, copies) : nil
+        await syncs?.start()
     }
 
     func stop() async {
-        await writeSyncs(all: true)
-        await consumer.close()
+        await reader.close()
         await syncs?.close()
     }
 
-    func batches(after offsets: SourceOffsets) throws -> MirroredRecords {
-        let partitions = settings.partitions.compactMap(TopicPartition.init(text:))
-        try consumer.assign(partitions)
-        for partition in partitions {
-            if let last = offsets[key(partition)]?["offset"]?.integer {
-                try consumer.seek(partition, to: Offset(last + 1))
-            }
-        }
-        return MirroredRecords(source: self)
-    }
-
-    /// Returns the Connect source partition under which a topic partition's offset is stored. Its
-    /// keys are in Java's `HashMap` order, because Java workers look it up by its serialized bytes.
-    private func key(_ partition: TopicPartition) -> ConnectMap {
-        [
-            "cluster": .string(settings.source),
-            "partition": .int64(Int64(partition.partition)), "topic": .string(partition.topic),
-        ]
+    func batches(after offsets: SourceOffsets) async throws -> MirroredRecords {
+        try await reader.resume(after: offsets)
+        return MirroredRecords(reader: reader)
     }
 
     static func check(offset: ConnectMap?, of partition: ConnectMap) -> String? {
@@ -93,71 +55,67 @@ struct MirrorSource: SourceConnector {
                 + "replicated record"
     }
 
-    // MARK: Records
-
-    fileprivate func next() async throws -> [SourceRecord] {
-        let batch: ConsumerBatch?
-        do throws(ClientError) { batch = try await consumer.poll(timeout: .seconds(1)) } catch {
-            guard error.isRetriable else { throw error }
-            throw RetriableError(
-                "cannot consume from the source cluster \(settings.source): \(error)")
-        }
-        await writeSyncs(all: batch == nil)
-        guard let batch else { return [] }
-        let key = key(batch.partition)
-        let topic = settings.replicationPolicy.remoteTopic(
-            batch.partition.topic, of: settings.source)
-        return batch.records.map { record in
-            SourceRecord(
-                ConnectRecord(
-                    topic: topic, partition: batch.partition.partition,
-                    key: .init(.optionalBytes, record.key.map { .bytes($0) } ?? .null),
-                    value: .init(.optionalBytes, record.value.map { .bytes($0) } ?? .null),
-                    timestamp: record.timestamp < 0 ? nil : record.timestamp,
-                    headers: record.headers.map { header in
-                        ConnectHeader(
-                            header.key,
-                            .init(.optionalBytes, header.value.map { .bytes($0) } ?? .null))
-                    }), sourcePartition: key,
-                sourceOffset: ["offset": .int64(record.offset.rawValue)])
-        }
-    }
-
     func delivered(_ record: SourceRecord, at place: RecordMetadata) {
-        guard syncs != nil, let downstream = place.offset?.rawValue,
-            let upstream = record.sourceOffset["offset"]?.integer,
-            let topic = record.sourcePartition["topic"]?.string,
-            let partition = record.sourcePartition["partition"]?.integer
-        else { return }
-        let id = TopicPartition(topic: topic, partition: Int32(clamping: partition))
-        let sync = OffsetSync(id, upstream: upstream, downstream: downstream)
-        pairs.writer.withLock { $0.note(sync) }
+        // A transform may have sent the record to another partition, which a sync cannot name.
+        let isRemote =
+            place.topic == record.record.topic && place.partition == record.record.partition
+        acknowledge(record, at: isRemote ? place.offset : nil)
     }
 
-    /// - Parameter all: whether to also write each partition's latest sync, because the source is
-    ///   idle or stopping.
-    private func writeSyncs(all: Bool) async {
-        guard let syncs else { return }
-        guard await syncs.retryCreation() else {
-            // Drop the queued syncs, which would otherwise accumulate.
-            return pairs.writer.withLock { _ = $0.take(all: false) }
+    func leftOut(_ record: SourceRecord) { acknowledge(record, at: nil) }
+
+    private func acknowledge(_ record: SourceRecord, at downstream: Offset?) {
+        guard let upstream = record.sourceOffset["offset"]?.integer,
+            let topic = record.sourcePartition["topic"]?.string,
+            let partition = record.record.partition
+        else { return }
+        copies.update(TopicPartition(topic: topic, partition: partition)) {
+            $0.acknowledge(upstream, at: downstream?.rawValue)
         }
-        for sync in pairs.writer.withLock({ $0.take(all: all) }) {
-            guard let key = try? sync.key() else { continue }
-            await syncs.post(key: key, value: sync.value)
+    }
+}
+
+/// The state of a task's partitions, shared by its reader, the producer's callbacks and the sender
+/// of its offset syncs.
+final class PartitionCopies: Sendable {
+    /// The task's partitions, sorted.
+    let partitions: [TopicPartition]
+    private let copies: Mutex<[TopicPartition: PartitionCopy]>
+
+    init(_ settings: MirrorSettings) {
+        partitions = Set(settings.partitions.compactMap(TopicPartition.init(text:))).sorted()
+        copies = Mutex(
+            Dictionary(
+                uniqueKeysWithValues: partitions.map {
+                    ($0, PartitionCopy($0, maxLag: settings.maxOffsetLag))
+                }))
+    }
+
+    /// Calls `body` with a partition's state. Returns nil if the partition is not the task's.
+    @discardableResult
+    func update<Value: Sendable>(
+        _ partition: TopicPartition, _ body: (inout PartitionCopy) -> Value
+    ) -> Value? {
+        copies.withLock { copies in
+            copies.index(forKey: partition).map { body(&copies.values[$0]) }
         }
+    }
+
+    /// Returns the partitions whose state satisfies a condition, sorted.
+    func partitions(where isIncluded: (PartitionCopy) -> Bool) -> [TopicPartition] {
+        partitions.filter { partition in update(partition) { isIncluded($0) } == true }
     }
 }
 
 /// The batches of records to replicate.
 struct MirroredRecords: AsyncSequence {
-    let source: MirrorSource
+    let reader: MirrorReader
 
-    func makeAsyncIterator() -> Iterator { Iterator(source: source) }
+    func makeAsyncIterator() -> Iterator { Iterator(reader: reader) }
 
     struct Iterator: AsyncIteratorProtocol {
-        let source: MirrorSource
-        mutating func next() async throws -> [SourceRecord]? { try await source.next() }
+        let reader: MirrorReader
+        mutating func next() async throws -> [SourceRecord]? { try await reader.next() }
     }
 }
 
