@@ -303,22 +303,6 @@ extension MirrorSettings {
         try settings.apply(client(side, "admin"))
         return try Admin(settings, logger: log)
     }
-
-    /// Returns the offset-syncs topic, in the cluster that `syncsLocation` selects.
-    func syncsTopic(
-        _ log: Logger, read: @escaping @Sendable ([ConsumerRecord]) -> Void = { _ in }
-    ) throws -> SharedTopic {
-        let other = syncsLocation == "source" ? target : source
-        let topic = StorageTopic(
-            name: replicationPolicy.offsetSyncsTopic(other), partitions: 1,
-            replicationFactor: Int16(clamping: syncsReplicationFactor),
-            configs: ["cleanup.policy": "compact"],
-            replicationFactorKey: CodingKeys.syncsReplicationFactor.rawValue)
-        let properties = client(syncsLocation, "consumer")
-        return try SharedTopic(
-            topic, ClientConfigs(worker: properties, connector: [:], log: log),
-            clientID: "\(source)->\(target)|offset-syncs", read: read)
-    }
 }
 
 extension String {
