@@ -4,6 +4,7 @@ Each test compares the records that a group reads after a failover with those th
 import json
 import struct
 import subprocess
+import urllib.request
 
 import confluent_kafka
 import pytest
@@ -98,10 +99,41 @@ class Mirror:
         } | {f"{topic}.replication.factor": 1 for topic in (
             "checkpoints.topic", "offset-syncs.topic", "offset.storage", "status.storage", "config.storage")
         } | {key.replace("_", "."): value for key, value in more.items()}
+        self.run("connect-mirror-maker", properties)
+
+    def start_in_worker(self, worker, source):
+        """Runs the connectors in a distributed worker instead, with its default header converter."""
+        url = f"http://127.0.0.1:{free_port()}"
+        self.run("connect-distributed", {
+            "bootstrap.servers": self.west.server.bootstrap, "group.id": "workers", "listeners": url,
+            "key.converter": "ByteArrayConverter", "value.converter": "ByteArrayConverter",
+            "offset.storage.partitions": 1, "status.storage.partitions": 1, "offset.flush.interval.ms": 500,
+        } | {f"{kind}.storage.{key}": value for kind in ("config", "offset", "status")
+             for key, value in (("topic", f"connect-{kind}"), ("replication.factor", 1))} | worker)
+        common = {
+            "source.cluster.alias": "east", "source.cluster.bootstrap.servers": self.east.server.bootstrap,
+            "target.cluster.alias": "west", "target.cluster.bootstrap.servers": self.west.server.bootstrap,
+            "topics": "t", "sync.group.offsets.enabled": "true", "sync.topic.acls.enabled": "false",
+        } | {f"{job}.interval.seconds": "1" for job in ("emit.checkpoints", "sync.group.offsets")
+        } | {f"{topic}replication.factor": "1" for topic in ("", "checkpoints.topic.", "offset-syncs.topic.")}
+
+        def put(name, config):
+            body = json.dumps(common | config | {"connector.class": name}).encode()
+            request = urllib.request.Request(
+                f"{url}/connectors/{name}/config", body, {"Content-Type": "application/json"}, method="PUT")
+            try:
+                return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60)
+            except OSError:  # The worker is still starting.
+                return None
+
+        self.until(lambda: put("MirrorSourceConnector", source), "source connector")
+        self.until(lambda: put("MirrorCheckpointConnector", {}), "checkpoint connector")
+
+    def run(self, command, properties):
         self.file.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
         with open(self.output, "wb") as log:
             self.process = subprocess.Popen(
-                [BINARY, "connect-mirror-maker", self.file], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [BINARY, command, self.file], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def stop(self):
         self.process.terminate()
@@ -306,7 +338,8 @@ def test_a_recreated_remote_topic_is_filled_again(east, west, mirror, is_stopped
 
 
 @pytest.mark.parametrize(("is_stopped", "count"), [
-    (True, 1500), *(pytest.param(*case, marks=pytest.mark.slow) for case in [(True, 300), (False, 300), (False, 1500)])])
+    (True, 1500),
+    *(pytest.param(*case, marks=pytest.mark.slow) for case in [(True, 300), (False, 300), (False, 1500)])])
 def test_a_recreated_source_topic_is_read_from_its_start(east, west, mirror, is_stopped, count):
     start(mirror, refresh_topics_interval_seconds=600)
     if is_stopped:
@@ -397,9 +430,9 @@ def test_groups_resume_exactly_in_a_transactional_topic(east, west, mirror):
 @pytest.mark.slow
 def test_groups_resume_exactly_with_exactly_once_delivery(east, west, mirror):
     """The markers of the mirror's own transactions take offsets in the remote topic."""
-    settings = {"west.exactly.once.source.support": "enabled", "east.consumer.isolation.level": "read_committed",
-                "dedicated.mode.enable.internal.rest": "true", "listeners": f"http://127.0.0.1:{free_port()}"}
-    start(mirror, **settings)
+    mirror.start_in_worker(
+        {"exactly.once.source.support": "enabled"}, {"source.consumer.isolation.level": "read_committed"})
+    mirror.resumes("app", values("a", 900, 1000))
     for first in range(1000, 1300, 100):
         east.write("t", values("a", first, first + 100))
         mirror.copies(values("a", 0, first + 100))
@@ -421,3 +454,19 @@ def test_an_outage_of_the_source_is_reported_and_repeats_nothing(east, west, mir
     mirror.resumes("app", values("a", 1050, 1100))
     assert west.read("east.t") == values("a", 0, 1100)
     mirror.recovers()
+
+
+@pytest.mark.slow
+def test_routed_records_do_not_depend_on_the_remote_topic(east, west, mirror):
+    west.create("routed")
+    mirror.start_in_worker({}, {
+        "transforms": "route", "transforms.route.type": "RegexRouter", "transforms.route.regex": ".*",
+        "transforms.route.replacement": "routed"})
+    mirror.copies(values("a", 0, 1000), "routed")
+    west.delete("east.t")
+    # The denial starts the partition again, which inspects both topics.
+    east.deny("Read", "--topic t")
+    mirror.until(lambda: "retrying topic t" in mirror.log(), "denial")
+    east.allow("Read", "--topic t")
+    east.write("t", values("a", 1000, 1100))
+    mirror.copies(values("a", 0, 1100), "routed")

@@ -281,7 +281,8 @@ extension PartitionCopy {
         let encoded = RecordHeader(
             key: header.key, value: Array(Base64.encode(Array(remote.utf8)).utf8))
         for header in [header, encoded] {
-            let (key, value) = (try checkpoint.key(), try checkpoint.value())
+            let key = try checkpoint.key()
+            let value = try checkpoint.value()
             #expect(Checkpoint(key: key, value: value, headers: [header]) == checkpoint)
         }
         #expect(

@@ -129,7 +129,7 @@ package struct OffsetTranslation: Sendable {
     private struct Partition {
         var history = OffsetHistory()
         var remote: TopicIdentity?
-        /// Whether `remote` comes from the last sync, and not from the cluster.
+        /// Whether `remote` was read from the last sync, and not from the cluster.
         var isRecorded = false
     }
 

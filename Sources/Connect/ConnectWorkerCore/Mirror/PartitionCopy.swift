@@ -108,7 +108,7 @@ package struct PartitionCopy: Sendable {
         if change != nil { newest = nil }
         hasSeenTruncation = false
         // After a recreation, the position changes only with the first record, because the
-        // identity may have come from a broker with old metadata.
+        // broker that reported the identity may have old metadata.
         if !isRecreated {
             source = sourceLog.topic
             remote = remoteLog.topic
