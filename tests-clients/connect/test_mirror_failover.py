@@ -239,6 +239,24 @@ def test_a_denied_topic_and_group_do_not_stop_the_others(east, west, mirror):
 
 
 @pytest.mark.slow
+def test_a_remote_topic_that_may_not_be_written_does_not_stop_the_others(east, west, mirror):
+    """Its backlog exceeds what a task holds in memory, and no refresh takes it from the task."""
+    east.create("u")
+    mirror.start(**{"topics": "t,u", "refresh.topics.interval.seconds": 3600})
+    mirror.copies(values("a", 0, 1000))
+    mirror.until(lambda: west.has("east.u"), "both remote topics")
+    west.deny("Write", "--topic east.u")
+    large = values("x" * 10_000, 0, 5000)
+    east.write("u", large)
+    mirror.reports("Source", "output topic east.u")
+    east.write("t", values("a", 1000, 1100))
+    mirror.copies(values("a", 0, 1100))
+    west.allow("Write", "--topic east.u")
+    mirror.copies(large, "east.u")
+    mirror.recovers()
+
+
+@pytest.mark.slow
 def test_a_group_that_the_target_denies_keeps_its_progress(east, west, mirror):
     east.commit("second", "t", 10)
     start(mirror)

@@ -115,11 +115,9 @@ final class SharedTopic: Sendable {
 
     /// Creates the topic if it does not exist, and watches it until `close`.
     ///
-    /// - Parameter isOptional: whether a denied creation is only logged, and left to
-    ///   `retryCreation`.
     /// - Throws: `RunFailure` if the topic is missing and cannot or may not be created.
-    func create(_ admin: Admin, isOptional: Bool = false) async throws {
-        try await keeper.create(admin, isOptional: isOptional)
+    private func create(_ admin: Admin) async throws {
+        try await keeper.create(admin)
         state.withLock { state in
             guard state.watching == nil else { return }
             state.watching = Task { [weak self] in
@@ -131,10 +129,6 @@ final class SharedTopic: Sendable {
             }
         }
     }
-
-    /// Repeats a failed creation if that is due. Returns whether the topic exists. Until it does, a
-    /// write would wait for `max.block.ms`.
-    func retryCreation() async -> Bool { await keeper.retryCreation() }
 
     private func inspect() async {
         let count = await keeper.inspect()

@@ -49,10 +49,8 @@ final class TopicKeeper: Sendable {
 
     /// Creates the topic if it does not exist.
     ///
-    /// - Parameter isOptional: whether a denied creation is only logged, and left to
-    ///   `retryCreation`.
     /// - Throws: `RunFailure` if the topic is missing and cannot or may not be created.
-    func create(_ admin: Admin, isOptional: Bool = false) async throws {
+    func create(_ admin: Admin) async throws {
         guard topic.isCreated else {
             if try await admin.listTopics().contains(where: { $0.name == topic.name }) { return }
             throw RunFailure(
@@ -72,10 +70,6 @@ final class TopicKeeper: Sendable {
                 )
             }
             guard error.isDenial else { throw error }
-            guard !isOptional else {
-                log.warning("\(problem)")
-                return state.withLock { $0.nextCreation = .now }
-            }
             throw RunFailure(
                 "\(problem) Allow Create, Read and Write on it, or create it with "
                     + "cleanup.policy=compact and allow Read and Write")
@@ -83,7 +77,7 @@ final class TopicKeeper: Sendable {
     }
 
     /// Repeats a failed creation if that is due. Returns whether the topic exists.
-    func retryCreation() async -> Bool {
+    private func retryCreation() async -> Bool {
         guard let due = state.withLock({ $0.nextCreation }) else { return true }
         guard due <= .now else { return false }
         do {

@@ -3,6 +3,7 @@ import ConnectWorkerCore
 import KafkaWire
 import Logging
 import MartletClient
+import Synchronization
 
 /// Reads the source partitions of a mirror's task, as their `PartitionCopy` decides.
 ///
@@ -24,6 +25,9 @@ actor MirrorReader {
     /// Whether a transform chooses the records' topics. A remote topic may then be unused, so its
     /// deletion must neither stop the copying nor repeat it.
     private let isRouted: Bool
+    /// The remote topics whose writes are denied, and whose source topics are not read meanwhile.
+    private let pausedTopics = Mutex<Set<String>>([])
+    private var hasPausedPartitions = false
     private var errors = PartitionErrors()
     private var job: Task<Void, Never>?
 
@@ -86,6 +90,7 @@ actor MirrorReader {
     ///
     /// - Throws: `RetriableError` for an error that concerns all partitions.
     func next() async throws -> [SourceRecord] {
+        try applyPauses()
         let batch: ConsumerBatch?
         do throws(ClientError) { batch = try await consumer.poll(timeout: .seconds(1)) } catch {
             try handle(error)
@@ -108,6 +113,24 @@ actor MirrorReader {
         return zip(batch.records, offsets).map { record, offset in
             SourceRecord(Self.copy(record, to: remote), sourcePartition: key, sourceOffset: offset)
         }
+    }
+
+    /// Stops or resumes reading the source of a remote topic, from the next poll on.
+    nonisolated func setPaused(_ isPaused: Bool, remote topic: String) {
+        pausedTopics.withLock { topics in
+            if isPaused { topics.insert(topic) } else { topics.remove(topic) }
+        }
+    }
+
+    private func applyPauses() throws(ClientError) {
+        let topics = pausedTopics.withLock { $0 }
+        guard hasPausedPartitions || !topics.isEmpty else { return }
+        hasPausedPartitions = !topics.isEmpty
+        let wanted = Set(consumer.assignment.filter { topics.contains(settings.remote($0).topic) })
+        let paused = Set(consumer.paused)
+        guard wanted != paused else { return }
+        try consumer.pause(wanted.subtracting(paused).sorted())
+        try consumer.resume(paused.subtracting(wanted).sorted())
     }
 
     private static func copy(_ record: ConsumerRecord, to remote: TopicPartition) -> ConnectRecord {

@@ -6,7 +6,7 @@ import Synchronization
 
 /// Replicates topics from another cluster, and emits offset syncs that map source offsets to target
 /// offsets.
-struct MirrorSource: SourceConnector {
+struct MirrorSource: SourceConnector, TopicPausingSource {
     static let className = "org.apache.kafka.connect.mirror.MirrorSourceConnector"
     typealias Settings = MirrorSettings
 
@@ -61,6 +61,8 @@ struct MirrorSource: SourceConnector {
             place.topic == record.record.topic && place.partition == record.record.partition
         acknowledge(record, at: isRemote ? place.offset : nil)
     }
+
+    func setPaused(_ isPaused: Bool, topic: String) { reader.setPaused(isPaused, remote: topic) }
 
     func leftOut(_ record: SourceRecord) { acknowledge(record, at: nil) }
 

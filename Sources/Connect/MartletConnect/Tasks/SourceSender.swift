@@ -123,7 +123,7 @@ final class SourceSender<Source: SourceConnector>: Sendable {
         if error.isDenial {
             held.withLock { $0.add([entry], of: error.topic) }
             setPaused(true, [entry])
-            task.context.reportError(error.description, of: "topic \(error.topic)")
+            task.context.reportError(error.description, of: Self.subject(error.topic))
             heldChanged.announce()
         } else if isTolerated(error) {
             task.skip(error.recordFailure, entry.record.record.location)
@@ -148,8 +148,9 @@ final class SourceSender<Source: SourceConnector>: Sendable {
     /// Waits until no record is held.
     func waitForRelease() async { await wait(until: \.isEmpty) }
 
-    /// Waits while the held records exceed their limit.
-    func waitForRoom() async { await wait { $0.bytes <= RecordWriter.maxPendingBytes } }
+    /// Waits while the held records exceed their limit, which leaves room for all that were in
+    /// flight at a denial.
+    func waitForRoom() async { await wait { $0.bytes <= 2 * RecordWriter.maxPendingBytes } }
 
     private func wait(until holds: (HeldRecords<Pending>) -> Bool) async {
         while !Task.isCancelled, !held.withLock({ holds($0) }) {
@@ -171,13 +172,15 @@ final class SourceSender<Source: SourceConnector>: Sendable {
                 held.withLock { $0.add(Array(entries.dropFirst()), of: topic) }
                 continue
             }
-            task.context.reportRecovery(of: "topic \(topic)")
+            task.context.reportRecovery(of: Self.subject(topic))
             setPaused(false, entries)
             for entry in entries.dropFirst() { try await send(entry, &pipeline) }
         }
         heldChanged.announce()
         return held.withLock { $0.isEmpty }
     }
+
+    private static func subject(_ topic: String) -> String { "output topic \(topic)" }
 
     /// Holds a record if its topic has held ones. Returns whether it has.
     private func holdIfDenied(_ entry: Entry, _ topic: String) -> Bool {
