@@ -476,6 +476,18 @@ groups:
             status, and restart it.
           condition: connector-failed
           manual: docs/guides/connect.md#health
+      - alert: KafkaConnectorRetrying
+        expr: martlet_connect_connector_retrying > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} keeps retrying after errors"
+          description: >-
+            Effect: its tasks keep running, but the topics, groups or tables in its status and any new ones are
+            not copied. Remedy: correct the cause in the connector's status; the connector then resumes by
+            itself.
+          condition: connector-retrying
+          manual: docs/guides/connect.md#health
       - alert: KafkaConnectTaskFailed
         expr: kafka_connect_connector_task_status{status="failed"} > 0
         for: 1m
@@ -494,9 +506,31 @@ groups:
         annotations:
           summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} keeps retrying after errors"
           description: >-
-            Effect: it copies no records until an attempt succeeds. Remedy: check the system that the task's
-            status names; the task then resumes by itself.
+            Effect: it does not copy the affected records until an attempt succeeds. Remedy: check the system
+            that the task's status names; the task then resumes by itself.
           condition: task-retrying
+          manual: docs/guides/connect.md#health
+      - alert: KafkaConnectTaskStalled
+        expr: martlet_connect_task_stalled > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} is running, but makes no progress"
+          description: >-
+            Effect: it falls behind, and may write duplicates. Remedy: check the system that it writes to, and
+            any error in its status; if one write of a sink needs longer, raise
+            consumer.override.max.poll.interval.ms.
+          condition: task-stalled
+          manual: docs/guides/connect.md#health
+      - alert: KafkaConnectTaskMissedRecords
+        expr: martlet_connect_task_missed_records_total > 0 unless martlet_connect_task_missed_records_total == martlet_connect_task_missed_records_total offset 1h
+        labels: {severity: page}
+        annotations:
+          summary: "Task {{ $labels.task }} of connector {{ $labels.connector }} has missed records that were deleted before it read them"
+          description: >-
+            Effect: the copy has a gap. Remedy: find the partition and the offsets in the worker's log, and
+            raise the topic's retention or the connector's tasks.max.
+          condition: task-missed-records
           manual: docs/guides/connect.md#health
       - alert: KafkaConnectTaskRestarts
         expr: martlet_connect_task_recent_exits > 2

@@ -296,6 +296,8 @@ def test_each_table_alert_fires_only_for_its_table(tmp_path):
      {'kafka_connect_connector_status{status="failed"}': "1x20"}),
     ("KafkaConnectJVMRestarts", {"martlet_connect_java_recent_exits": "2x20"},
      {"martlet_connect_java_recent_exits": "3x20"}),
+    ("KafkaConnectTaskMissedRecords", {"martlet_connect_task_missed_records_total": "0x20"},
+     {"martlet_connect_task_missed_records_total": "40x20"}),
     ("KafkaClocksApart", {'martlet_time_seconds{instance="b"}': "2+60x20"},
      {'martlet_time_seconds{instance="b"}': "3+60x20"}),
     ("KafkaQueueBlocked", {'martlet_share_blocking_offset{reason="backoff"}': "7+1x20"},

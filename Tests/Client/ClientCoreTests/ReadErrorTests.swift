@@ -76,8 +76,8 @@ import Testing
     }
 
     @Test func aRetriableErrorIsReportedOnlyOnceItHasLasted() {
-        var filter = ReadErrorFilter<ContinuousClock.Instant>()
-        let start = ContinuousClock.now
+        var filter = ReadErrorFilter()
+        let start = ClientInstant(nanoseconds: 0)
         let outage = ClientError.disconnected("away")
         let denial = ClientError.broker(.topicAuthorizationFailed, message: nil)
         let found = [

@@ -54,22 +54,21 @@ extension ConsumerCore {
 }
 
 /// Selects which of a consumer's `readErrors` to report to a user, so that a failover is not one.
-package struct ReadErrorFilter<Instant: InstantProtocol>: Sendable
-where Instant.Duration == Duration {
+package struct ReadErrorFilter: Sendable {
     /// How long retriable errors must last before one is reported.
     package static var delay: Duration { .seconds(10) }
 
     /// Since when every call has had an error.
-    private var failingSince: Instant?
+    private var failingSince: ClientInstant?
 
     package init() {}
 
     /// Returns the first error that is not retriable, or else the first one once errors have lasted
     /// for `delay`.
-    package mutating func error(among errors: [ClientError], now: Instant) -> ClientError? {
+    package mutating func error(among errors: [ClientError], now: ClientInstant) -> ClientError? {
         failingSince = errors.isEmpty ? nil : failingSince ?? now
         if let error = errors.first(where: { !$0.isRetriable }) { return error }
-        guard let failingSince, failingSince.duration(to: now) >= Self.delay else { return nil }
+        guard let failingSince, now - failingSince >= Self.delay else { return nil }
         return errors.first
     }
 }

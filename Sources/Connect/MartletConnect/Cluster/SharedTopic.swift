@@ -150,14 +150,14 @@ final class SharedTopic: Sendable {
     /// Reads until the task is cancelled, also after errors: a missing ACL or rejected credentials
     /// may be corrected.
     private func readOn() async {
-        var filter = ReadErrorFilter<ContinuousClock.Instant>()
+        var filter = ReadErrorFilter()
         var nextAttempt = ContinuousClock.now
         while !Task.isCancelled, !state.withLock({ $0.isLost }) {
             var errors: [ClientError] = []
             do throws(ClientError) { try await readBatch() } catch { errors = [error] }
             endWaits()
             errors += consumer.readErrors
-            report(filter.error(among: errors, now: .now))
+            report(filter.error(among: errors, now: ClientLoop<ConsumerCore>.now))
             guard !errors.isEmpty, nextAttempt <= .now else { continue }
             nextAttempt = .now + Self.readInterval
             consumer.retryFailedPartitions()

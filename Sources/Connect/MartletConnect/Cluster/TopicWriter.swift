@@ -46,7 +46,7 @@ final class TopicWriter: Sendable {
             + "\(Self.slowWrite)"
     }
 
-    /// Forgets the last failure if its cause is gone, since no further write may follow to show that.
+    /// Forgets the last failure if its cause is gone, since no write may follow to show that.
     func recheck(_ admin: Admin) async {
         guard let failure = state.withLock({ $0.failure }) else { return }
         if failure.error.kafkaError == .topicAuthorizationFailed {

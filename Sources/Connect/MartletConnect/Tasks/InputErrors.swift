@@ -9,7 +9,7 @@ final class InputErrors: Sendable {
 
     private let consumer: Consumer
     private let task: TaskContext
-    private let filter = Mutex(ReadErrorFilter<ContinuousClock.Instant>())
+    private let filter = Mutex(ReadErrorFilter())
 
     init(_ consumer: Consumer, _ task: TaskContext) {
         self.consumer = consumer
@@ -24,7 +24,11 @@ final class InputErrors: Sendable {
         reportResets()
         // A sink may be started before its topics are created.
         let errors = consumer.readErrors.filter { $0.kafkaError != .unknownTopicOrPartition }
-        guard let error = filter.withLock({ $0.error(among: errors, now: .now) }) else {
+        guard
+            let error = filter.withLock({
+                $0.error(among: errors, now: ClientLoop<ConsumerCore>.now)
+            })
+        else {
             return task.reportRecovery(of: Self.subject)
         }
         task.reportError(error.description, of: Self.subject)

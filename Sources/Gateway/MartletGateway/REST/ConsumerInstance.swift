@@ -53,7 +53,7 @@ actor ConsumerInstance {
     private var deferredError: ClientError?
     /// Whether a poll has failed. The read after the error's report retries the failed partitions.
     private var needsRetry = false
-    private var readErrors = ReadErrorFilter<ContinuousClock.Instant>()
+    private var readErrors = ReadErrorFilter()
     /// The error that made the instance replace its consumer, until the new one has joined.
     private var replacement: (cause: ClientError, at: ContinuousClock.Instant)?
     /// The uncommitted position of each partition after the records returned so far.
@@ -406,7 +406,8 @@ actor ConsumerInstance {
     private func readError(of consumer: Consumer) -> ClientError? {
         if consumer.groupMetadata?.memberID.isEmpty == false { replacement = nil }
         let errors = consumer.readErrors.filter { !$0.isMissingTopic }
-        return readErrors.error(among: errors, now: .now) ?? replacement?.cause
+        return readErrors.error(among: errors, now: ClientLoop<ConsumerCore>.now)
+            ?? replacement?.cause
     }
 
     /// Returns to the start of each recreated topic in which `auto.offset.reset` has skipped
