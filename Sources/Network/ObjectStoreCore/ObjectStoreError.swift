@@ -21,10 +21,13 @@ package struct ObjectStoreError: Error, Equatable, CustomStringConvertible {
 
     package let kind: Kind
     package let description: String
+    /// Whether the response had the status 403, as for a missing permission.
+    package let isForbidden: Bool
 
     package init(_ kind: Kind, _ description: String) {
         self.kind = kind
         self.description = description
+        isForbidden = false
     }
 
     /// Whether a later attempt may succeed without a change of configuration.
@@ -61,5 +64,6 @@ package struct ObjectStoreError: Error, Equatable, CustomStringConvertible {
         default: kind = status >= 500 || status == 429 ? .transient : .rejected
         }
         description = reason
+        isForbidden = status == 403
     }
 }

@@ -22,6 +22,7 @@ import Testing
         #expect(error(400, "ExpiredToken").kind == .expiredCredentials)
         #expect(error(403, "SignatureDoesNotMatch").kind == .invalidCredentials)
         #expect(error(403, "AccessDenied").kind == .rejected)
+        #expect(error(403, "AccessDenied").isForbidden && !error(404, "NoSuchUpload").isForbidden)
         #expect(error(404, "NoSuchBucket").kind == .missingBucket)
         let moved = error(400, "AuthorizationHeaderMalformed", "<Region>eu-west-1</Region>")
         #expect(moved.kind == .wrongRegion && moved.description.hasSuffix("region eu-west-1"))
