@@ -9,6 +9,8 @@ public struct TaskContext: Sendable {
     public let id: TaskID
     /// The logger for messages to operators. The worker already logs thrown errors.
     public let log: Logger
+    /// Whether the external system has granted the task access since it started.
+    package let access = AccessHistory()
     /// Counts the records that the task skipped because of an error.
     let skipped: SkippedRecords
     /// The errors in the task's status.
@@ -58,6 +60,11 @@ public struct TaskContext: Sendable {
     /// Removes the error of a subject of `reportError`, if it has one.
     package func reportRecovery(of subject: String) {
         if retries.set(nil, of: subject) { log.info("task \(id) has resumed \(subject)") }
+    }
+
+    /// Calls `reportError` with an error, and `reportRecovery` with nil.
+    package func report(_ error: String?, of subject: String) {
+        if let error { reportError(error, of: subject) } else { reportRecovery(of: subject) }
     }
 
     /// Logs and counts the input that a consumer has lost by resetting its position.
