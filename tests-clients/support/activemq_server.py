@@ -14,15 +14,19 @@ CONFIG = """<beans xmlns="http://www.springframework.org/schema/beans"
         http://www.springframework.org/schema/beans/spring-beans.xsd
         http://activemq.apache.org/schema/core http://activemq.apache.org/schema/core/activemq-core.xsd">
   <broker xmlns="http://activemq.apache.org/schema/core" brokerName="test" useJmx="false" dataDirectory="{data}">
-    <plugins><simpleAuthenticationPlugin><users>
-      <authenticationUser username="{user}" password="{password}" groups="users"/>
-    </users></simpleAuthenticationPlugin></plugins>
+    <plugins><jaasAuthenticationPlugin configuration="users"/></plugins>
     <transportConnectors>
       <transportConnector name="openwire" uri="tcp://127.0.0.1:{openwire}"/>
       <transportConnector name="stomp" uri="stomp://127.0.0.1:{stomp}"/>
     </transportConnectors>
   </broker>
 </beans>
+"""
+LOGIN = """users {
+  org.apache.activemq.jaas.PropertiesLoginModule required reload=true
+    org.apache.activemq.jaas.properties.user="users.properties"
+    org.apache.activemq.jaas.properties.group="groups.properties";
+};
 """
 
 
@@ -36,14 +40,24 @@ class ActiveMQ:
         self.output = self.folder / "activemq.out"
         self.config = self.folder / "activemq.xml"
         self.config.write_text(CONFIG.format(
-            data=self.folder / "data", user=USER, password=PASSWORD, openwire=self.openwire, stomp=self.port))
+            data=self.folder / "data", openwire=self.openwire, stomp=self.port))
+        (self.folder / "login.config").write_text(LOGIN)
+        (self.folder / "groups.properties").touch()
+        self.set_users()
         self.process = None
+
+    def set_users(self, **passwords):
+        """Replaces the users other than USER. It applies to new connections."""
+        lines = "".join(f"{user}={password}\n" for user, password in (passwords | {USER: PASSWORD}).items())
+        (self.folder / "users.new").write_text(lines)
+        (self.folder / "users.new").replace(self.folder / "users.properties")
 
     def start(self):
         lib = suites.tree("activemq") / "usr/share/activemq/lib"
         jars = [*lib.glob("*.jar"), *lib.glob("optional/*.jar")]
         command = [
             "java", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-Xmx256m", f"-Dactivemq.base={self.folder}",
+            f"-Djava.security.auth.login.config={self.folder}/login.config",
             "-cp", ":".join(map(str, jars)), "org.apache.activemq.console.Main", "start", f"xbean:file:{self.config}"]
         with open(self.output, "ab") as output:
             self.process = subprocess.Popen(

@@ -106,6 +106,14 @@ class ConnectWorker:
         status = self.get(f"/connectors/{name}/status")
         return [status["connector"]["state"], *(task["state"] for task in status["tasks"])]
 
+    def wait_for_trace(self, name, *texts):
+        """Returns the trace of the first task once it has all texts, whether the task retries or has failed."""
+        def trace():
+            found = "".join(task.get("trace", "") for task in self.get(f"/connectors/{name}/status")["tasks"][:1])
+            return found if found and all(text in found for text in texts) else None
+
+        return wait_for(trace, f"trace of {name} with {texts}: {self.tail()}", 90, interval=0.05)
+
     def wait_for_states(self, name, *states):
         wait_for(lambda: self.states(name) == list(states), f"{states} of {name}: {self.tail()}")
 

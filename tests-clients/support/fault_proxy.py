@@ -1,10 +1,11 @@
-"""A TCP proxy that cuts or stalls all connections, or those of one node, which it identifies by
-its source address or its client id."""
+"""A TCP proxy that cuts, stalls or slows all connections, or cuts or stalls those of one node, which it
+identifies by its source address or its client id."""
 
 import selectors
 import socket
 import struct
 import threading
+import time
 
 CHUNK = 1 << 16
 NODE_NETWORK = "127.0.1."
@@ -23,6 +24,8 @@ class FaultProxy:
         self.everybody, self.refused = False, set()
         self.limits = {}  # client id -> the size above which its traffic is held
         self.held = {}  # socket -> the bytes read from it; empty for the end of the stream
+        self.delay = 0  # the seconds for which all traffic is held
+        self.arrivals = {}  # socket -> the time of its last read
         self.selector = selectors.DefaultSelector()
         self.selector.register(self.listener, selectors.EVENT_READ)
         self.wake, self.woken = socket.socketpair()
@@ -48,11 +51,18 @@ class FaultProxy:
         with self.lock:
             self.limits[client_id(node)] = above
 
+    def slow(self, seconds):
+        """Delays every read in each direction. With `math.inf`, all connections stall until `heal`."""
+        with self.lock:
+            self.delay = seconds
+        self.wake.send(b"x")
+
     def heal(self, node=None):
         """Ends all faults, or those of one node."""
         with self.lock:
             if node is None:
                 self.everybody, self.refused, self.limits = False, set(), {}
+                self.delay = 0
             else:
                 self.refused.discard(client_id(node))
                 self.limits.pop(client_id(node), None)
@@ -68,7 +78,9 @@ class FaultProxy:
 
     def run(self):
         while not self.closing:
-            for key, _ in self.selector.select():
+            if self.delay:
+                self.release()
+            for key, _ in self.selector.select(0.02 if self.delay else None):
                 if key.fileobj is self.listener:
                     self.accept()
                 elif key.fileobj is self.woken:
@@ -109,6 +121,7 @@ class FaultProxy:
             self.senders[end] = sender_of(data)
             if self.is_cut(self.senders[end]):
                 return self.drop(end)
+        self.arrivals[end] = time.monotonic()
         if self.is_held(end, data):
             self.held[end] = data
             self.selector.unregister(end)
@@ -118,7 +131,8 @@ class FaultProxy:
     def is_held(self, end, data):
         sender = self.senders.get(end) or self.senders.get(self.links[end])
         with self.lock:
-            return max(1, len(data)) > self.limits.get(sender, CHUNK)
+            is_delayed = time.monotonic() - self.arrivals[end] < self.delay
+            return is_delayed or max(1, len(data)) > self.limits.get(sender, CHUNK)
 
     def release(self):
         for end, data in list(self.held.items()):
@@ -148,6 +162,7 @@ class FaultProxy:
             if self.held.pop(one, None) is None:
                 self.selector.unregister(one)
             self.senders.pop(one, None)
+            self.arrivals.pop(one, None)
             reset(one) if broken else one.close()
 
 

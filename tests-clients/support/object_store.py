@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import http.server
 import json
+import signal
 import subprocess
 import threading
 
@@ -46,14 +47,22 @@ class SeaweedFS(Bucket):
         self.url = f"http://127.0.0.1:{ports['s3.port']}"
         super().__init__(self.url, config=botocore.config.Config(retries={"total_max_attempts": 1}))
         folder.mkdir()
-        (folder / "users.json").write_text(json.dumps({"identities": [{
-            "name": "a", "credentials": [{"accessKey": "a", "secretKey": "b"}], "actions": ["Admin"]}]}))
+        self.process = None
+        self.set_users()
         self.command = [
             ROOT / ".build/seaweedfs/bin/weed", "server", "-ip=127.0.0.1", "-dir=.", "-master.telemetry=false",
             "-master.volumeSizeLimitMB=500", "-volume.max=30", "-s3", "-s3.config=users.json", "-s3.port.iceberg=0",
             "-s3.localSocket=s3.sock", "-filer.localSocket=filer.sock",
             *(f"-{name}={port}" for name, port in ports.items())]
         self.start()
+
+    def set_users(self, **actions):
+        """Replaces the users other than the administrator, and their permitted actions. All have its password."""
+        (self.folder / "users.json").write_text(json.dumps({"identities": [
+            {"name": name, "credentials": [{"accessKey": name, "secretKey": self.password}], "actions": permitted}
+            for name, permitted in (actions | {self.user: ["Admin"]}).items()]}))
+        if self.process:
+            self.process.send_signal(signal.SIGHUP)
 
     def start(self):
         with open(self.folder / "weed.out", "ab") as output:
@@ -91,6 +100,8 @@ class ObjectStore(Bucket):
         # request was carried out.
         self.troubles = {}
         self.requests = []
+        # Requests for a path that contains one of these strings get 403.
+        self.denied = []
         # The path and access key of each request that `signer` has accepted.
         self.signers = []
         self.lock = threading.Lock()
@@ -106,6 +117,8 @@ class ObjectStore(Bucket):
                     if not key:
                         return self.reply(403, {}, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
                     outer.signers.append((self.path, key))
+                if any(text in self.path for text in outer.denied):
+                    return self.reply(403, {}, b"<Error><Code>AccessDenied</Code></Error>")
                 with outer.lock:
                     outer.requests.append((self.command, self.path))
                     troubles = outer.troubles.get(self.command)

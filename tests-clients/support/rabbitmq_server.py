@@ -76,6 +76,13 @@ class RabbitMQ:
     def client(self):
         return qpid.Client(self.port, user=USER, password=PASSWORD, allowed_mechs="PLAIN")
 
+    def control(self, *arguments):
+        """Runs rabbitmqctl."""
+        done = subprocess.run(
+            [self.scripts / "rabbitmqctl", *arguments], env=self.environment, capture_output=True, text=True,
+            check=False, timeout=300)
+        assert done.returncode == 0, done.stdout + done.stderr
+
     def new_queue(self, name):
         """Makes a queue that outlives a restart; returns its address."""
         client = self.client()
