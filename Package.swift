@@ -286,8 +286,8 @@ let swiftTargets: [Target] = [
     shell(
         "Connectors/MQTTConnector",
         [
-            "ConnectorNetwork", "KafkaTLS", "Logging", "MartletClient", "MartletConnect",
-            "MessagingWire",
+            "ConnectorNetwork", "KafkaTLS", "KafkaWire", "Logging", "MartletClient",
+            "MartletConnect", "MessagingWire",
         ]),
     shell(
         "Connectors/MySQLConnector",
@@ -303,8 +303,8 @@ let swiftTargets: [Target] = [
         "Connectors/PostgresConnector",
         [
             "ChangeCapture", "ConnectCore", "ConnectWorkerCore", "ConnectorNetwork", "KafkaConfig",
-            "KafkaSecurity", "KafkaTLS", "KafkaText", "Logging", "MartletConnect", "NIOSSL",
-            "PostgresWire",
+            "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire", "Logging", "MartletConnect",
+            "NIOSSL", "PostgresWire",
         ]),
     core("Connectors/PostgresWire", ["Crypto", "KafkaSASL", "KafkaSecurity", "KafkaText"]),
     shell(

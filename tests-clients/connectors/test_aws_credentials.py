@@ -106,9 +106,7 @@ def test_each_provider_signs_with_its_own_identity(aws, store, worker, server, n
     assert calls["pod"]["WebIdentityToken"] == "web.token" and calls["profile"]["caller"] == "user"
     assert calls["partner"]["caller"].startswith("pod-")
     for name, (_, texts) in failing.items():
-        worker.wait_for_states(name, "RUNNING", "FAILED")
-        trace = worker.get(f"/connectors/{name}/status")["tasks"][0]["trace"]
-        assert all(text in trace for text in texts) and "mistaken" not in trace, trace
+        assert "mistaken" not in worker.wait_for_trace(name, *texts)
     assert not any(text in worker.output.read_text() for text in ("secret/", "token+", "web.token"))
 
 
@@ -163,5 +161,4 @@ def test_round_trip_through_minio_with_an_assumed_role(minio, worker, server, ne
 
     assert {"Key": "recordCount", "Value": "8"} in wait_for(tags, "tags", 60)
     for name, text in {"wrong": "signature", "absent": "s3.bucket.name"}.items():
-        worker.wait_for_states(name, "RUNNING", "FAILED")
-        assert text in worker.get(f"/connectors/{name}/status")["tasks"][0]["trace"]
+        worker.wait_for_trace(name, text)

@@ -271,9 +271,7 @@ def test_login_and_compression(worker, server, new_topic):
     config = sink(search, topic, connection_username="user", connection_password="pass", connection_compression="true")
     worker.start(config, config | {"name": "stranger", "connection.password": "wrong"})
     wait_for_documents(search, topic, {"a": {"n": 1}}, worker)
-    worker.wait_for_states("stranger", "RUNNING", "FAILED")
-    trace = worker.get("/connectors/stranger/status")["tasks"][0]["trace"]
-    assert "connection.username" in trace and "wrong" not in trace
+    assert "wrong" not in worker.wait_for_trace("stranger", "connection.username")
     search.close()
 
 

@@ -169,9 +169,9 @@ def test_mistakes_name_the_key(activemq, worker, server):
         "from-jms": ["activemq.url", "61613"], "password": ["activemq.username", USER],
         "amqp": ["activemq.url", str(activemq.openwire), "protocol OpenWire", "5672"]}
     for name, texts in mistakes.items():
-        worker.wait_for_states(name, "RUNNING", "FAILED")
-        trace = worker.get(f"/connectors/{name}/status")["tasks"][0]["trace"]
-        assert all(text in trace for text in texts), trace
+        worker.wait_for_trace(name, *texts)
+        # A wrong password is retried for a minute.
+        assert name == "password" or worker.states(name) == ["RUNNING", "FAILED"]
     tibco = {
         "connector.class": "io.confluent.connect.jms.JmsSourceConnector", "kafka.topic": "t",
         "java.naming.provider.url": "tibjmsnaming://host:7222", "jms.destination.name": "q",

@@ -172,9 +172,9 @@ def test_mistakes_name_the_key(rabbitmq, broker, worker, server, new_topic):
         "selector": (source(rabbitmq, "q", "t", jms_message_selector="a = 'b'"), ["jms.message.selector", "transform"])}
     worker.start(*(config | {"name": name} for name, (config, _) in mistakes.items()))
     for name, (_, texts) in mistakes.items():
-        worker.wait_for_states(name, "RUNNING", "FAILED")
-        trace = worker.get(f"/connectors/{name}/status")["tasks"][0]["trace"]
-        assert all(text in trace for text in texts), trace
+        worker.wait_for_trace(name, *texts)
+        # A wrong password is retried for a minute.
+        assert name == "password" or worker.states(name) == ["RUNNING", "FAILED"]
     config = source(broker, "q", "t", activemq_url="ibmmq://host:1414")
     message = worker.call("POST", "/connectors", {"name": "scheme", "config": config | {"name": "scheme"}}, 400)["message"]
     assert all(text in message for text in ["activemq.url", "ibmmq://host:1414", "amqp://host:5672"]), message

@@ -208,8 +208,7 @@ def test_a_strict_server_gets_a_client_id_and_lowers_the_qos(tmp_path, worker, s
 
 def test_mistakes_name_the_key(mosquitto, worker, server):
     worker.start(source("password", mosquitto, "t", "t", mqtt_password="wrong"))
-    worker.wait_for_states("password", "RUNNING", "FAILED")
-    assert "mqtt.username=martlet" in worker.get("/connectors/password/status")["tasks"][0]["trace"]
+    worker.wait_for_trace("password", "mqtt.username=martlet")
     for change, texts in [
             ({"mqtt.topics": "a#"}, ["mqtt.topics", "a#", "last level"]),
             ({"mqtt.server.uri": "ws://host"}, ["mqtt.server.uri", "ws://host", "tcp://host:1883"])]:

@@ -256,12 +256,26 @@ def test_deferred_constraints_send_only_their_records_to_the_dead_letter_queue(n
         CREATE TRIGGER t AFTER INSERT ON orders FOR EACH ROW EXECUTE FUNCTION f()""", "", "a trigger"),
     (TABLES + "CREATE RULE r AS ON INSERT TO orders DO ALSO INSERT INTO refunds VALUES (NULL)", "", ".refunds"),
     (TABLES, "readOnly=true", "read-only"),
-    (TABLES + "GRANT USAGE ON SCHEMA NAME TO PUBLIC", "currentSchema=NAME&options=-c+role=pg_monitor", "permission"),
-], ids=["table", "case", "partition", "sequence", "trigger", "rule", "read-only", "privilege"])
+], ids=["table", "case", "partition", "sequence", "trigger", "rule", "read-only"])
 def test_failures_of_the_database_are_not_tolerated(new_sink, setup, options, words):
     sink = new_sink("")
     sink.sql(setup.replace("NAME", sink.name))
     assert words in sink.start([row(id=1)], TOLERANT, options.replace("NAME", sink.name)).failure()
+
+
+@pytest.mark.parametrize("setup,options,words", [
+    ("", "currentSchema=NAME&options=-c+role=pg_monitor", "permission denied"),
+    ("""CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS
+        'BEGIN RAISE lock_not_available; END'; CREATE TRIGGER t AFTER INSERT ON orders EXECUTE FUNCTION f()""",
+     "", "55P03"),
+], ids=["privilege", "lock timeout"])
+def test_a_denial_or_a_lock_timeout_is_retried(new_sink, worker, setup, options, words):
+    sink = new_sink("CREATE TABLE orders (id int)")
+    sink.sql(f"GRANT USAGE ON SCHEMA {sink.name} TO PUBLIC; {setup}")
+    sink.start([row(id=1)], TOLERANT, options.replace("NAME", sink.name))
+    worker.wait_for_trace(sink.name, words)
+    sink.sql("GRANT ALL ON orders TO PUBLIC; DROP TRIGGER IF EXISTS t ON orders")
+    assert sink.rows() == ["1"]
 
 
 def test_a_first_tombstone_does_not_create_the_table(new_sink):

@@ -3,6 +3,14 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
 /// A TCP connection to a connector's server, optionally with TLS. One task reads; any thread may
 /// write.
 public final class ByteConnection: Sendable {
@@ -18,6 +26,19 @@ public final class ByteConnection: Sendable {
         var wake: (every: TimeAmount, next: NIODeadline)?
     }
     private static let clock = TimeAmount.milliseconds(250)
+
+    /// The TCP options that detect a lost server within a minute. With Linux's defaults, a wait for
+    /// the response to a statement would last over two hours.
+    private static var keepAliveProbes: [(option: NIOBSDSocket.Option, value: Int32)] {
+        #if canImport(Darwin)
+            let idleTime = TCP_KEEPALIVE
+        #else
+            let idleTime = TCP_KEEPIDLE
+        #endif
+        return [(idleTime, 30), (TCP_KEEPINTVL, 10), (TCP_KEEPCNT, 3)].map {
+            (NIOBSDSocket.Option(rawValue: $0), $1)
+        }
+    }
 
     private let address: ServerAddress
     private let channel: any Channel
@@ -35,7 +56,7 @@ public final class ByteConnection: Sendable {
         _ address: ServerAddress, tls: ClientTLS?, timeout: Duration, readAhead: Int = 1 << 20
     ) async throws(ConnectionFailure) -> ByteConnection {
         let inbox = Inbox(address, readAhead: readAhead)
-        let bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+        var bootstrap = ClientBootstrap(group: .singletonMultiThreadedEventLoopGroup)
             .connectTimeout(TimeAmount(timeout))
             .channelOption(.socketOption(.so_keepalive), value: 1)
             .channelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -45,6 +66,9 @@ public final class ByteConnection: Sendable {
                     try channel.pipeline.syncOperations.addHandler(InboxHandler(inbox))
                 }
             }
+        for (option, value) in keepAliveProbes {
+            bootstrap = bootstrap.channelOption(.tcpOption(option), value: .init(value))
+        }
         do {
             let channel = try await bootstrap.connect(host: address.host, port: address.port).get()
             return ByteConnection(address, channel, inbox, timeout)

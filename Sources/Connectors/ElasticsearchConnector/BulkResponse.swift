@@ -7,10 +7,20 @@ enum BulkOutcome: Equatable {
     case done
     /// The action failed with a retriable error.
     case later(String)
+    /// The user may not write to the index.
+    case denied(String)
     /// The index rejected this particular document.
     case refused(String)
     /// The action failed with a fatal error that is not caused by this particular document.
     case failed(String)
+
+    /// Whether the action is sent again.
+    var isRetried: Bool {
+        switch self {
+        case .later, .denied: true
+        case .done, .refused, .failed: false
+        }
+    }
 }
 
 /// Parses `_bulk` responses, which have status 200 even if every action failed.
@@ -33,7 +43,7 @@ enum BulkResponse {
         var waiting = UTF8Set()
         for (index, item) in items.enumerated() where !item.isVersioned {
             guard let document = item.document else { continue }
-            if case .later = outcomes[index] {
+            if outcomes[index].isRetried {
                 waiting.insert(document)
             } else if waiting.contains(document) {
                 outcomes[index] = .later(
@@ -79,6 +89,7 @@ enum BulkResponse {
         case 409, 429, 500...: return .later(reason)
         // For example, the index is read-only while the disk is full.
         case 403 where type == "cluster_block_exception": return .later(reason)
+        case 401, 403: return .denied(reason)
         case 400 where type == "index_closed_exception": return .later(reason)
         case 400 where isCausedByDocument(type, error?["reason"]?.string ?? ""):
             return .refused(reason)

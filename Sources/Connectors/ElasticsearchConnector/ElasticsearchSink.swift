@@ -31,6 +31,16 @@ public actor ElasticsearchSink: SinkConnector {
     public func stop() async { await client.close() }
 
     public func write(_ records: [SinkRecord]) async throws {
+        do { try await sendUnsettled(records) } catch { throw task.access.resolve(error) }
+        var reasons: [Int: String] = [:]
+        for (index, record) in records.enumerated() {
+            if let reason = settled[RecordPosition(record)] ?? nil { reasons[index] = reason }
+        }
+        settled = [:]
+        if !reasons.isEmpty { throw RejectedRecords(reasons) }
+    }
+
+    private func sendUnsettled(_ records: [SinkRecord]) async throws {
         var actions: [BulkItem] = []
         for record in records where settled[RecordPosition(record)] == nil {
             if let action = try await action(record) { actions.append(action) }
@@ -38,13 +48,8 @@ public actor ElasticsearchSink: SinkConnector {
         let size = settings.bulkSize < 0 ? nil : Int(settings.bulkSize)
         for range in BulkRequests.ranges(actions, count: settings.batchSize, size: size) {
             try await send(actions[range])
+            task.access.confirm()
         }
-        var reasons: [Int: String] = [:]
-        for (index, record) in records.enumerated() {
-            if let reason = settled[RecordPosition(record)] ?? nil { reasons[index] = reason }
-        }
-        settled = [:]
-        if !reasons.isEmpty { throw RejectedRecords(reasons) }
     }
 
     /// Returns the record's bulk action, or nil if the record is skipped or rejected without a
@@ -103,15 +108,18 @@ public actor ElasticsearchSink: SinkConnector {
 
     private func settle(_ actions: ArraySlice<BulkItem>, _ response: [UInt8]) throws {
         var waiting: (count: Int, reason: String)?
+        var denial: AccessDenied?
         for (action, outcome) in zip(actions, try BulkResponse.outcomes(response, of: actions)) {
             switch outcome {
             case .done: settled[action.place] = .some(nil)
             case .refused(let reason): reject(action, reason)
             case .later(let reason):
                 waiting = ((waiting?.count ?? 0) + 1, waiting?.reason ?? reason)
+            case .denied(let reason): denial = denial ?? AccessDenied("POST _bulk: \(reason)")
             case .failed(let reason): throw RunFailure("POST _bulk: \(reason)")
             }
         }
+        if let denial { throw denial }
         if let waiting {
             throw RetriableError(
                 "\(waiting.count) of \(actions.count) documents must be retried; the first error: "

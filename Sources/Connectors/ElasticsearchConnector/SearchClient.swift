@@ -49,8 +49,8 @@ final class SearchClient: Sendable {
 
     /// Sends a request.
     ///
-    /// - Throws: `RetriableError` if the cluster does not respond or is overloaded; `RunFailure` if
-    ///   authentication or authorization fails.
+    /// - Throws: `RetriableError` if the cluster does not respond or is overloaded; `AccessDenied`
+    ///   if authentication or authorization fails.
     func send(
         _ method: String, _ path: String, _ body: [UInt8] = [],
         type: String = "application/json"
@@ -74,13 +74,13 @@ final class SearchClient: Sendable {
             throw error
         }
         switch response.status {
-        case 429, 500...:
+        case 408, 429, 500...:
             current.store((node + 1) % urls.count, ordering: .relaxed)
             throw RetriableError("\(method) \(url): \(response.status) \(response.text)")
         case 403 where response.text.contains("cluster_block_exception"):
             throw RetriableError("\(method) \(url): \(response.status) \(response.text)")
         case 401, 403:
-            throw RunFailure(
+            throw AccessDenied(
                 "\(method) \(url): \(response.status) \(response.text); check connection.username, "
                     + "connection.password and connection.api.key"
             )

@@ -25,7 +25,8 @@ struct JMSServer: Sendable {
 
     /// Subscribes to a queue or a topic.
     ///
-    /// - Throws: `RetriableError` for transient failures, `RunFailure` for configuration errors.
+    /// - Throws: `RetriableError` for transient failures, `AccessDenied` for a denial, `RunFailure`
+    ///   for configuration errors.
     func read(_ subscription: Subscription) async throws -> any JMSReader {
         switch wire {
         case .stomp:
@@ -47,8 +48,7 @@ struct JMSServer: Sendable {
         }
     }
 
-    /// Connects a writer to a queue or a topic. Throws `RetriableError` for transient failures, and
-    /// `RunFailure` for configuration errors.
+    /// Connects a writer to a queue or a topic. Throws the same errors as `read`.
     func write(to destination: JMSDestination) async throws -> any JMSWriter {
         switch wire {
         case .stomp:

@@ -9,6 +9,7 @@ actor JMSSink<Server: ServerKeys>: SinkConnector {
 
     private let server: JMSServer
     private let destination: JMSDestination
+    private let access: AccessHistory
     private var messages: MessageWriter
     private var writer: (any JMSWriter)?
 
@@ -17,6 +18,7 @@ actor JMSSink<Server: ServerKeys>: SinkConnector {
     init(_ settings: Settings, _ task: TaskContext) throws {
         server = try settings.jmsServer()
         destination = settings.work.to.destination
+        access = task.access
         messages = try MessageWriter(settings.work)
     }
 
@@ -40,11 +42,13 @@ actor JMSSink<Server: ServerKeys>: SinkConnector {
     }
 
     private func send(_ messages: [OutgoingMessage]) async throws -> [Int: String] {
-        let writer = try await openWriter()
-        do { return try await writer.write(messages) } catch {
-            self.writer = nil
-            writer.abandon()
-            throw error
+        do {
+            let rejected = try await openWriter().write(messages)
+            access.confirm()
+            return rejected
+        } catch {
+            writer.take()?.abandon()
+            throw access.resolve(error)
         }
     }
 

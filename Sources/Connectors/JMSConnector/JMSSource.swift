@@ -30,15 +30,19 @@ struct JMSSource<Server: ServerKeys>: SourceConnector {
     func batches(after offsets: SourceOffsets) async throws -> JMSMessages {
         await unacknowledged.close()
         let work = settings.work
-        let reader = try await server.read(
-            Subscription(
-                destination: work.from.destination, selector: work.reading.selector,
-                durableName: work.durableName, clientID: work.durableName.map { _ in "\(task.id)" },
-                pendingLimit: Int(work.reading.pendingLimit)))
+        let subscription = Subscription(
+            destination: work.from.destination, selector: work.reading.selector,
+            durableName: work.durableName, clientID: work.durableName.map { _ in "\(task.id)" },
+            pendingLimit: Int(work.reading.pendingLimit))
+        let reader: any JMSReader
+        do { reader = try await server.read(subscription) } catch {
+            throw task.access.resolve(error)
+        }
+        task.access.confirm()
         unacknowledged.begin(reader)
         return JMSMessages(
             reader: reader, topic: work.topic, batchSize: Int(work.reading.batchSize),
-            unacknowledged: unacknowledged)
+            unacknowledged: unacknowledged, access: task.access)
     }
 
     func delivered(_ record: SourceRecord, at place: RecordMetadata) {
@@ -101,6 +105,7 @@ struct JMSMessages: AsyncSequence {
     let topic: String
     let batchSize: Int
     let unacknowledged: Unacknowledged
+    let access: AccessHistory
 
     func makeAsyncIterator() -> Iterator { Iterator(messages: self) }
 
@@ -108,6 +113,10 @@ struct JMSMessages: AsyncSequence {
         let messages: JMSMessages
 
         func next() async throws -> [SourceRecord]? {
+            do { return try await nextBatch() } catch { throw messages.access.resolve(error) }
+        }
+
+        private func nextBatch() async throws -> [SourceRecord] {
             var batch: [SourceRecord] = []
             var received: ReceivedMessage? = try await messages.reader.next()
             while let found = received {

@@ -1,5 +1,7 @@
 import ConnectorNetwork
 import KafkaTLS
+import KafkaWire
+import Logging
 import MartletConnect
 import MessagingWire
 import Synchronization
@@ -10,31 +12,37 @@ final class MQTTSession: Sendable {
     private let connection: ByteConnection
     private let parser = Mutex(MQTTParser())
     private let acknowledgements: Mutex<PendingAcknowledgements>
-    private let filters: [String]
+    /// The topic filters that the server has not accepted yet.
+    private let pendingFilters: Mutex<PendingFilters>
     private let qos: Int32
-    private let warn: @Sendable (String) -> Void
+    private let task: TaskContext
+
+    private struct PendingFilters {
+        var filters: [String]
+        /// The time of the next SUBSCRIBE packet; nil while one is in flight, or none is needed.
+        var due: ContinuousClock.Instant? = .now
+        var delays = Backoff(first: 1000, longest: 60_000)
+    }
 
     private init(
         _ connection: ByteConnection, _ acknowledgements: PendingAcknowledgements,
-        _ settings: MQTTSettings, _ warn: @escaping @Sendable (String) -> Void
+        _ settings: MQTTSettings, _ task: TaskContext
     ) {
         self.connection = connection
-        filters = settings.topics
+        pendingFilters = Mutex(PendingFilters(filters: settings.topics))
         qos = settings.qos
-        self.warn = warn
+        self.task = task
         self.acknowledgements = Mutex(acknowledgements)
     }
 
     /// Connects to the first server that responds, and subscribes.
     ///
-    /// - Parameters:
-    ///   - previous: the session that this one resumes.
-    ///   - warn: called with a message for each subscription that gets a lower QoS than requested.
-    /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong password or
-    ///   topic.
+    /// - Parameter previous: the session that this one resumes.
+    /// - Throws: `RetriableError` for transient failures, `AccessDenied` for a wrong password,
+    ///   `RunFailure` for a wrong protocol version or client id.
     static func open(
         _ settings: MQTTSettings, clientID: String, after previous: MQTTSession?,
-        warn: @escaping @Sendable (String) -> Void
+        task: TaskContext
     ) async throws -> MQTTSession {
         let acknowledgements =
             previous?.acknowledgements.withLock { $0 } ?? PendingAcknowledgements()
@@ -47,7 +55,7 @@ final class MQTTSession: Sendable {
                 let connection = try await ByteConnection.open(
                     address, tls: MQTTSettings.usesTLS(address) ? tls : nil,
                     timeout: .seconds(settings.connectSeconds))
-                let session = MQTTSession(connection, acknowledgements, settings, warn)
+                let session = MQTTSession(connection, acknowledgements, settings, task)
                 do { try await session.begin(settings, clientID) } catch {
                     connection.close()
                     throw error
@@ -73,13 +81,46 @@ final class MQTTSession: Sendable {
         }
         if code != 0 { throw Self.rejection(code, settings) }
         acknowledgements.withLock { $0.begin(hasSession: hasSession) }
-        let subscription = ClientPacket.subscribe(
-            id: 1, filters: settings.topics, qos: UInt8(settings.qos))
-        connection.write(subscription.encoded)
+        subscribeIfDue()
         let interval = Duration.seconds(settings.keepAliveSeconds)
         connection.keepAlive(
             heartbeat: ClientPacket.ping.encoded, every: interval * 3 / 4, idleTimeout: interval * 2
         )
+    }
+
+    private func subscribeIfDue() {
+        pendingFilters.withLock { pending in
+            guard let due = pending.due, due <= .now else { return }
+            pending.due = nil
+            connection.write(
+                ClientPacket.subscribe(id: 1, filters: pending.filters, qos: UInt8(qos)).encoded)
+        }
+    }
+
+    /// Applies the return codes of a SUBACK packet. Rejected filters are reported and retried,
+    /// while the messages of the others continue.
+    private func subscribed(_ codes: [UInt8]) {
+        let (outcomes, rejected) = pendingFilters.withLock { pending in
+            let outcomes = Array(zip(pending.filters, codes))
+            pending.filters = outcomes.filter { $0.1 == 0x80 }.map(\.0)
+            if !pending.filters.isEmpty {
+                pending.due = .now + .milliseconds(pending.delays.next())
+            }
+            return (outcomes, pending.filters.joined(separator: ","))
+        }
+        if !rejected.isEmpty { connection.wakeReader(every: .seconds(1)) }
+        task.report(
+            rejected.isEmpty
+                ? nil : "mqtt.topics=\(rejected): the server rejected the subscription",
+            of: "its subscriptions")
+        for (filter, granted) in outcomes where granted < qos {
+            task.log.warning(
+                """
+                task \(task.id): the MQTT server granted QoS \(granted) instead of \
+                mqtt.qos=\(qos) for \(filter), so messages can be \
+                \(granted == 0 ? "lost" : "duplicated")
+                """)
+        }
     }
 
     private static func rejection(_ code: UInt8, _ settings: MQTTSettings) -> any Error {
@@ -87,7 +128,7 @@ final class MQTTSession: Sendable {
         case 1: RunFailure("mqtt.server.uri: the server does not support MQTT 3.1.1")
         case 2: RunFailure("name: the server rejected the task's MQTT client id")
         case 4, 5:
-            RunFailure(
+            AccessDenied(
                 "mqtt.username=\(settings.username): the server rejected the username or "
                     + "mqtt.password"
             )
@@ -99,7 +140,9 @@ final class MQTTSession: Sendable {
     /// Waits for and returns the next message that is not already in Kafka.
     func next() async throws -> MQTTMessage {
         while true {
-            if let message = try handle(try await nextPacket()) { return message }
+            subscribeIfDue()
+            if let message = try nextBuffered() { return message }
+            try await receive()
         }
     }
 
@@ -114,12 +157,16 @@ final class MQTTSession: Sendable {
     private func nextPacket() async throws -> ServerPacket {
         while true {
             if let packet = try parser.withLock({ try $0.next() }) { return packet }
-            do {
-                let bytes = try await connection.read()
-                parser.withLock { $0.append(bytes) }
-            } catch let error as ConnectionFailure {
-                throw RetriableError(error.description)
-            }
+            try await receive()
+        }
+    }
+
+    private func receive() async throws {
+        do {
+            let bytes = try await connection.read()
+            parser.withLock { $0.append(bytes) }
+        } catch let error as ConnectionFailure {
+            throw RetriableError(error.description)
         }
     }
 
@@ -133,19 +180,7 @@ final class MQTTSession: Sendable {
             case .ignore: break
             }
         case .release(let id): connection.write(acknowledgements.withLock { $0.release(id) })
-        case .subscribeAck(let codes):
-            let refused = zip(filters, codes).filter { $0.1 == 0x80 }.map(\.0)
-            guard refused.isEmpty else {
-                throw RunFailure(
-                    "mqtt.topics=\(refused.joined(separator: ",")): the server rejected the "
-                        + "subscription"
-                )
-            }
-            for (filter, granted) in zip(filters, codes) where granted < qos {
-                warn(
-                    "the MQTT server granted QoS \(granted) instead of mqtt.qos=\(qos) for \(filter), "
-                        + "so messages can be \(granted == 0 ? "lost" : "duplicated")")
-            }
+        case .subscribeAck(let codes): subscribed(codes)
         case .connectAck, .pong: break
         }
         return nil

@@ -1,4 +1,3 @@
-import Logging
 import MartletClient
 import MartletConnect
 import MessagingWire
@@ -58,9 +57,12 @@ struct MQTTSource: SourceConnector {
     func batches(after offsets: SourceOffsets) async throws -> MQTTMessages {
         let previous = session.current.withLock { $0 }
         await previous?.close()
-        let fresh = try await MQTTSession.open(settings, clientID: clientID, after: previous) {
-            [task] in task.log.warning("task \(task.id): \($0)")
-        }
+        let fresh: MQTTSession
+        do {
+            fresh = try await MQTTSession.open(
+                settings, clientID: clientID, after: previous, task: task)
+        } catch { throw task.access.resolve(error) }
+        task.access.confirm()
         session.current.withLock { $0 = fresh }
         return MQTTMessages(session: fresh, batchLimit: Self.batchLimit) { [settings] in
             Self.record($0, for: settings.topic)

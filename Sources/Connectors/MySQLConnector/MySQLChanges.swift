@@ -33,7 +33,14 @@ struct MySQLChanges: AsyncSequence {
 
         mutating func next() async throws -> [SourceRecord]? {
             let retries = context.retries
-            do { return try await retries.attempt { try await step() } } catch {
+            let watch = context.watch
+            do {
+                return try await retries.attempt { try await watch.during { try await step() } }
+            } catch let cause {
+                var error = cause
+                if (cause as? MySQLError)?.isDenial == true { error = AccessDenied("\(cause)") }
+                // Each retry of a snapshot would send all tables before the denied one again.
+                if !isInSnapshot { error = context.access.resolve(error) }
                 let pause = (error as? SnapshotLock.Unavailable)?.pause
                 guard pause != nil || error.isRetriable else { throw error }
                 if let failure = retries.failure(after: "\(error)", pause: pause) {
@@ -43,10 +50,15 @@ struct MySQLChanges: AsyncSequence {
             }
         }
 
+        private var isInSnapshot: Bool { if case .snapshot = phase { true } else { false } }
+
         private mutating func step() async throws -> [SourceRecord]? {
             switch phase {
             case .done: return nil
-            case .binlog(let reader): return try await reader.next()
+            case .binlog(let reader):
+                let records = try await reader.next()
+                context.access.confirm()
+                return records
             case .new:
                 phase = try await start()
                 return []
@@ -61,7 +73,11 @@ struct MySQLChanges: AsyncSequence {
         private func start() async throws -> Phase {
             let connection = try await MySQLConnection.open(context.config.address)
             let server = try await ServerStatus(connection)
-            try RunFailure.throwIfAny(try await server.problems(context.config, connection))
+            let problems = try await server.problems(context.config, connection)
+            if problems.count == 1, let problem = problems.first, problem.key == "database.user" {
+                throw AccessDenied(problem.error)
+            }
+            try RunFailure.throwIfAny(problems)
             let offset = stored.flatMap { BinlogOffset($0) }
             guard offset != nil || stored == nil else { throw RunFailure(BinlogOffset.expectation) }
             guard var offset, !offset.isInSnapshot, mode.rows != .everyStart else {
@@ -127,5 +143,8 @@ struct MySQLChanges: AsyncSequence {
 
 extension Error {
     /// Whether a new run of the task may succeed.
-    var isRetriable: Bool { self is RetriableError || (self as? MySQLError)?.isRetriable == true }
+    var isRetriable: Bool {
+        guard let error = self as? MySQLError else { return self is RetriableError }
+        return error.isRetriable || error.isAuthenticationFailure
+    }
 }

@@ -48,8 +48,11 @@ struct MySQLSource<Class: ConnectorClass>: SourceConnector {
         context = CaptureContext(
             config: config, records: ChangeRecords(config.capture),
             history: try SchemaHistory(config.history, log),
-            signalTopic: try config.capture.signalTopic.map { try SignalTopic($0, log) },
-            retries: RetryPolicy(config.capture), lock: SnapshotLock(config), log: log)
+            signalTopic: try config.capture.signalTopic.map {
+                try SignalTopic($0, log) { task.report($0, of: SignalTopic.subject) }
+            },
+            retries: RetryPolicy(config.capture), lock: SnapshotLock(config), access: task.access,
+            watch: ResponseWatch(task, of: "the database"), log: log)
     }
 
     static func check(_ settings: Settings) -> [(key: String, error: String)] {
@@ -94,6 +97,8 @@ struct CaptureContext: Sendable {
     let signalTopic: SignalTopic?
     let retries: RetryPolicy
     let lock: SnapshotLock
+    let access: AccessHistory
+    let watch: ResponseWatch
     let log: Logger
 
     /// Returns a record with its source offset.

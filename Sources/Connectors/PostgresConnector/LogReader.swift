@@ -28,6 +28,7 @@ final class LogReader {
     private let stored: StoredOffset
     private let signalTopic: SignalTopic?
     private let logger: Logger
+    private let task: TaskContext
     private var snapshot: IncrementalSnapshot?
     /// Builds the transaction metadata; nil unless `provide.transaction.metadata` is enabled.
     private var events: TransactionEvents?
@@ -54,7 +55,11 @@ final class LogReader {
     private var nextPublicationCheck: ContinuousClock.Instant?
     private var nextStatus = ContinuousClock.now
     private var nextHeartbeat: ContinuousClock.Instant?
+    /// The time for which `next` has waited since the last message.
+    private var silence = Duration.zero
 
+    /// The name of the stream in the task's status.
+    private static let subject = "the replication stream"
     /// PostgreSQL's epoch, 2000-01-01, in µs since 1970.
     private static let epoch: Int64 = 946_684_800_000_000
 
@@ -72,6 +77,7 @@ final class LogReader {
         stored = changes.stored
         signalTopic = changes.signalTopic
         logger = changes.log
+        task = changes.task
         messages = MessageRecords(settings.capture)
         source = SourceFields(records: changes.records, database: settings.database)
         relations = try await StreamedRelations(settings, control, changes.log)
@@ -112,7 +118,7 @@ final class LogReader {
             try await publication.checkWhileStreaming()
             nextPublicationCheck = .now + .milliseconds(settings.publicationCheckMs)
         }
-        if pending.isEmpty { pending = try await log.receive()[...] }
+        if pending.isEmpty { try await receive() }
         var size = 0
         while size < RowBatch.maxBytes, let message = pending.popFirst() {
             size += message.body.count
@@ -143,6 +149,23 @@ final class LogReader {
             sendStatus(isReply: isReplyRequested)
         }
         return found
+    }
+
+    /// Waits a few seconds for messages, and reports a server that no longer sends any. The
+    /// connection stays open, because an old server is also silent while it decodes a large
+    /// transaction.
+    private func receive() async throws {
+        let start = ContinuousClock.now
+        pending = try await log.receive()[...]
+        silence = pending.isEmpty ? silence + (.now - start) : .zero
+        let threshold = ResponseWatch.defaultThreshold
+        if silence == .zero {
+            task.reportRecovery(of: Self.subject)
+        } else if silence >= threshold {
+            task.reportError(
+                "the server has sent nothing for \(threshold.components.seconds) s; check the "
+                    + "server and the network", of: Self.subject)
+        }
     }
 
     private func emitHeartbeat(_ found: inout [SourceRecord]) async throws {
@@ -186,7 +209,10 @@ final class LogReader {
         }
         nextStatus = .now + .seconds(1)
         let clock = WallClock.microseconds - Self.epoch
-        log.send(ClientMessage.standbyStatus(received: end, done: done, clock: clock))
+        // An idle server sends nothing unless it is asked to.
+        log.send(
+            ClientMessage.standbyStatus(
+                received: end, done: done, clock: clock, requestsReply: silence > .zero))
         guard isReply, done < end else { return }
         // Send a second status without a flush position. A server that is shutting down then waits
         // only until all WAL is received, instead of until it is confirmed as flushed.

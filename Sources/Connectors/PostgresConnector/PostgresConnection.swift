@@ -1,6 +1,7 @@
 import ConnectorNetwork
 import KafkaSecurity
 import KafkaText
+import MartletConnect
 import PostgresWire
 import Synchronization
 
@@ -59,6 +60,9 @@ final class PostgresConnection: Sendable {
             var encrypted = address
             encrypted.encryption = .prefer
             return try await open(server, of: encrypted, isReplication: isReplication)
+        } catch let error as PostgresError where error.code == "55000" {
+            // The database has `ALLOW_CONNECTIONS false`, as during maintenance.
+            throw PostgresError.disconnected(error.description)
         }
         // Disable the read timeout, because the connection may be idle for any length of time.
         connection.socket.keepAlive(idleTimeout: nil)
@@ -242,6 +246,12 @@ struct StatementFailure: Sendable {
 }
 
 extension PostgresError {
+    /// The error as a `RetriableError` or an `AccessDenied`, or else unchanged.
+    var taskError: any Error {
+        if isRetriable { return RetriableError(description) }
+        return isDenial ? AccessDenied(description) : self
+    }
+
     /// Converts a connection failure. An untrusted certificate is fatal; other failures are
     /// retriable.
     fileprivate init(_ failure: ConnectionFailure) {

@@ -20,6 +20,8 @@ struct PostgresSource: SourceConnector {
     private let contention = SlotContention()
     private let lateTables = LateTables()
     private let retries: RetryPolicy
+    private let task: TaskContext
+    private let watch: ResponseWatch
     private let log: Logger
 
     init(_ settings: PostgresSourceSettings, _ task: TaskContext) async throws {
@@ -28,8 +30,12 @@ struct PostgresSource: SourceConnector {
         let log = task.log.naming(connector: task.id.connector)
         self.log = log
         retries = RetryPolicy(settings.capture)
+        self.task = task
+        watch = ResponseWatch(task, of: "the database")
         records = ChangeRecords(settings.capture)
-        signalTopic = try settings.capture.signalTopic.map { try SignalTopic($0, log) }
+        signalTopic = try settings.capture.signalTopic.map {
+            try SignalTopic($0, log) { task.report($0, of: SignalTopic.subject) }
+        }
         // In mode `filtered`, update the publication now, so that newly included tables are
         // published before the task reports RUNNING.
         guard settings.publications == .filtered, settings.capture.snapshotMode.streams else {
@@ -68,7 +74,7 @@ struct PostgresSource: SourceConnector {
             settings: settings, records: records, start: stored.flatMap { LogPosition($0) },
             stored: offset,
             contention: contention, lateTables: lateTables, signalTopic: signalTopic,
-            retries: retries, log: log)
+            retries: retries, task: task, watch: watch, log: log)
     }
 
     func stored(_ offsets: [(partition: ConnectMap, offset: ConnectMap)]) {
@@ -96,6 +102,8 @@ struct PostgresChanges: AsyncSequence {
     let lateTables: LateTables
     let signalTopic: SignalTopic?
     let retries: RetryPolicy
+    let task: TaskContext
+    let watch: ResponseWatch
     let log: Logger
 
     func makeAsyncIterator() -> Iterator { Iterator(changes: self) }
@@ -114,20 +122,32 @@ struct PostgresChanges: AsyncSequence {
         init(changes: PostgresChanges) { self.changes = changes }
 
         mutating func next() async throws -> [SourceRecord]? {
-            do { return try await changes.retries.attempt { try await step() } } catch {
-                guard error is RetriableError || (error as? PostgresError)?.isRetriable == true
-                else { throw error }
+            let watch = changes.watch
+            do {
+                return try await changes.retries.attempt {
+                    try await watch.during { try await step() }
+                }
+            } catch let cause {
+                var error = (cause as? PostgresError)?.taskError ?? cause
+                // Each retry of a snapshot would send all tables before the denied one again.
+                if !isInSnapshot { error = changes.task.access.resolve(error) }
+                guard error is RetriableError else { throw error }
                 if let failure = changes.retries.failure(after: "\(error)") {
                     throw RunFailure(failure)
                 }
-                throw RetriableError("\(error)")
+                throw error
             }
         }
+
+        private var isInSnapshot: Bool { if case .snapshot = phase { true } else { false } }
 
         private mutating func step() async throws -> [SourceRecord]? {
             switch phase {
             case .done: return nil
-            case .log(let reader): return try await reader.next()
+            case .log(let reader):
+                let records = try await reader.next()
+                changes.task.access.confirm()
+                return records
             case .snapshot(var snapshot, let session):
                 if let records = try await snapshot.next() {
                     phase = .snapshot(snapshot, session)

@@ -69,11 +69,13 @@ public enum ClientMessage {
     /// server may discard its WAL.
     ///
     /// - Parameter clock: µs since 2000-01-01 UTC.
-    public static func standbyStatus(received: LSN, done: LSN, clock: Int64) -> [UInt8] {
+    public static func standbyStatus(
+        received: LSN, done: LSN, clock: Int64, requestsReply: Bool = false
+    ) -> [UInt8] {
         var body = [UInt8(ascii: "r")]
         for lsn in [received, done, done] { body.append(integer: lsn.rawValue) }
         body.append(integer: clock)
-        body.append(0)
+        body.append(requestsReply ? 1 : 0)
         return message("d", body)
     }
 

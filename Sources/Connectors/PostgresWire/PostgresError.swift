@@ -23,10 +23,18 @@ public enum PostgresError: Error, Sendable {
         case .login, .malformed, .missingPartition: false
         case .server(let code, _, _, _):
             // Connection errors, transaction conflicts, insufficient resources, operator
-            // intervention, and a slot still held by its previous reader.
-            ["08", "40", "53", "57"].contains(code.prefix(2)) || code == "55006"
+            // intervention, a slot still held by its previous reader, and the timeouts of locks and
+            // transactions.
+            ["08", "40", "53", "57"].contains(code.prefix(2))
+                || ["55006", "55P03", "25P03", "25P04"].contains(code)
         }
     }
+
+    /// Whether the server has rejected the user or the password.
+    package var isAuthenticationFailure: Bool { code?.hasPrefix("28") == true }
+
+    /// Whether the server has rejected the credentials, or the user lacks a privilege.
+    package var isDenial: Bool { isAuthenticationFailure || code == "42501" }
 
     /// Parses the body of an ErrorResponse.
     init(_ body: [UInt8]) {

@@ -37,6 +37,10 @@ public actor S3Sink: SinkConnector {
     /// The reasons for the records rejected in the current write, by partition and offset.
     private var refused: [TopicPartition: [Int64: String]] = [:]
 
+    /// The name of the work of `flush` in the task's status, and whether it has an error there.
+    private static let uploads = "the upload of rotated files"
+    private var hasUploadError = false
+
     /// The maximum bytes that all open files keep in memory; the rest spills to `overflow`.
     private let memoryLimit: Int
     private var bytesInMemory = 0
@@ -64,6 +68,7 @@ public actor S3Sink: SinkConnector {
     }
 
     public func close(_ partitions: [TopicPartition]) async {
+        defer { clearUploadError() }
         for partition in partitions {
             // Discard the partition's retry state and open files: its next owner, even if it is
             // this task, starts at the last committed offset.
@@ -96,7 +101,7 @@ public actor S3Sink: SinkConnector {
                 if let next = accepted[partition], record.offset < next { continue }
                 try await write(record, partition)
             }
-        } catch let error as ObjectStoreError { throw error.taskError }
+        } catch let error as ObjectStoreError { throw task.access.resolve(error.taskError) }
         var reasons: [Int: String] = [:]
         for (index, record) in records.enumerated() {
             if let reason = refused[record.place]?[record.offset] { reasons[index] = reason }
@@ -214,6 +219,14 @@ public actor S3Sink: SinkConnector {
         }
         open.rotation.reset()
         open.isEnding = false
+        clearUploadError()
+    }
+
+    /// Removes the error of `flush` from the status once no files wait for a retry.
+    private func clearUploadError() {
+        guard hasUploadError, !files.values.contains(where: \.isEnding) else { return }
+        hasUploadError = false
+        task.reportRecovery(of: Self.uploads)
     }
 
     private func store(_ object: PendingObject) async throws {
@@ -226,6 +239,7 @@ public actor S3Sink: SinkConnector {
             change(object) { object.drop(overflow) }
         }
         object.isStored = true
+        task.access.confirm()
     }
 
     private func tag(_ object: PendingObject) async throws(ObjectStoreError) {
@@ -278,19 +292,17 @@ public actor S3Sink: SinkConnector {
 
     // MARK: Commits
 
-    /// Uploads the files whose wall-clock rotation is due. A failure is logged and retried at the
+    /// Uploads the files whose wall-clock rotation is due. A failure is reported and retried at the
     /// next write or commit, because throwing would make the worker redeliver all uncommitted
     /// records.
     public func flush() async {
         let now = Self.now
         for (partition, open) in files where open.isEnding || open.rotation.isDue(now) {
             do { try await end(open) } catch {
-                task.log.warning(
-                    """
-                    task \(task.id) cannot commit the open files of partition \(partition): \
-                    \(error)
-                    """
-                )
+                hasUploadError = true
+                task.reportError("partition \(partition): \(error)", of: Self.uploads)
+                // Each further partition would wait for its own timeout.
+                if (error as? ObjectStoreError)?.isRetriable == true { return }
             }
         }
     }

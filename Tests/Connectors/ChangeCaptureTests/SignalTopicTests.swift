@@ -16,7 +16,7 @@ import Testing
         var values = PluginConfig(
             collectingErrors: ["topic.prefix": "db", "signal.kafka.bootstrap.servers": bootstrap],
             SignalTopic.keys + [CaptureKeys.topicPrefix.untyped])
-        let topic = try SignalTopic(.init(&values), Logger(label: "test"))
+        let topic = try SignalTopic(.init(&values), Logger(label: "test")) { _ in }
         await #expect(throws: DataError.self) {
             try await eventually {
                 try await topic.poll { _ in throw DataError("the database is down") }

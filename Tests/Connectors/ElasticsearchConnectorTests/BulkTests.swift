@@ -197,6 +197,7 @@ private func lines(
             "Invalid index name [A B], must not contain the fol", "failed"
         ),
         (404, "index_not_found_exception", "no such index [gone]", "failed"),
+        (403, "security_exception", "no permissions for [indices:data/write/bulk[s]]", "denied"),
         (
             400, "validation_exception", "Validation Failed: 1: this action would add [2] to",
             "failed"
@@ -210,6 +211,7 @@ private func lines(
         let text = "\(status) \(type): \(reason)"
         let outcomes: [String: BulkOutcome] = [
             "refused": .refused(text), "later": .later(text), "failed": .failed(text),
+            "denied": .denied(text),
         ]
         let found = try BulkResponse.outcomes(Array(body.utf8), of: try items([:], ["a"])[...])
         #expect(found.first == outcomes[expected])

@@ -15,7 +15,11 @@ import Testing
         #expect(try rejection("shop:no-such-article").contains("why"))
         #expect(throws: RetriableError.self) { try rejection("amqp:resource-limit-exceeded") }
         #expect(throws: RetriableError.self) { try rejection(nil) }
-        #expect(throws: RunFailure.self) { try rejection("amqp:unauthorized-access") }
+        #expect(throws: AccessDenied.self) { try rejection("amqp:unauthorized-access") }
+        #expect(throws: RunFailure.self) { try rejection("amqp:not-allowed") }
+        #expect(AMQPHandshake.rejection("amqp:connection:forced", "") is RetriableError)
+        #expect(AMQPHandshake.rejection("amqp:unauthorized-access", "") is AccessDenied)
+        #expect(AMQPHandshake.rejection("amqp:not-found", "") is RunFailure)
     }
 
     private func names(_ properties: [String: String] = [:]) -> AMQPNames {

@@ -39,7 +39,10 @@ actor FileSink: SinkConnector {
         else { throw RunFailure("the built-in converter \(name) is not registered") }
         self.texts = texts
         guard let path else { return }
-        descriptor = try Self.open(path)
+        descriptor = systemOpen(path)
+        guard descriptor >= 0 else {
+            throw task.access.resolve(fileError(errno, "cannot open \(path) for writing"))
+        }
         let descriptor = descriptor
         Self.openedPaths.withLock { paths in
             if paths.insert(path).inserted { Self.endLastLine(of: path, descriptor) }
@@ -57,14 +60,6 @@ actor FileSink: SinkConnector {
             let last = systemByte(of: path, at: file.size - 1), last != UInt8(ascii: "\n")
         else { return }
         _ = systemWrite(descriptor, "\n", 1)
-    }
-
-    private static func open(_ path: String) throws(RunFailure) -> Int32 {
-        let descriptor = systemOpen(path)
-        guard descriptor >= 0 else {
-            throw RunFailure("cannot open \(path) for writing: \(String(cString: strerror(errno)))")
-        }
-        return descriptor
     }
 
     func write(_ records: [SinkRecord]) throws {
@@ -111,11 +106,15 @@ actor FileSink: SinkConnector {
         return RetriableError(reason)
     }
 
-    /// Reopens the file if it was rotated.
-    private func followRotation() throws(RunFailure) {
+    /// Reopens the file if it was rotated. Any failure is retried, because the path has worked.
+    private func followRotation() throws(RetriableError) {
         guard let path, FileState(path)?.identity != FileState(descriptor: descriptor)?.identity
         else { return }
-        let fresh = try Self.open(path)
+        let fresh = systemOpen(path)
+        guard fresh >= 0 else {
+            let reason = String(cString: strerror(errno))
+            throw RetriableError("cannot open \(path) for writing: \(reason)")
+        }
         fsync(descriptor)
         systemClose(descriptor)
         descriptor = fresh

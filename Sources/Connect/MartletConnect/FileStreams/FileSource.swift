@@ -2,7 +2,6 @@ import ConnectCore
 import ConnectWorkerCore
 import Foundation
 import KafkaConfig
-import Logging
 
 /// Tails a file and produces each line as a record. Uses the class name and config keys of Kafka's
 /// `FileStreamSource`.
@@ -46,7 +45,7 @@ struct FileSource: SourceConnector {
         let stored = path.flatMap { offsets[[Self.filename: .string($0)]]?[Self.position]?.integer }
         return FileLines(
             path: path, position: stored ?? 0, topic: settings.topic,
-            batchSize: Int(settings.batchSize), log: task.log)
+            batchSize: Int(settings.batchSize), task: task)
     }
 
     /// Supports exactly-once delivery for a file, but not for standard input, which cannot be read
@@ -75,10 +74,10 @@ struct FileLines: AsyncSequence {
     let position: Int64
     let topic: String
     let batchSize: Int
-    let log: Logger
+    let task: TaskContext
 
     func makeAsyncIterator() -> Iterator {
-        Iterator(tail: FileTail(path: path, position: position, log: log), lines: self)
+        Iterator(tail: FileTail(path: path, position: position, log: task.log), lines: self)
     }
 
     struct Iterator: AsyncIteratorProtocol {
@@ -86,7 +85,12 @@ struct FileLines: AsyncSequence {
         let lines: FileLines
 
         mutating func next() async throws -> [SourceRecord]? {
-            guard let found = try await tail.lines(atMost: lines.batchSize) else { return nil }
+            let found: [(text: String, next: Int64)]?
+            do { found = try await tail.lines(atMost: lines.batchSize) } catch {
+                throw lines.task.access.resolve(error)
+            }
+            guard let found else { return nil }
+            lines.task.access.confirm()
             let now = Int64(Date().timeIntervalSince1970 * 1000)
             let file: ConnectMap = lines.path.map { [FileSource.filename: .string($0)] } ?? [:]
             return found.map { line in

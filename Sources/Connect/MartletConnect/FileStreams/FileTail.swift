@@ -74,7 +74,7 @@ struct FileTail {
 
     private var name: String { path ?? "standard input" }
 
-    private mutating func readNext() throws(RunFailure) -> ReadResult {
+    private mutating func readNext() throws -> ReadResult {
         if file == nil { file = try openFile() }
         guard let file else { return .nothing }
         if path == nil, !file.isReadable { return .nothing }
@@ -85,18 +85,16 @@ struct FileTail {
         }
         if count < 0 {
             if errno == EAGAIN || errno == EINTR { return .nothing }
-            throw RunFailure("cannot read \(name): \(String(cString: strerror(errno)))")
+            throw fileError(errno, "cannot read \(name)")
         }
         return path == nil ? .end : checkRotation(than: file)
     }
 
     /// Opens the file at `position`. Returns nil if it does not exist.
-    private mutating func openFile() throws(RunFailure) -> OpenFile? {
+    private mutating func openFile() throws -> OpenFile? {
         guard let path else { return OpenFile.standardInput }
         guard let file = OpenFile(path) else {
-            guard errno == ENOENT else {
-                throw RunFailure("cannot read \(path): \(String(cString: strerror(errno)))")
-            }
+            guard errno == ENOENT else { throw fileError(errno, "cannot read \(path)") }
             if !isAwaited { log.info("waiting for the file \(path) to be created") }
             isAwaited = true
             return nil
@@ -137,6 +135,16 @@ struct FileTail {
         position = 0
         self.file = nil
         return .data
+    }
+}
+
+/// Returns the `AccessDenied`, `RetriableError` or `RunFailure` for an `errno` value.
+func fileError(_ code: Int32, _ operation: String) -> any Error {
+    let reason = "\(operation): \(String(cString: strerror(code)))"
+    switch code {
+    case EACCES, EPERM: return AccessDenied(reason)
+    case EMFILE, ENFILE, ENOSPC, EDQUOT: return RetriableError(reason)
+    default: return RunFailure(reason)
     }
 }
 

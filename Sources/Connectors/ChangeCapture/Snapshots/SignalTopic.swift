@@ -3,13 +3,14 @@ import KafkaConfig
 import KafkaText
 import Logging
 import MartletClient
+import Synchronization
 
 /// The signal channel `kafka`: partition 0 of a topic, whose records have `topic.prefix` as their
 /// key and `{"type": …, "data": {…}}` as their value.
 ///
 /// As in Debezium, the position is committed to a consumer group, so a signal that was read just
 /// before a crash may be lost or repeated.
-package struct SignalTopic: Sendable {
+package final class SignalTopic: Sendable {
     /// The channel's settings.
     package struct Settings: Sendable {
         fileprivate let topic: String
@@ -55,12 +56,24 @@ package struct SignalTopic: Sendable {
         .irrelevant("signal.kafka.poll.timeout.ms", "Polls of the signal topic do not block."),
     ]
 
+    /// The name of the channel in a task's status.
+    package static let subject = "the signal topic"
+    /// The time without an error that counts as a recovery. An idle topic gives no other sign.
+    private static let recoveryTime = Duration.seconds(30)
+
     private let consumer: Consumer
     private let key: [UInt8]
     private let log: Logger
+    private let report: @Sendable (String?) -> Void
+    private let lastError = Mutex<ContinuousClock.Instant?>(nil)
 
     /// Starts consuming. The caller must call `close`.
-    package init(_ settings: Settings, _ log: Logger) throws {
+    ///
+    /// - Parameter report: receives the error while the topic is unreadable, and then nil.
+    package init(
+        _ settings: Settings, _ log: Logger, report: @escaping @Sendable (String?) -> Void
+    ) throws {
+        self.report = report
         consumer = try Consumer(settings.consumer, logger: log)
         key = Array(settings.key.utf8)
         self.log = log
@@ -71,14 +84,17 @@ package struct SignalTopic: Sendable {
     package typealias Arrival = (id: String, type: String, data: String?)
 
     /// Passes the signals that have arrived to `take`, without waiting. If it throws, the next call
-    /// passes all of them again.
+    /// passes all of them again. An unreadable topic is only reported, so that it does not stop the
+    /// capture of changes.
     package func poll(_ take: (Arrival) async throws -> Void) async throws {
         let batch: ConsumerBatch?
         do throws(ClientError) { batch = try await consumer.poll(timeout: .zero) } catch {
-            guard error.isRetriable else { throw error }
-            log.warning("cannot read the signal topic: \(error)")
-            return
+            try Task.checkCancellation()
+            lastError.withLock { $0 = .now }
+            return report("\(error)")
         }
+        let isQuiet = lastError.withLock { $0.map { .now - $0 >= Self.recoveryTime } ?? true }
+        if batch != nil || isQuiet { report(nil) }
         guard let batch, let first = batch.records.first else { return }
         do {
             for signal in signals(in: batch) { try await take(signal) }

@@ -20,7 +20,8 @@ actor AccessToken {
 
     /// Returns the cached access token, or fetches a new one if it has expired.
     ///
-    /// - Throws: `RunFailure` if the server issues no token, `RetriableError` if it is unavailable.
+    /// - Throws: `RetriableError` if the server is unavailable or rejects the client, which
+    ///   `max.retries` limits; `RunFailure` if its response has no token.
     func value() async throws -> String {
         if let known, known.end > .now { return known.token }
         var fields = [("grant_type", "client_credentials"), ("scope", settings.scope)]
@@ -41,7 +42,7 @@ actor AccessToken {
             "oauth2.token.url=\(settings.tokenURL) responded with status \(response.status)"
         if response.status >= 500 || response.status == 429 { throw RetriableError(reason) }
         guard response.status == 200 else {
-            throw RunFailure(
+            throw RetriableError(
                 "\(reason): \(response.text); check oauth2.client.id and oauth2.client.secret")
         }
         let members = PlainJSON.value(response.body)?.map

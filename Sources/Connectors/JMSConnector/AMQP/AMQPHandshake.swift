@@ -39,7 +39,7 @@ struct AMQPHandshake {
                 throw RetriableError(
                     "authentication at \(address) failed with a server error (SASL code \(code))")
             }
-            throw RunFailure(
+            throw AccessDenied(
                 "\(server.keys.username)=\(name): the server rejected the username or "
                     + server.keys.password)
         }
@@ -59,11 +59,23 @@ struct AMQPHandshake {
         switch try await next() {
         case .open(let response)?: return response
         case .close(let failure)?:
-            throw RunFailure(
+            throw Self.rejection(
+                failure?.condition,
                 "\(server.keys.url): \(address) rejected the connection: "
-                    + "\(failure?.description ?? "")"
-            )
+                    + "\(failure?.description ?? "")")
         default: throw unexpected
+        }
+    }
+
+    /// Returns the error for a server that responds to `open` with `close`, which it also does
+    /// while it is starting, shutting down or at its connection limit.
+    static func rejection(_ condition: String?, _ reason: String) -> any Error {
+        switch condition {
+        case "amqp:unauthorized-access", "amqp:not-allowed": AccessDenied(reason)
+        case "amqp:not-found", "amqp:invalid-field", "amqp:not-implemented", "amqp:decode-error",
+            "amqp:connection:redirect":
+            RunFailure(reason)
+        default: RetriableError(reason)
         }
     }
 

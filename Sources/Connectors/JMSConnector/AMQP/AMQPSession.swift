@@ -20,8 +20,8 @@ final class AMQPSession: Sendable {
     /// Authenticates and opens the connection.
     ///
     /// - Parameter clientID: identifies a durable subscription to the server across connections.
-    /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong port or
-    ///   password.
+    /// - Throws: `RetriableError` for transient failures, `AccessDenied` for a wrong password,
+    ///   `RunFailure` for a wrong port.
     init(
         _ connection: ByteConnection, to address: ServerAddress, of server: JMSServer,
         clientID: String? = nil
@@ -109,7 +109,7 @@ final class AMQPSession: Sendable {
             return RunFailure("\(place): the \(destination.kind) does not exist: \(reason)")
         case "amqp:unauthorized-access":
             let user = "\(server.keys.username)=\(server.username)"
-            return RunFailure(
+            return AccessDenied(
                 "\(place): \(user) is not authorized to access this \(destination.kind): \(reason)")
         case "amqp:invalid-field", "amqp:not-allowed", "amqp:not-implemented",
             "amqp:precondition-failed":

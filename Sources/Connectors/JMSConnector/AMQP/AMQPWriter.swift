@@ -98,7 +98,8 @@ final class AMQPWriter: JMSWriter {
 
     /// Returns the reason for a rejection that the message itself caused.
     ///
-    /// - Throws: `RetriableError` or `RunFailure` if the server would reject any message.
+    /// - Throws: `RetriableError`, `AccessDenied` or `RunFailure` if the server would reject any
+    ///   message.
     static func rejection(_ failure: Failure?) throws -> String {
         // RabbitMQ gives no condition when a queue is full.
         guard let failure else {
@@ -113,6 +114,7 @@ final class AMQPWriter: JMSWriter {
         case "amqp:resource-limit-exceeded", "amqp:resource-locked", "amqp:internal-error",
             "com.microsoft:server-busy", "com.microsoft:timeout":
             throw RetriableError(reason)
+        case "amqp:unauthorized-access": throw AccessDenied(reason)
         // Other standard or Azure conditions, and the "failed" that Artemis uses for all its
         // remaining exceptions, are not caused by the message, so they fail the task.
         case let name

@@ -15,8 +15,8 @@ final class StompSession: Sendable {
     /// Connects and authenticates.
     ///
     /// - Parameter clientID: identifies a durable subscription to the server across connections.
-    /// - Throws: `RetriableError` for transient failures, `RunFailure` for a wrong port or
-    ///   password.
+    /// - Throws: `RetriableError` for transient failures, `AccessDenied` for a wrong password,
+    ///   `RunFailure` for a wrong port.
     init(
         _ connection: ByteConnection, to address: ServerAddress, of server: JMSServer,
         clientID: String? = nil
@@ -96,7 +96,7 @@ final class StompSession: Sendable {
         guard rejectionPhrases.contains(where: lowercased.contains) else {
             return RetriableError("the server reported an error: \(reason)")
         }
-        return RunFailure(
+        return AccessDenied(
             "\(server.keys.username)=\(server.username): the server reported an error: \(reason)")
     }
 

@@ -199,6 +199,7 @@ final class SchemaHistory: Sendable, CustomStringConvertible {
 
     private func failure(_ error: ClientError) -> any Error {
         let text = "cannot access the schema history \(self): \(error)"
+        if case .broker(.topicAuthorizationFailed, _) = error { return AccessDenied(text) }
         return error.isRetriable ? RetriableError(text) : RunFailure(text)
     }
 }

@@ -30,10 +30,23 @@ package enum MySQLError: Error, Equatable, CustomStringConvertible {
         switch self {
         case .disconnected: true
         case .server(let code, _):
-            [1040, 1053, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1317, 1412, 1927, 3169, 4031]
-                .contains(code)
+            [
+                1040, 1053, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1226, 1317, 1412, 1927, 3032,
+                3169, 4031,
+            ].contains(code)
         case .malformed, .authentication, .unsupported: false
         }
+    }
+
+    /// Whether the server has rejected a connection: the password is wrong or has expired, the host
+    /// is blocked, or the account is locked.
+    package var isAuthenticationFailure: Bool {
+        [1045, 1129, 1130, 1698, 1820, 1862, 3118, 3955, 4151].contains(code)
+    }
+
+    /// Whether the server has rejected the credentials, or the account lacks a privilege.
+    package var isDenial: Bool {
+        isAuthenticationFailure || [1044, 1142, 1143, 1227].contains(code)
     }
 
     package var description: String {

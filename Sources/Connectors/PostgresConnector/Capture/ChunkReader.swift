@@ -30,7 +30,9 @@ actor ChunkReader: ChunkSource {
     }
 
     nonisolated func isTransient(_ error: any Error) -> Bool {
-        (error as? PostgresError).map { $0.code == nil || $0.isRetriable } ?? false
+        (error as? PostgresError).map {
+            $0.code == nil || $0.isRetriable || $0.isAuthenticationFailure
+        } ?? false
     }
 
     // MARK: Watermarks

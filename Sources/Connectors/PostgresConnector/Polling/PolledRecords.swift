@@ -1,15 +1,16 @@
 import ConnectCore
 import ConnectWorkerCore
-import Logging
 import MartletConnect
 import PostgresWire
 
-/// Polls each table repeatedly and returns its new rows as records.
+/// Polls each table repeatedly and returns its new rows as records. A table whose statement fails
+/// is reported and retried, while the others continue.
 struct PolledRecords: AsyncSequence {
     let settings: PollingSettings
     let zone: TimeZoneOffsets
     let polls: [TablePoll]
-    let log: Logger
+    let task: TaskContext
+    let watch: ResponseWatch
 
     func makeAsyncIterator() -> Iterator { Iterator(source: self, polls: polls) }
 
@@ -29,34 +30,48 @@ struct PolledRecords: AsyncSequence {
         private static let longWait = Duration.seconds(60)
 
         mutating func next() async throws -> [SourceRecord]? {
+            guard let index = try await nextDue() else { return nil }
+            let watch = source.watch
             do {
-                if let current { return try await read(current) }
-                return try await begin()
+                return try await watch.during {
+                    current == nil ? try await begin(index) : try await read(index)
+                }
             } catch let error as PostgresError {
-                let name = current.map { polls[$0].name }
-                let text = name.map { "\($0): \(error)" } ?? error.description
-                // A table that was dropped while being read is looked up again on retry.
-                guard error.isRetriable || error.code == "42P01" else { throw RunFailure(text) }
-                throw RetriableError(text)
+                guard current != nil else { throw source.task.access.resolve(error.taskError) }
+                let text = "\(polls[index].name): \(error)"
+                guard error.concernsTable else {
+                    throw error.isRetriable ? RetriableError(text) : RunFailure(text)
+                }
+                source.task.reportError(error.description, of: polls[index].name)
+                polls[index].retry()
+                current = nil
+                // Closing the connection ends its failed transaction.
+                session = nil
+                return []
             }
         }
 
-        /// Waits until a table is due, and starts polling it.
-        private mutating func begin() async throws -> [SourceRecord]? {
+        /// Returns the poll in progress, or else waits until one is due.
+        private mutating func nextDue() async throws -> Int? {
+            if let current { return current }
             guard let next = polls.indices.min(by: { polls[$0].due < polls[$1].due }) else {
                 return nil
             }
             let due = polls[next].due
             if due > .now + Self.longWait { session = nil }
             try await Task.sleep(until: due, clock: .continuous)
-            current = next
+            return next
+        }
+
+        private mutating func begin(_ index: Int) async throws -> [SourceRecord] {
             var session = try await opened()
-            let tableExists = try await session.begin(&polls[next])
+            source.task.access.confirm()
+            current = index
+            let tableExists = try await session.begin(&polls[index])
             self.session = session
             if !tableExists {
-                source.log.warning(
-                    "\(polls[next].name) does not exist at the moment; retrying at the next poll")
-                finish(next)
+                source.task.reportError("it does not exist at the moment", of: polls[index].name)
+                finish(index)
             }
             return []
         }
@@ -68,17 +83,27 @@ struct PolledRecords: AsyncSequence {
 
         private mutating func read(_ index: Int) async throws -> [SourceRecord] {
             guard var session else { return [] }
-            let rows = try await session.next(&polls[index], source.log)
+            let rows = try await session.next(&polls[index], source.task.log)
             self.session = session
             let isEnd = rows.count < source.settings.rows
             let records = try polls[index].records(rows, isEnd: isEnd)
+            source.task.reportRecovery(of: polls[index].name)
             if isEnd { finish(index) }
             return records
         }
 
         private mutating func finish(_ index: Int) {
-            polls[index].due = .now + .milliseconds(source.settings.pollMs)
+            polls[index].finish()
             current = nil
         }
+    }
+}
+
+extension PostgresError {
+    /// Whether a poll's error leaves the other tables readable, and may end without a change of the
+    /// config. That excludes errors of the connection or the server, and of the syntax.
+    fileprivate var concernsTable: Bool {
+        guard let code else { return false }
+        return !code.hasPrefix("08") && !code.hasPrefix("57P") && code != "42601"
     }
 }

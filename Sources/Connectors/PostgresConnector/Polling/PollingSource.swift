@@ -31,6 +31,7 @@ struct PollingSource<Variant: SourceVariant>: SourceConnector {
     private let settings: PollingSettings
     private let zone: TimeZoneOffsets
     private let task: TaskContext
+    private let watch: ResponseWatch
     /// The initial offset for tables without a stored one.
     private let start: PollOffset
 
@@ -42,22 +43,25 @@ struct PollingSource<Variant: SourceVariant>: SourceConnector {
         self.settings = settings
         zone = try settings.timeZone()
         self.task = task
+        watch = ResponseWatch(task, of: "the database")
         var start = PollOffset(number: settings.incrementingInitial.map { Int64($0) })
         if settings.mode.hasTimes, let first = settings.firstTime {
-            start.time = first == -1 ? try await Self.present(settings) : Int64(first) &* 1000
+            start.time = first == -1 ? try await Self.present(settings, task) : Int64(first) &* 1000
         }
         self.start = start
     }
 
     /// Returns the current time by the server's clock, which may differ from the local one.
-    private static func present(_ settings: PollingSettings) async throws -> Int64? {
+    private static func present(_ settings: PollingSettings, _ task: TaskContext) async throws
+        -> Int64?
+    {
         do {
             let connection = try await PostgresConnection.open(settings.address())
             let rows = try await connection.query(
                 "SELECT (extract(epoch FROM now()) * 1000000)::bigint")
             return rows.first?[0].string.flatMap { Int64($0) }
-        } catch let error as PostgresError where error.isRetriable {
-            throw RetriableError(error.description)
+        } catch let error as PostgresError {
+            throw task.access.resolve(error.taskError)
         }
     }
 
@@ -107,7 +111,7 @@ struct PollingSource<Variant: SourceVariant>: SourceConnector {
             settings.statement != nil
             ? [poll(nil, [PollOffset.queryPartition])]
             : settings.ownTables.map { poll($0, PollOffset.partitions(of: $0, in: database)) }
-        return PolledRecords(settings: settings, zone: zone, polls: polls, log: task.log)
+        return PolledRecords(settings: settings, zone: zone, polls: polls, task: task, watch: watch)
     }
 
     static func check(offset: ConnectMap?, of partition: ConnectMap) -> String? {

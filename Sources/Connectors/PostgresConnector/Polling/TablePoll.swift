@@ -1,6 +1,7 @@
 import ConnectCore
 import ConnectWorkerCore
 import KafkaText
+import KafkaWire
 import MartletConnect
 import PostgresWire
 
@@ -18,6 +19,8 @@ struct TablePoll {
     var format: ResultFormat? { didSet { places = nil } }
     /// The time of the next poll.
     var due = ContinuousClock.now
+    /// The delays after consecutive failed polls.
+    private var delays = Backoff.connect(longest: ErrorSettings().maxDelay)
     private var places: (number: Int?, times: [Int])?
     /// The last row read, held back until the next row shows whether others share its timestamp. A
     /// timestamp is stored in the offset only once all its rows are emitted.
@@ -43,6 +46,18 @@ struct TablePoll {
 
     /// A description for log and error messages.
     var name: String { table.map { "the table \($0)" } ?? "the query" }
+
+    /// Schedules the next poll after a complete one.
+    mutating func finish() {
+        delays.reset()
+        due = .now + .milliseconds(settings.pollMs)
+    }
+
+    /// Schedules a retry after a failed poll, which starts after `offset` again.
+    mutating func retry() {
+        held = nil
+        due = .now + .milliseconds(delays.next())
+    }
 
     // MARK: Statement
 

@@ -19,6 +19,9 @@ struct TableSearch {
     /// list them.
     private static let elsewhere = ["GLOBAL TEMPORARY", "LOCAL TEMPORARY", "ALIAS", "SYNONYM"]
 
+    /// The maximum wait for the list of tables, unless the config has a `socketTimeout`.
+    private static let timeoutSeconds: Int64 = 60
+
     static func supportsType(_ type: String) -> Bool {
         (ownTypes + elsewhere).contains(type.uppercased())
     }
@@ -29,15 +32,22 @@ struct TableSearch {
 
     /// Returns the tables, sorted by name.
     ///
-    /// - Throws: an error that prevents the connector from starting.
+    /// - Throws: once `connection.attempts` have failed, `RetriableError` for an outage, and the
+    ///   server's error for a denial. Any other error is thrown at once.
     func tables() async throws -> [TableName] {
+        var address = try settings.address()
+        address.socketTimeoutSeconds = address.socketTimeoutSeconds ?? Self.timeoutSeconds
         var attempt = 1
         while true {
             do {
                 return try wanted(
-                    try await found(try await PostgresConnection.open(settings.address())))
+                    try await found(try await PostgresConnection.open(address)))
             } catch let error as PostgresError {
-                guard error.isRetriable, attempt < settings.attempts else { throw error }
+                guard error.isRetriable || error.isDenial else { throw error }
+                guard attempt < settings.attempts else {
+                    let reason = "cannot list the database's tables: \(error)"
+                    throw error.isDenial ? RunFailure(reason) : RetriableError(reason)
+                }
                 log.warning("cannot list the database's tables, retrying: \(error)")
                 attempt += 1
                 try await Task.sleep(for: .milliseconds(settings.backoffMs))

@@ -38,6 +38,7 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
     private let address: PostgresAddress
     private let options: WriteOptions
     private let log: Logger
+    private let access: AccessHistory
     private var converter: RowConverter
     private var writer: RowWriter?
 
@@ -47,6 +48,7 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
         options = try settings.writeOptions()
         converter = RowConverter(try Variant.mapping(settings))
         log = task.log
+        access = task.access
         address.warnOfIgnoredOptions(log)
         if !options.requiredTables.isEmpty { _ = try await write(rows: []) }
     }
@@ -91,13 +93,15 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
     private func write(rows: [Row]) async throws -> [Int: String] {
         do {
             if writer == nil { writer = try await RowWriter(address, options, log) }
-            return try await writer?.write(rows) ?? [:]
+            let rejected = try await writer?.write(rows) ?? [:]
+            if !rows.isEmpty { access.confirm() }
+            return rejected
         } catch {
             writer = nil
             guard let error = error as? PostgresError else { throw error }
             // During a failover, the former primary is read-only until clients are redirected.
             let isDemoted = error.code == "25006" && !address.isReadOnly
-            throw error.isRetriable || isDemoted ? RetriableError(error.description) : error
+            throw isDemoted ? RetriableError(error.description) : access.resolve(error.taskError)
         }
     }
 }

@@ -11,8 +11,8 @@ struct Bucket {
 
     /// Connects to the bucket.
     ///
-    /// - Throws: `RetriableError` if the store is unreachable; `RunFailure` if the bucket is
-    ///   missing, or the credentials are missing or invalid.
+    /// - Throws: `RetriableError` if the store is unreachable; `RunFailure` if the bucket or the
+    ///   credentials are missing. `AccessHistory` decides for invalid credentials.
     init(_ settings: any BucketSettings, _ task: TaskContext) async throws {
         let environment = ProcessInfo.processInfo.environment
         let options = try settings.options(environment: environment)
@@ -24,7 +24,7 @@ struct Bucket {
         }
         do throws(ObjectStoreError) { try await client.check() } catch {
             pool.close()
-            throw error.taskError
+            throw task.access.resolve(error.taskError)
         }
     }
 
@@ -33,7 +33,8 @@ struct Bucket {
 }
 
 extension ObjectStoreError {
-    /// The error that makes the worker retry or fail the task, with the config keys to check.
+    /// The error as a `RetriableError`, an `AccessDenied` or a `RunFailure`, with the config keys
+    /// to check.
     var taskError: any Error {
         if Task.isCancelled { return CancellationError() }
         switch kind {
@@ -43,12 +44,12 @@ extension ObjectStoreError {
                 "\(self); set aws.access.key.id and aws.secret.access.key, or give the worker a "
                     + "source of credentials (s3.credentials.provider.class)")
         case .invalidCredentials:
-            return RunFailure(
+            return AccessDenied(
                 "\(self); check aws.access.key.id, aws.secret.access.key and "
                     + "s3.credentials.provider.class")
         case .missingBucket: return RunFailure("\(self); check s3.bucket.name and store.url")
         case .wrongRegion: return RunFailure("\(self); check s3.region")
-        case .rejected: return RunFailure(description)
+        case .rejected: return isForbidden ? AccessDenied(description) : RunFailure(description)
         }
     }
 }

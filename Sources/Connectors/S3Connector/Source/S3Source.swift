@@ -78,11 +78,17 @@ public struct S3Records: AsyncSequence {
         /// (`SourceFile.lane`).
         private var positions = UTF8Dictionary<FilePosition>()
 
+        /// The source partitions with a file that this listing was not allowed to read. Their later
+        /// files wait for the next listing, which keeps the order.
+        private var deniedLanes = UTF8Set()
+        /// The name of those files in the task's status.
+        private static let deniedFiles = "the files that it may not read"
+
         init(source: S3Records) { self.source = source }
 
         public mutating func next() async throws -> [SourceRecord]? {
             do { return try await nextBatch() } catch let error as ObjectStoreError {
-                throw error.taskError
+                throw source.task.access.resolve(error.taskError)
             }
         }
 
@@ -101,9 +107,12 @@ public struct S3Records: AsyncSequence {
 
         private mutating func list() async throws {
             if hasListed, nextPage == nil {
+                if deniedLanes.isEmpty { source.task.reportRecovery(of: Self.deniedFiles) }
+                deniedLanes = UTF8Set()
                 try await Task.sleep(for: .milliseconds(source.settings.pollInterval))
             }
             let page = try await source.client.list(source.files.prefix, after: nextPage)
+            source.task.access.confirm()
             nextPage = page.next
             hasListed = true
             waiting = try source.files.files(page.objects)[...]
@@ -111,6 +120,7 @@ public struct S3Records: AsyncSequence {
 
         /// Opens a file unless it has been read completely.
         private mutating func begin(_ file: SourceFile) {
+            guard !deniedLanes.contains(file.lane) else { return }
             let known =
                 positions[file.lane]
                 ?? source.offsets[file.sourcePartition].flatMap { FilePosition($0) }
@@ -133,6 +143,14 @@ public struct S3Records: AsyncSequence {
                 positions[lane] = next.position
                 open = next.position.isComplete ? nil : file
                 return next.records
+            } catch let error as ObjectStoreError where error.kind == .rejected && error.isForbidden
+            {
+                if deniedLanes.isEmpty {
+                    source.task.reportError(error.description, of: Self.deniedFiles)
+                }
+                deniedLanes.insert(lane)
+                open = nil
+                return nil
             } catch let error where error is DataError || error is CompressionError {
                 let reason = "cannot read the object \(file.file.object.key): \(error)"
                 guard source.settings.onError.lowercased() != "fail" else {
