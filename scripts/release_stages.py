@@ -110,7 +110,11 @@ STAGES = [
     tests("soak/streams", "clients/test_streams.py", variables="RECORDS=1000000 KILLS=50 NODE_KILLS=20"),
     tests("soak/connect", "connect !connect/test_java_workers.py"),
     tests("soak/java-workers", "connect/test_java_workers.py", conda="mongodb"),
-    tests("soak/connectors", "connectors !connectors/test_connector_soak.py", conda="minio opensearch"),
+    tests("soak/connectors", "connectors !connectors/test_connector_soak.py !connectors/test_connector_accidents.py",
+          conda="minio opensearch"),
+    *in_parts(2, tests(
+        "soak/connector-accidents", "connectors/test_connector_accidents.py", options="-n 3", variables=MYSQL,
+        conda="seaweedfs opensearch mysql")),
     *in_parts(11, tests(
         "soak/connector-kills", "connectors/test_connector_soak.py", variables=MILLION, conda="seaweedfs opensearch")),
     tests("soak/coordinators", "coordinators"),
