@@ -96,8 +96,7 @@ def test_tables_are_found_after_an_outage_at_the_start(postgres, server, worker,
     topic, proxy = new_topic(), FaultProxy(postgres.port)
     request.addfinalizer(proxy.close)
     proxy.cut()
-    worker.start(tables(postgres, "late", topic) | {
-        "connection.url": f"jdbc:postgresql://127.0.0.1:{proxy.port}/late", "connection.attempts": "1"})
+    worker.start(tables(postgres, "late", topic) | {"connection.url": f"jdbc:postgresql://127.0.0.1:{proxy.port}/late"})
     wait_for(lambda: "cannot list" in str(worker.get("/connectors/late/status")), "error", 90, interval=0.1)
     proxy.heal()
     expect(server, topic, [{"id": 1}])

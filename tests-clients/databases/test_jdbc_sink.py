@@ -278,6 +278,20 @@ def test_a_denial_or_a_lock_timeout_is_retried(new_sink, worker, setup, options,
     assert sink.rows() == ["1"]
 
 
+@pytest.mark.parametrize("returns", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_a_table_may_be_missing_briefly(new_sink, worker, returns):
+    sink = new_sink("CREATE TABLE orders (id int)").start([row(id=1)])
+    assert sink.rows() == ["1"]
+    sink.sql("ALTER TABLE orders RENAME TO old")
+    sink.produce(row(id=2))
+    worker.wait_for_trace(sink.name, "retrying", "does not exist")
+    if returns:
+        sink.sql("ALTER TABLE old RENAME TO orders")
+        assert sink.rows() == ["1", "2"]
+    else:
+        assert "does not exist" in sink.failure()
+
+
 def test_a_first_tombstone_does_not_create_the_table(new_sink):
     sink = new_sink("").start([tombstone(1)], KEYED | {"auto.create": "true"})
     assert sink.rows("count(*)", f"pg_tables WHERE schemaname = '{sink.name}'") == ["0"]

@@ -249,8 +249,8 @@ package enum CaptureKeys {
     /// `errors.max.retries`
     static let errorsMaxRetries = TypedKey(
         "errors.max.retries", .long, default: -1, allowed: .atLeast(-1),
-        "The number of consecutive retries after connection failures and lock timeouts, after "
-            + "which the task fails; -1 for no limit.")
+        "The number of consecutive retries after connection failures, denials and lock timeouts, "
+            + "after which the task fails; -1 for no limit.")
     /// `retriable.restart.connector.wait.ms`
     static let retryWaitMs = TypedKey(
         optional: "retriable.restart.connector.wait.ms", .long, allowed: .atLeast(0),

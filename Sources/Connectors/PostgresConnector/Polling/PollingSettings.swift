@@ -147,7 +147,7 @@ struct PollingSettings: ConnectorSettings {
         .init("connection.password", importance: .high, "The password of the database user."),
         .init(
             "connection.attempts", default: "3", allowed: .atLeast(1),
-            "The maximum number of connection attempts when searching for tables."),
+            "The maximum number of attempts to search for tables while the server denies access."),
         .init(
             "connection.backoff.ms", default: "10000", allowed: .atLeast(0),
             "The backoff in milliseconds between connection attempts."),

@@ -32,8 +32,8 @@ struct TableSearch {
 
     /// Returns the tables, sorted by name.
     ///
-    /// - Throws: once `connection.attempts` have failed, `RetriableError` for an outage, and the
-    ///   server's error for a denial. Any other error is thrown at once.
+    /// - Throws: `RetriableError` for an outage, which the worker reports and retries. A denial
+    ///   prevents the connector from starting once `connection.attempts` have failed.
     func tables() async throws -> [TableName] {
         var address = try settings.address()
         address.socketTimeoutSeconds = address.socketTimeoutSeconds ?? Self.timeoutSeconds
@@ -43,11 +43,9 @@ struct TableSearch {
                 return try wanted(
                     try await found(try await PostgresConnection.open(address)))
             } catch let error as PostgresError {
-                guard error.isRetriable || error.isDenial else { throw error }
-                guard attempt < settings.attempts else {
-                    let reason = "cannot list the database's tables: \(error)"
-                    throw error.isDenial ? RunFailure(reason) : RetriableError(reason)
-                }
+                let reason = "cannot list the database's tables: \(error)"
+                if error.isRetriable { throw RetriableError(reason) }
+                guard error.isDenial, attempt < settings.attempts else { throw RunFailure(reason) }
                 log.warning("cannot list the database's tables, retrying: \(error)")
                 attempt += 1
                 try await Task.sleep(for: .milliseconds(settings.backoffMs))

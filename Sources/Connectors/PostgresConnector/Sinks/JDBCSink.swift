@@ -41,6 +41,12 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
     private let access: AccessHistory
     private var converter: RowConverter
     private var writer: RowWriter?
+    private var hasWritten = false
+    /// The time of the first of the consecutive errors that `retryingBriefly` has retried.
+    private var firstFailure: ContinuousClock.Instant?
+
+    /// The time for which Confluent's connector retries any SQL error by default.
+    private static var briefRetryTime: Duration { .seconds(30) }
 
     init(_ settings: Settings, _ task: TaskContext) async throws {
         try requireValidConfig(Self.check(settings))
@@ -94,15 +100,29 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
         do {
             if writer == nil { writer = try await RowWriter(address, options, log) }
             let rejected = try await writer?.write(rows) ?? [:]
-            if !rows.isEmpty { access.confirm() }
+            guard !rows.isEmpty else { return rejected }
+            access.confirm()
+            hasWritten = true
+            firstFailure = nil
             return rejected
         } catch {
             writer = nil
+            if error is RunFailure { throw retryingBriefly(error) }
             guard let error = error as? PostgresError else { throw error }
             // During a failover, the former primary is read-only until clients are redirected.
             let isDemoted = error.code == "25006" && !address.isReadOnly
-            throw isDemoted ? RetriableError(error.description) : access.resolve(error.taskError)
+            if isDemoted { throw RetriableError(error.description) }
+            guard error.isRetriable || error.isDenial else { throw retryingBriefly(error) }
+            throw access.resolve(error.taskError)
         }
+    }
+
+    /// Returns a `RetriableError` in place of a fatal error for `briefRetryTime`, if earlier writes
+    /// have succeeded: a table or a partition may be missing only while it is being replaced.
+    private func retryingBriefly(_ error: any Error) -> any Error {
+        let start = firstFailure ?? .now
+        firstFailure = start
+        return hasWritten && .now - start < Self.briefRetryTime ? RetriableError("\(error)") : error
     }
 }
 
