@@ -84,6 +84,18 @@ private let coordination: [KafkaError] = [
 
     // MARK: Classic protocol
 
+    @Test func classicMemberKeepsItsSessionDuringALongRevocation() throws {
+        let driver = try member()
+        try settle(driver)
+        driver.react = { _, _, _ in }
+        cluster.securityFailures[.heartbeat] = Array(repeating: .rebalanceInProgress, count: 999)
+        try driver.run { driver.core.group?.revocation != nil }
+        let before = cluster.calls.count { $0.key == .heartbeat }
+        try driver.run(for: .seconds(10)) { false }
+        #expect(cluster.calls.count { $0.key == .heartbeat } - before >= 10)
+        #expect(driver.core.assignment == ids)
+    }
+
     @Test(
         arguments: GroupRefusal.each(.findCoordinator, [.coordinatorNotAvailable])
             + GroupRefusal.each(

@@ -28,8 +28,9 @@ extension GroupSettings {
 extension ConsumerCore {
     mutating func advanceClassic(_ now: ClientInstant) {
         retryDeniedTopics(now)
+        let isRevoking = group?.revocation != nil
         do throws(ClientError) {
-            try group?.member.sendHeartbeat(&network, now)
+            try group?.member.sendHeartbeat(&network, now, isRevoking: isRevoking)
             guard let group, group.revocation == nil, group.member.isDue(now) else { return }
             switch group.member.state {
             case .out: if !hasCommitsOfRevoked { try join(now) }

@@ -143,11 +143,13 @@ extension GroupMember {
 
     /// Sends a heartbeat if one is due.
     ///
+    /// - Parameter isRevoking: whether the member is still revoking its partitions. A member that
+    ///   rejoins afterwards must keep its session until then.
     /// - Throws: `unsupportedRequest`.
     package mutating func sendHeartbeat(
-        _ network: inout Network<Tag>, _ now: ClientInstant
+        _ network: inout Network<Tag>, _ now: ClientInstant, isRevoking: Bool = false
     ) throws(ClientError) {
-        guard isStable, !isHeartbeatInFlight, let due = nextHeartbeat, due <= now,
+        guard isStable || isRevoking, !isHeartbeatInFlight, let due = nextHeartbeat, due <= now,
             let node = readyCoordinator(&network, now)
         else { return }
         let version = try network.servedVersion(of: .heartbeat, node)
