@@ -116,10 +116,6 @@ public final class Consumer: Sendable {
         loop.enterUntimed { core in (core.takeResets(), false) }
     }
 
-    /// The first reason for which a partition cannot be read; `nil` if there is none. An ordinary
-    /// rebalance is such a reason while it lasts.
-    package var obstacle: String? { runner.read(\.obstacle) }
-
     /// Runs `body` as if the reader were waiting for records, so that neither its time nor the time
     /// before it counts toward `max.poll.interval.ms`. The reader must not read meanwhile.
     package nonisolated(nonsending) func keepingMembership(during body: () async -> Void) async {
@@ -127,6 +123,13 @@ public final class Consumer: Sendable {
         await body()
         loop.enter { core, now in (core.readerStoppedWaiting(now), false) }
     }
+
+    /// The errors that keep the consumer from reading now, including those that it retries
+    /// silently. Empty for an idle topic and during a rebalance.
+    package var readErrors: [ClientError] { runner.read(\.readErrors) }
+
+    /// Whether an error has ended the group membership for good, so that every poll throws.
+    package var hasFailed: Bool { runner.read { $0.terminalError != nil } }
 
     /// Seeks to the first record of each partition.
     public func seekToBeginning(_ partitions: [TopicPartition]) throws(ClientError) {

@@ -355,6 +355,8 @@ struct WorkerEnvironment: Sendable {
     let log: Logger
     /// Called when a task's source is permanently exhausted.
     let sourceEnded: @Sendable (TaskID) -> Void
+    /// The configs of connectors that are known to run in other groups.
+    var foreignConnectors: [[String: String]] = []
 
     /// Returns a stored connector config ready for use, with its variables resolved.
     ///
