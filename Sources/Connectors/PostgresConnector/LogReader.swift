@@ -209,7 +209,7 @@ final class LogReader {
         }
         nextStatus = .now + .seconds(1)
         let clock = WallClock.microseconds - Self.epoch
-        // An idle server sends nothing unless it is asked to.
+        // An idle server sends nothing unless the client requests a reply.
         log.send(
             ClientMessage.standbyStatus(
                 received: end, done: done, clock: clock, requestsReply: silence > .zero))
