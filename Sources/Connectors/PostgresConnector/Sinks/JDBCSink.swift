@@ -38,8 +38,15 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
     private let address: PostgresAddress
     private let options: WriteOptions
     private let log: Logger
+    private let access: AccessHistory
     private var converter: RowConverter
     private var writer: RowWriter?
+    private var hasWritten = false
+    /// The time of the first of the consecutive errors that `retryingBriefly` has retried.
+    private var firstFailure: ContinuousClock.Instant?
+
+    /// The time for which Confluent's connector retries any SQL error by default.
+    private static var briefRetryTime: Duration { .seconds(30) }
 
     init(_ settings: Settings, _ task: TaskContext) async throws {
         try requireValidConfig(Self.check(settings))
@@ -47,6 +54,7 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
         options = try settings.writeOptions()
         converter = RowConverter(try Variant.mapping(settings))
         log = task.log
+        access = task.access
         address.warnOfIgnoredOptions(log)
         if !options.requiredTables.isEmpty { _ = try await write(rows: []) }
     }
@@ -91,14 +99,30 @@ actor JDBCSink<Variant: SinkVariant>: SinkConnector {
     private func write(rows: [Row]) async throws -> [Int: String] {
         do {
             if writer == nil { writer = try await RowWriter(address, options, log) }
-            return try await writer?.write(rows) ?? [:]
+            let rejected = try await writer?.write(rows) ?? [:]
+            guard !rows.isEmpty else { return rejected }
+            access.confirm()
+            hasWritten = true
+            firstFailure = nil
+            return rejected
         } catch {
             writer = nil
+            if error is RunFailure { throw retryingBriefly(error) }
             guard let error = error as? PostgresError else { throw error }
             // During a failover, the former primary is read-only until clients are redirected.
             let isDemoted = error.code == "25006" && !address.isReadOnly
-            throw error.isRetriable || isDemoted ? RetriableError(error.description) : error
+            if isDemoted { throw RetriableError(error.description) }
+            guard error.isRetriable || error.isDenial else { throw retryingBriefly(error) }
+            throw access.resolve(error.taskError)
         }
+    }
+
+    /// Returns a `RetriableError` in place of a fatal error for `briefRetryTime`, if earlier writes
+    /// have succeeded: a table or a partition may be missing only while it is being replaced.
+    private func retryingBriefly(_ error: any Error) -> any Error {
+        let start = firstFailure ?? .now
+        firstFailure = start
+        return hasWritten && .now - start < Self.briefRetryTime ? RetriableError("\(error)") : error
     }
 }
 
