@@ -1,6 +1,7 @@
 """Sinks and sources that keep going beside a slow system, a denial or a recreated topic, and say when they cannot."""
 
 import re
+import subprocess
 import threading
 import time
 import urllib.request
@@ -11,7 +12,7 @@ import readers
 from confluent_kafka import ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from connect_worker import DistributedWorker, source
-from martlet_server import wait_for
+from martlet_server import BINARY, wait_for
 from web_server import WebServer
 
 TEXT = "org.apache.kafka.connect.storage.StringConverter"
@@ -83,7 +84,7 @@ class Setup:
 
     def metric(self, name):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.worker.port}/metrics", timeout=30) as response:
-            found = re.findall(rf"^martlet_connect_{name}{{.*}} (.*)$", response.read().decode(), re.MULTILINE)
+            found = re.findall(rf"^martlet_connect_{name}(?:{{.*}})? (.*)$", response.read().decode(), re.MULTILINE)
         return sum(map(float, found))
 
     def wait_for_trace(self, text):
@@ -238,6 +239,54 @@ def test_a_sink_reports_a_denial_and_resumes(new_setup, resource):
     setup.wait_for_commit("b", 5)
     setup.wait_for_health()
     assert sorted(setup.web.values()) == sorted(values)
+
+
+@pytest.mark.slow
+def test_a_sink_drops_the_offsets_of_a_deleted_topic(new_setup):
+    setup = new_setup(offset_flush_interval_ms=HOUR)
+    for topic in "ab":
+        setup.create(topic)
+    values = setup.write("a", "a", 5) + setup.write("b", "b", 5)
+    setup.sink("a,b")
+    wait_for(lambda: len(setup.web.values()) == len(values), "all records", 60)
+    setup.admin.delete_topics(["b"])["b"].result(30)
+    wait_for(lambda: "topic b has UNKNOWN_TOPIC" in setup.worker.output.read_text(), "the missing topic", 60)
+    setup.worker.call("PUT", "/connectors/s/pause", status=202)
+    setup.worker.wait_for_states("s", "PAUSED", "PAUSED")
+    assert setup.committed("a") == 5
+    assert "cannot commit" not in setup.worker.output.read_text()
+
+
+@pytest.mark.slow
+def test_a_stalled_sink_names_its_deleted_dead_letter_queue(new_setup):
+    setup = new_setup()
+    setup.web.refused = b"bad"
+    setup.create("t")
+    setup.write("t", "bad", 1)
+    setup.sink("t", errors_tolerance="all", errors_deadletterqueue_topic_name="letters",
+               errors_deadletterqueue_topic_replication_factor=1)
+    setup.wait_for_commit("t", 1)
+    setup.admin.delete_topics(["letters"])["letters"].result(30)
+    setup.write("t", "bad-later", 1)
+    setup.wait_for_trace("the dead letter queue letters")
+    assert setup.committed("t") == 1
+    setup.create("letters")
+    setup.wait_for_commit("t", 2)
+    assert setup.read("letters") == ["bad-later0"]
+    setup.wait_for_health()
+
+
+@pytest.mark.slow
+def test_doctor_reports_a_worker_that_cannot_write_its_statuses(new_setup):
+    setup = new_setup()
+    setup.create("t")
+    setup.node.acls("--add --deny-principal User:* --operation Write --topic g-status")
+    setup.sink("t")
+    wait_for(lambda: setup.metric("worker_problems") == 1, "an unhealthy worker", 60, 0.1)
+    doctor = subprocess.run([BINARY, "doctor", "--bootstrap-server", setup.node.bootstrap],
+                            capture_output=True, text=True, timeout=120, check=False)
+    assert doctor.returncode == 1
+    assert re.search("worker-unhealthy.*g-status", doctor.stdout, re.DOTALL), doctor.stdout
 
 
 # Sources

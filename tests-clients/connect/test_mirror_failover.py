@@ -257,6 +257,27 @@ def test_a_remote_topic_that_may_not_be_written_does_not_stop_the_others(east, w
 
 
 @pytest.mark.slow
+def test_a_record_that_is_too_large_holds_up_only_its_topic(east, west, mirror):
+    east.create("u")
+    mirror.start(**{"topics": "t,u", "sync.topic.configs.enabled": "false"})
+    mirror.until(lambda: west.has("east.u"), "both remote topics")
+
+    def limit(size):
+        subprocess.run([BINARY, "configs", "--bootstrap-server", west.server.bootstrap, "--alter", "--topic", "east.u",
+                        "--add-config", f"max.message.bytes={size}"], check=True)
+
+    limit(1000)
+    east.write("u", ["x" * 5000])
+    mirror.reports("Source", "max.message.bytes")
+    east.write("u", ["later"])
+    east.write("t", values("a", 1000, 1100))
+    mirror.copies(values("a", 0, 1100))
+    limit(10_000)
+    mirror.copies(["x" * 5000, "later"], "east.u")
+    mirror.recovers()
+
+
+@pytest.mark.slow
 def test_a_group_that_the_target_denies_keeps_its_progress(east, west, mirror):
     east.commit("second", "t", 10)
     start(mirror)

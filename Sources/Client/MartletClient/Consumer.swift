@@ -101,6 +101,9 @@ public final class Consumer: Sendable {
     /// after a rebalance, a `rewind`, or the recreation of the topic.
     package func owns(_ input: ConsumedInput) -> Bool { runner.read { $0.owns(input) } }
 
+    /// Returns whether the last metadata reports that a topic does not exist.
+    package func isMissing(topic: String) -> Bool { runner.read { $0.isMissing(topic: topic) } }
+
     /// Returns the processed records of a partition; `nil` if it has no position.
     package func processed(_ id: TopicPartition) -> ConsumedInput? {
         runner.read { $0.processed(id) }

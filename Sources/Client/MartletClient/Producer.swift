@@ -297,6 +297,9 @@ public final class Producer: Sendable {
     /// while it is usable. A new producer may succeed.
     public var failure: ClientError? { loop.enter { core, _ in (core.failure, false) } }
 
+    /// Why buffered records cannot be sent; `nil` if no reason is known.
+    package var obstacle: String? { loop.enter { core, _ in (core.obstacle, false) } }
+
     /// Sends all buffered records without lingering, and waits until each has succeeded or failed.
     ///
     /// - Throws: the error of a record that was enqueued without `whenDone`, if this task has

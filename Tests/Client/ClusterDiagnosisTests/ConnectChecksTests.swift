@@ -8,6 +8,9 @@ import Testing
         DoctorChecksTests.Plant("worker-unreachable") {
             $0.connect.unreachable = [("http://a:1", "refused")]
         },
+        DoctorChecksTests.Plant("worker-unhealthy") {
+            $0.connect.unhealthy = [("http://a:1", "denied")]
+        },
         DoctorChecksTests.Plant("connector-failed") { $0.connect.runs = [run(nil, "FAILED")] },
         DoctorChecksTests.Plant("task-failed") { $0.connect.runs = [run(0, "FAILED")] },
         DoctorChecksTests.Plant("task-stalled") { snapshot in

@@ -62,6 +62,11 @@ extension ConsumerCore {
         partitions[input.partition].map { $0.ownedSince <= input.generation } ?? false
     }
 
+    /// Returns whether the last metadata reports that a topic does not exist.
+    package func isMissing(topic: String) -> Bool {
+        network.metadata.topics[topic]?.error == .unknownTopicOrPartition
+    }
+
     /// When a commit that a rebalance has rejected can be repeated.
     package enum CommitRetry: Sendable {
         case now

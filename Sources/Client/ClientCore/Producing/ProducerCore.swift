@@ -235,10 +235,14 @@ public struct ProducerCore: ClientMachine {
     /// The fatal error that prevents further sends; `nil` while the producer is usable.
     public var failure: ClientError? { fatal }
 
-    /// Why buffered records cannot be sent, if no broker is reachable.
+    /// Why buffered records cannot be sent, if no broker is reachable or their topic is missing.
     public var obstacle: String? {
         guard incomplete > 0 || !waits.topics.isEmpty else { return nil }
-        return network.lastProblem.map { "no broker is reachable; \($0)" }
+        if let problem = network.lastProblem { return "no broker is reachable; \(problem)" }
+        let missing = listed.first { queue in
+            network.metadata.topics[queue.id.topic]?.error == .unknownTopicOrPartition
+        }
+        return missing.map { "topic \($0.id.topic) does not exist" }
     }
 
     /// Shuts down immediately. Incomplete records and calls fail with `closed`.

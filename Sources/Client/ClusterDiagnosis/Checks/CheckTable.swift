@@ -40,6 +40,7 @@ extension Check {
         Check("table-lag", needs: .groups) { $0.laggingTables() },
         Check("table-retention", needs: .groups) { $0.tablesLosingRecords() },
         Check("worker-unreachable", needs: .connect) { $0.unreachableWorkers() },
+        Check("worker-unhealthy", needs: .connect) { $0.unhealthyWorkers() },
         Check("connector-failed", needs: .connect) { $0.failedConnectors() },
         Check("task-failed", needs: .connect) { $0.failedTasks() },
         Check("task-stalled", needs: .connect) { $0.stalledTasks() },

@@ -6,6 +6,8 @@ extension ClusterSnapshot {
     struct ConnectState {
         /// The URLs that were specified but did not respond, with the reasons.
         var unreachable: [(url: String, reason: String)] = []
+        /// The URLs of the workers that report problems, with their messages.
+        var unhealthy: [(url: String, reason: String)] = []
         /// The connectors and their tasks.
         var runs: [ConnectRun] = []
         /// The series of `ConnectQueries.metrics`, by the ID of their worker.
@@ -58,6 +60,11 @@ extension ClusterSnapshot {
                         "start its worker, or wait until scheduled.rebalance.max.delay.ms has "
                         + "passed and another takes it over")
             }
+    }
+
+    /// Returns a finding for each worker that reports problems.
+    func unhealthyWorkers() -> [Finding] {
+        connect.unhealthy.map { Finding(subject: "worker \($0.url)", cause: $0.reason) }
     }
 
     /// Returns a finding for each failed connector.

@@ -23,8 +23,9 @@ struct ConnectQueries {
     /// The gauge of the JVM's recent exits.
     static let jvmExits = Condition.named("jvm-restarts").metric ?? ""
     /// The metrics that are read from each worker.
-    static let metrics: Set<String> = [taskExits, jvmExits, workerInfo]
+    static let metrics: Set<String> = [taskExits, jvmExits, workerInfo, workerProblems]
 
+    private static let workerProblems = Condition.named("worker-unhealthy").metric ?? ""
     private static let workerInfo = "martlet_connect_worker_info"
     private static let noWorkers = "it has no workers, so none of its connectors is running"
     /// The number of a group's members that are tried until one responds.
@@ -159,8 +160,21 @@ struct ConnectQueries {
                 session.recordGap(.connect, url, reason: error.description, isExpected: true)
             }
             let id = samples.first { $0.name == Self.workerInfo }?.labels["id"]
-            state.metrics[id ?? Self.id(of: url)] = samples
+            let isKnown = state.metrics.updateValue(samples, forKey: id ?? Self.id(of: url)) != nil
+            if !isKnown, samples.contains(where: { $0.name == Self.workerProblems && $0.value > 0 })
+            {
+                state.unhealthy.append((url, problems(at: url)))
+            }
         }
+    }
+
+    /// Returns the message of an unhealthy worker's `GET /health`.
+    private func problems(at url: String) -> String {
+        let fallback = "it cannot use its group or an internal topic"
+        guard case .success(let reply) = get([url + "/health"])[0], reply.status != 200,
+            let message = (try? JSONValue(parsing: reply.body))?["message"]?.string
+        else { return fallback }
+        return String(message.prefix { !$0.isNewline }.prefix(Self.maxErrorLength))
     }
 
     /// Sends GET requests, and returns one result for each URL.

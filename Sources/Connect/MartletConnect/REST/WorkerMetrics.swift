@@ -12,6 +12,8 @@ extension ConnectAPI {
     /// those in the JVM. It does not start a JVM.
     func metrics() async -> String {
         var samples = [("martlet_connect_worker_info", [("id", workerID)], 1)] + states()
+        samples.append(
+            ("martlet_connect_worker_problems", [], Double(cluster?.problems.count ?? 0)))
         if let java = worker.environment.java {
             let found = await javaSamples(java)
             samples += found ?? []

@@ -75,6 +75,14 @@ final class DeadLetterQueue: Sendable {
         try checkWrites()
     }
 
+    /// Shows in the status of a stalled task why the queue's records are not acknowledged.
+    func reportObstacle(isStalled: Bool) {
+        let obstacle = isStalled ? producer.obstacle : nil
+        task.context.report(
+            obstacle.map { "\($0). If the topic was deleted, create it or restart the task" },
+            of: "the dead letter queue \(topic)")
+    }
+
     private func fail(_ error: ClientError) { writeError.withLock { $0 = $0 ?? error } }
 
     private func checkWrites() throws(RunFailure) {

@@ -52,6 +52,10 @@ struct ProduceFailure: Error, CustomStringConvertible {
     }
 
     var description: String {
+        if cause == .record {
+            return "\(recordFailure). Raise the producer's max.request.size and the topic's "
+                + "max.message.bytes, or set errors.tolerance=all to skip such records"
+        }
         guard isTopicCreation else { return recordFailure.description }
         return "cannot create topic \(topic): \(error). Create it, or correct topic.creation.*"
     }

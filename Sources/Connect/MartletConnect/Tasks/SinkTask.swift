@@ -60,7 +60,9 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
             task.started()
             try await task.watchingProgress {
                 self.input.update()
-                return self.core.withLock { $0.stall(at: Self.now) }
+                let stall = self.core.withLock { $0.stall(at: Self.now) }
+                self.deadLetters?.reportObstacle(isStalled: stall != nil)
+                return stall
             } during: {
                 try await run(writer)
             }
@@ -225,7 +227,10 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
                 return await rewind(after: error, writer)
             }
         }
-        let offsets = core.withLock { $0.committable(owns: consumer.owns) }
+        let offsets = core.withLock { core in
+            // The offsets of a deleted topic can never be committed.
+            core.committable { consumer.owns($0) && !consumer.isMissing(topic: $0.partition.topic) }
+        }
         do throws(ClientError) {
             if !offsets.isEmpty {
                 try await consumer.commit(offsets.mapValues { CommittedOffset(Offset($0)) })

@@ -106,7 +106,7 @@ final class SourceCommits: Sendable {
     }
 
     /// Returns why the task is stalled, or nil if it is not.
-    @Sendable func stall() -> String? {
+    func stall() -> String? {
         state.withLock { state in
             let hasInput = state.submitted.unacknowledged > 0 || !state.unstored.isEmpty
             state.progress.observe(hasInput: hasInput, now: Self.now)

@@ -86,7 +86,7 @@ final class SourceSender<Source: SourceConnector>: Sendable {
             }
         } catch {
             pendingBytes.subtract(entry.size, ordering: .relaxed)
-            guard error.isDenial || isTolerated(error) else { throw error }
+            guard isHeld(error) || isTolerated(error) else { throw error }
             handle(error, entry)
         }
         if pending > RecordWriter.maxPendingBytes || unbatchedTopics.contains(topic) {
@@ -108,6 +108,13 @@ final class SourceSender<Source: SourceConnector>: Sendable {
         commits.acknowledge(pending.ticket)
     }
 
+    /// Returns whether a record waits until an operator has removed the cause of its failure. One
+    /// that is too large does so only if the source can continue with its other topics.
+    private func isHeld(_ failure: ProduceFailure) -> Bool {
+        if failure.isDenial { return true }
+        return failure.cause == .record && !isTolerated(failure) && source is any TopicPausingSource
+    }
+
     private func isTolerated(_ failure: ProduceFailure) -> Bool {
         guard task.errors.toleratesErrors else { return false }
         switch failure.cause {
@@ -117,10 +124,10 @@ final class SourceSender<Source: SourceConnector>: Sendable {
         }
     }
 
-    /// Handles a failed send: holds the record after a denial, skips it if the failure is
+    /// Handles a failed send: holds the record if the failure may be corrected, skips it if that is
     /// tolerated, or else fails the task without storing its offset. May run on an event loop.
     private func handle(_ error: ProduceFailure, _ entry: Entry) {
-        if error.isDenial {
+        if isHeld(error) {
             held.withLock { $0.add([entry], of: error.topic) }
             setPaused(true, [entry])
             task.context.reportError(error.description, of: Self.subject(error.topic))

@@ -92,7 +92,7 @@ final class SourceTask<Source: SourceConnector>: Sendable {
             task, source, producer, writer, commits, unbatchedTopics: unbatchedTopics)
         task.gate.onPause { await self.pause(sender) }
         defer { task.gate.onPause(nil) }
-        try await task.watchingProgress(commits.stall) {
+        try await task.watchingProgress(stall) {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask { try await self.send(allOf: source, sender) }
                 group.addTask { try await self.retryDenials(sender) }
@@ -104,6 +104,13 @@ final class SourceTask<Source: SourceConnector>: Sendable {
                 _ = try await group.next()
             }
         }
+    }
+
+    /// Returns why the task is stalled, or nil if it is not.
+    @Sendable private func stall() -> String? {
+        let stall = commits.stall()
+        task.context.report(stall == nil ? nil : producer.obstacle, of: "its producer")
+        return stall
     }
 
     // MARK: Records

@@ -17,6 +17,22 @@ extension Condition {
                         summary: "The Connect worker {{ $labels.instance }} is not responding")
                 ])),
         Condition(
+            "worker-unhealthy", .critical,
+            "a Connect worker that cannot use its group or an internal topic",
+            effect: "its tasks may have stopped, and the statuses of connectors may be out of date",
+            remedy: "correct the cause that the worker's GET /health reports",
+            manual: "guides/connect.md#several-workers",
+            .threshold(
+                metric: "martlet_connect_worker_problems",
+                alerts: [
+                    Alert(
+                        "KafkaConnectWorkerUnhealthy", in: .connect,
+                        "martlet_connect_worker_problems > 0",
+                        for: "2m",
+                        summary: "The Connect worker {{ $labels.instance }} cannot use its group "
+                            + "or an internal topic")
+                ])),
+        Condition(
             "connector-failed", .critical, "a connector that has failed",
             effect: "it neither starts nor reconfigures its tasks",
             remedy: "correct the cause in the connector's status, and restart it",
