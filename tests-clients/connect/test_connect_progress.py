@@ -286,7 +286,7 @@ def test_doctor_reports_a_worker_that_cannot_write_its_statuses(new_setup):
     doctor = subprocess.run([BINARY, "doctor", "--bootstrap-server", setup.node.bootstrap],
                             capture_output=True, text=True, timeout=120, check=False)
     assert doctor.returncode == 1
-    assert re.search("worker-unhealthy.*g-status", doctor.stdout, re.DOTALL), doctor.stdout
+    assert re.search("g-status.*worker-unhealthy", doctor.stdout), doctor.stdout
 
 
 # Sources

@@ -273,7 +273,7 @@ def test_a_record_that_is_too_large_holds_up_only_its_topic(east, west, mirror):
     east.write("t", values("a", 1000, 1100))
     mirror.copies(values("a", 0, 1100))
     limit(10_000)
-    mirror.copies(["x" * 5000, "later"], "east.u")
+    mirror.copies([b"x" * 5000, b"later"], "east.u")
     mirror.recovers()
 
 
@@ -478,6 +478,51 @@ def test_groups_resume_exactly_with_exactly_once_delivery(east, west, mirror):
     assert west.records("east.t")[-1].offset > 1299
     east.commit("app", "t", 1150)
     mirror.resumes("app", values("a", 1150, 1300))
+
+
+@pytest.mark.slow
+def test_syncs_of_a_replaced_target_are_not_used(east, west, mirror, new_side):
+    start(mirror)
+    mirror.stop()
+    east.delete_before("t", 500)
+    east.write("t", values("a", 1000, 2000))
+    # The old syncs are then the only ones.
+    east.deny("Write", f"--topic {SYNCS}")
+    mirror.west = new_side("north")
+    mirror.start()
+    mirror.copies(values("a", 500, 2000))
+    mirror.resumes("app", values("a", 500, 2000))
+    east.allow("Write", f"--topic {SYNCS}")
+    mirror.resumes("app", values("a", 900, 2000))
+    assert max(downstream for _, downstream in mirror.checkpoints("app")) == 400
+
+
+@pytest.mark.slow
+def test_a_recreated_remote_topic_resets_its_groups_while_the_source_is_down(east, west, mirror):
+    """A round of checkpoints then waits for the source for an hour."""
+    start(mirror, **{"east.admin.default.api.timeout.ms": 3_600_000})
+    east.server.kill()
+    west.delete("east.t")
+    west.create("east.t")
+    west.write("east.t", values("b", 0, 1000))
+    mirror.resumes("app", values("b", 0, 1000))
+
+
+@pytest.mark.slow
+def test_an_offset_without_topic_ids_gets_them_while_its_topic_is_idle(east, west, mirror):
+    start(mirror)
+    mirror.stop()
+    offsets = "mm2-offsets.east.internal"
+    west.write(offsets, [json.dumps({"offset": 999})], STORED_KEY)
+    mirror.start()
+    mirror.until(lambda: b"martlet.source.topic" in [
+        one.value for one in west.records(offsets) if one.key == STORED_KEY][-1], "an offset with topic IDs")
+    mirror.stop()
+    east.delete("t")
+    east.create("t")
+    east.write("t", values("b", 0, 1500))
+    mirror.start()
+    mirror.copies(values("a", 0, 1000) + values("b", 0, 1500))
 
 
 @pytest.mark.slow

@@ -40,6 +40,9 @@ struct ModelLog {
 
     /// Moves to another cluster, which keeps the offsets but not the IDs.
     mutating func migrate() { cluster += 1 }
+
+    /// Replaces the cluster with an empty one.
+    mutating func rebuild() { self = ModelLog(cluster: cluster + 1, incarnation: incarnation + 1) }
 }
 
 /// An encoded record of the offset-syncs or the checkpoints topic.

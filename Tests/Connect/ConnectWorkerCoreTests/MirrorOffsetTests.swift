@@ -66,7 +66,8 @@ extension PartitionCopy {
         #expect(start(log(3, 0..<800), log(2, 0..<500)) == (0, .sourceRecreated))
         #expect(start(log(1, 20..<800), log(4, 0..<0)) == (20, .remoteRecreated))
         #expect(start(log(1, 0..<800), log(2, 0..<300)) == (500, .remoteTruncated))
-        #expect(start(log(3, 0..<800, in: "new"), log(4, 0..<500, in: "new")) == (500, nil))
+        #expect(
+            start(log(3, 0..<800, in: "new"), log(4, 0..<500, in: "new")) == (500, .sourceMigrated))
     }
 
     @Test func attributesAnOffsetWithoutIdentitiesToTheFirstTopicsItSees() {

@@ -61,14 +61,17 @@ struct MirrorSimulation {
         }
         guard violation == nil else { return }
         blockedUntil = [:]
-        append()
-        for index in groups.indices {
-            groups[index].source = source.end
-            groups[index].isActiveInTarget = false
-        }
-        for _ in 0..<60 {
-            for action in 0..<8 { runSourceTask(action) }
-            runCheckpointTask()
+        // A migrated target has no syncs until a record is copied under its new identity.
+        for _ in 0..<(migrates ? 2 : 1) {
+            append()
+            for index in groups.indices {
+                groups[index].source = source.end
+                groups[index].isActiveInTarget = false
+            }
+            for _ in 0..<60 {
+                for action in 0..<8 { runSourceTask(action) }
+                runCheckpointTask()
+            }
         }
         checkClaims()
         checkCaughtUp()
@@ -154,8 +157,8 @@ struct MirrorSimulation {
     }
 
     private mutating func replaceTarget() {
-        guard !migrates else { return target.migrate() }
-        target.recreate()
+        guard !migrates || pick(2) == 0 else { return target.migrate() }
+        if migrates { rebuildTarget() } else { target.recreate() }
         copied = []
         mayRepeat = true
         for index in groups.indices {
@@ -163,6 +166,16 @@ struct MirrorSimulation {
             groups[index].isTargetConsumers = false
             groups[index].era += 1
         }
+    }
+
+    /// Only the syncs, which are in the source cluster, outlive the target.
+    private mutating func rebuildTarget() {
+        target.rebuild()
+        storedOffset = nil
+        checkpoints = []
+        checkpointTask = ModelCheckpointTask()
+        killSourceTask()
+        for index in groups.indices { groups[index].checkpoint = nil }
     }
 
     // MARK: The source task
@@ -201,6 +214,7 @@ struct MirrorSimulation {
 
     private mutating func fetch() {
         guard works(.source), sourceTask.copy.isReading else { return }
+        if let offset = sourceTask.copy.takeIdentifiedOffset() { sourceTask.acknowledged = offset }
         if !(source.start...source.end).contains(sourceTask.position) {
             sourceTask.position = source.start
             sourceTask.copy.move(to: source.start)
@@ -256,7 +270,7 @@ struct MirrorSimulation {
             if works(.syncs) { readSyncs() }
             checkpointTask.step = .readOffsets
         case .readOffsets:
-            guard works(.source), works(.groups) else { return checkpointTask.step = .inspect }
+            guard works(.source), works(.groups) else { return resetCheckpoints() }
             checkpointTask.step = .readLog(offsets: groups.map(\.source), eras: groups.map(\.era))
         case .readLog(let offsets, let eras):
             if works(.target) { translate(offsets, eras) }
@@ -278,6 +292,17 @@ struct MirrorSimulation {
             if let sync { checkpointTask.core.read(sync) }
         }
         checkpointTask.syncsRead = syncs.count
+    }
+
+    /// Without the groups' offsets, only the checkpoints of a recreated remote topic change.
+    private mutating func resetCheckpoints() {
+        guard works(.target) else { return }
+        var new: [Checkpoint] = []
+        for group in groups {
+            new += checkpointTask.core.update(
+                group.name, committed: nil, logs: [Self.partition: target.log])
+        }
+        checkpointTask.step = .write(new, eras: [])
     }
 
     private mutating func translate(_ offsets: [Int64?], _ eras: [Int]) {

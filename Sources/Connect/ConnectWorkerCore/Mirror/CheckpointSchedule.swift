@@ -21,6 +21,9 @@ package struct CheckpointSchedule: Sendable {
         return (.syncGroupOffsets, syncs.due)
     }
 
+    /// When group offsets are next synced; nil if they never are.
+    package var nextSync: Duration? { syncs?.due }
+
     /// Records that a job starts at `now`, and schedules its next run one interval after this one
     /// was due, but not before `now`. Missed runs do not accumulate.
     package mutating func start(_ job: Job, now: Duration) {

@@ -13,7 +13,8 @@ package import KafkaWire
 package struct GroupCheckpoints: Sendable {
     private struct Entry {
         var checkpoint: Checkpoint
-        /// Whether the group had an offset in the source cluster when this task last read it.
+        /// Whether the checkpoint may be committed: the group had an offset in the source cluster
+        /// when this task last read it, or the remote topic was recreated since.
         var isCurrent: Bool
     }
 
@@ -75,9 +76,10 @@ package struct GroupCheckpoints: Sendable {
             } else {
                 changed.append(new)
             }
-            groups[group, default: [:]][partition] = Entry(
-                checkpoint: new,
-                isCurrent: committed == nil ? entry?.isCurrent ?? false : offset != nil)
+            // The start of a recreated topic skips nothing, wherever the group is in the source.
+            let isCurrent =
+                committed == nil ? entry?.isCurrent == true || valid == nil : offset != nil
+            groups[group, default: [:]][partition] = Entry(checkpoint: new, isCurrent: isCurrent)
         }
         return changed
     }

@@ -143,7 +143,7 @@ package struct OffsetTranslation: Sendable {
         // Without identities, a lower remote offset is the only sign of a recreated topic.
         let wentBack = known.history.runs.last.map { sync.downstream + 1 < $0.downstreamEnd }
         let isSameTopic = known.isRecorded && sync.remote == known.remote
-        if sync.remote.replaces(known.remote) || (wentBack == true && !isSameTopic) {
+        if sync.remote.differs(from: known.remote) || (wentBack == true && !isSameTopic) {
             known.history = OffsetHistory()
         }
         known.remote = sync.remote ?? known.remote
@@ -156,7 +156,7 @@ package struct OffsetTranslation: Sendable {
     }
 
     /// Returns the offset in `log` for a committed offset, or nil if no sync covers it. Syncs
-    /// without the identity of a topic in this cluster are from now on attributed to `log`.
+    /// without the identity of a topic are from now on attributed to `log`.
     ///
     /// - Parameter log: the remote partition, inspected after the syncs were read.
     package mutating func downstream(
@@ -165,8 +165,9 @@ package struct OffsetTranslation: Sendable {
         guard var known = partitions[partition], let last = known.history.runs.last else {
             return nil
         }
-        // Recorded syncs are kept, because it may be `log` that is out of date.
-        if known.isRecorded, log.topic.replaces(known.remote) { return nil }
+        // The syncs may be in the source cluster, and outlive a target that was not migrated but
+        // replaced. They are kept, because it may be `log` that is out of date.
+        if known.isRecorded, log.topic.differs(from: known.remote) { return nil }
         if !log.accepts(last.downstreamEnd, of: known.remote) { known.history = OffsetHistory() }
         known.isRecorded = known.isRecorded && known.remote == log.topic
         known.remote = log.topic

@@ -19,6 +19,8 @@ package struct PartitionCopy: Sendable {
         case remoteRecreated
         /// The remote partition has lost acknowledged records, which are not copied again.
         case remoteTruncated
+        /// The source cluster has another ID, and is assumed to have the same offsets.
+        case sourceMigrated
     }
 
     /// The offsets of one record in both partitions.
@@ -66,6 +68,8 @@ package struct PartitionCopy: Sendable {
     private var pass: Pass?
     private var unacknowledged = 0
     private var hasSeenTruncation = false
+    /// Whether the stored offset does not name the topics that it now refers to.
+    private var lacksIdentities = false
     private var writer: OffsetSyncWriter
     /// Whether the pass accepts more records.
     package private(set) var isReading = false
@@ -105,7 +109,12 @@ package struct PartitionCopy: Sendable {
         precondition(canStart, "the previous pass has not ended")
         let change = change(sourceLog, remoteLog)
         let isRecreated = change == .sourceRecreated || change == .remoteRecreated
-        if change != nil { newest = nil }
+        if change != nil, change != .sourceMigrated { newest = nil }
+        if isRecreated || next == nil {
+            lacksIdentities = false
+        } else if source != sourceLog.topic || remote != remoteLog.topic {
+            lacksIdentities = true
+        }
         hasSeenTruncation = false
         // After a recreation, the position changes only with the first record, because the
         // broker that reported the identity may have old metadata.
@@ -129,7 +138,8 @@ package struct PartitionCopy: Sendable {
         if sourceLog.topic.replaces(source) { return .sourceRecreated }
         if remoteLog.topic.replaces(remote) { return .remoteRecreated }
         let isShorter = newest.map { remoteLog.end <= $0.downstream } ?? false
-        return isShorter || hasSeenTruncation ? .remoteTruncated : nil
+        if isShorter || hasSeenTruncation { return .remoteTruncated }
+        return next != nil && sourceLog.topic.differs(from: source) ? .sourceMigrated : nil
     }
 
     /// Ends the pass. The records in flight are still acknowledged.
@@ -161,6 +171,19 @@ package struct PartitionCopy: Sendable {
         source = pass.source
         remote = pass.remote
         unacknowledged += offsets.count
+        lacksIdentities = false
+        return sourceOffsets(offsets, of: pass)
+    }
+
+    /// Returns a source offset to store once without a record, if the stored one does not name the
+    /// topics. The recreation of an idle topic would otherwise go unnoticed during a stop.
+    package mutating func takeIdentifiedOffset() -> ConnectMap? {
+        guard lacksIdentities, isReading, let pass, let next, next > 0 else { return nil }
+        lacksIdentities = false
+        return sourceOffsets([next - 1], of: pass).first
+    }
+
+    private func sourceOffsets(_ offsets: [Int64], of pass: Pass) -> [ConnectMap] {
         var fields = pass.fields
         fields[Field.upstream] = newest.map { .int64($0.upstream) }
         fields[Field.downstream] = newest.map { .int64($0.downstream) }

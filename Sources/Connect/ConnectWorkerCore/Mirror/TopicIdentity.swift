@@ -47,6 +47,11 @@ package struct PartitionLog: Sendable {
 }
 
 extension TopicIdentity? {
+    /// Returns whether both identities are known, and are not the same.
+    func differs(from other: TopicIdentity?) -> Bool {
+        self != nil && other != nil && self != other
+    }
+
     /// Returns whether both identities are known, and prove that `old` was deleted. A topic of
     /// another cluster does not, because a migration keeps the offsets but not the IDs.
     func replaces(_ old: TopicIdentity?) -> Bool {

@@ -168,8 +168,9 @@ final class SharedTopic: Sendable {
 
     private func report(_ error: ClientError?) {
         let problem = error.map {
-            "cannot read the internal topic \(topic.name): \($0)"
-                + ($0.isDenial ? ". Allow Read on it" : "")
+            $0.report(
+                "cannot read the internal topic \(topic.name)",
+                $0.isDenial ? "Allow Read on it" : nil)
         }
         let old = state.withLock { exchange(&$0.readProblem, with: problem) }
         guard let problem else {

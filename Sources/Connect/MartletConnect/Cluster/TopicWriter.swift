@@ -160,18 +160,8 @@ final class TopicWriter: Sendable {
     }
 
     private func message(for error: ClientError) -> String {
-        "cannot write to the internal topic \(topic): \(error)"
-            + (error.isDenial ? ". Allow Write on it" : "")
-    }
-}
-
-extension ClientError {
-    /// Whether the same request may succeed later, on its own or once an operator has corrected an
-    /// ACL or credentials.
-    var mayBeCorrected: Bool {
-        if case .security = self { return true }
-        return isRetriable || isDenial || kafkaError == .saslAuthenticationFailed
-            || kafkaError == .transactionalIDAuthorizationFailed
-            || kafkaError == .groupAuthorizationFailed
+        error.report(
+            "cannot write to the internal topic \(topic)",
+            error.isDenial ? "Allow Write on it" : nil)
     }
 }

@@ -15,6 +15,8 @@ actor MirrorCheckpoints: SourceConnector {
     /// How long a task waits for permission to read its earlier checkpoints. It then continues
     /// without them, because earlier versions did not need that permission.
     private static let restoreTimeout = Duration.seconds(30)
+    /// How long a sync of group offsets waits for a round of checkpoints that is in progress.
+    private static let syncDelay = Duration.seconds(5)
 
     private let settings: MirrorSettings
     private let task: TaskContext
@@ -24,6 +26,8 @@ actor MirrorCheckpoints: SourceConnector {
     private let startTime = ContinuousClock.now
     private var schedule: CheckpointSchedule
     private var core: GroupCheckpoints
+    /// The checkpoints that have changed since the last job ended, in order.
+    private var changed: [Checkpoint] = []
     private var hasTopic = false
     private var hasSyncs = false
     private var isRestored = false
@@ -62,6 +66,7 @@ actor MirrorCheckpoints: SourceConnector {
     > {
         // After a retry, the last checkpoints may not have been written.
         core.forgetCheckpoints()
+        changed = []
         isRestored = false
         _ = await restore()
         return AsyncThrowingStream { try await self.runNextJob() }
@@ -71,13 +76,29 @@ actor MirrorCheckpoints: SourceConnector {
         let (job, due) = schedule.next
         try await Task.sleep(until: startTime + due)
         schedule.start(job, now: .now - startTime)
-        guard job == .emitCheckpoints else {
+        if job == .syncGroupOffsets {
             await syncGroups()
-            return []
+        } else if await restore() {
+            let meanwhile = Task { await self.syncGroupsMeanwhile() }
+            await updateCheckpoints()
+            meanwhile.cancel()
+            await meanwhile.value
         }
-        guard await restore() else { return [] }
-        await readSyncs()
-        return hasSyncs ? try await checkpoints().map(record) : []
+        return try exchange(&changed, with: []).map(record)
+    }
+
+    /// Keeps syncing group offsets during a round of checkpoints. An unreachable source makes that
+    /// round take minutes, just when groups are about to fail over.
+    private func syncGroupsMeanwhile() async {
+        let earliest = ContinuousClock.now + Self.syncDelay
+        while let due = schedule.nextSync {
+            do { try await Task.sleep(until: max(startTime + due, earliest)) } catch { return }
+            let start = ContinuousClock.now - startTime
+            await syncGroups()
+            // An interrupted sync stays due.
+            if Task.isCancelled { return }
+            schedule.start(.syncGroupOffsets, now: start)
+        }
     }
 
     // MARK: Checkpoints
@@ -136,9 +157,12 @@ actor MirrorCheckpoints: SourceConnector {
         }
     }
 
-    /// Returns the checkpoints that have changed.
-    private func checkpoints() async -> [Checkpoint] {
-        let committed = await forEachGroup(settings.taskGroups, in: settings.source) {
+    /// Translates the groups' offsets. Without syncs, it only resets the checkpoints of recreated
+    /// remote topics.
+    private func updateCheckpoints() async {
+        await readSyncs()
+        let committed = await forEachGroup(hasSyncs ? settings.taskGroups : [], in: settings.source)
+        {
             [source, settings] group in
             let offsets = try await source.listGroupOffsets(group)
             return Dictionary(
@@ -146,7 +170,9 @@ actor MirrorCheckpoints: SourceConnector {
                     .map { (settings.remote($0.key), $0.value) }, uniquingKeysWith: { $1 })
         }
         let logs = await remoteLogs(with: committed.values.flatMap(\.keys))
-        return settings.taskGroups.flatMap { core.update($0, committed: committed[$0], logs: logs) }
+        for group in settings.taskGroups {
+            changed += core.update(group, committed: committed[group], logs: logs)
+        }
     }
 
     /// Returns the available logs of the partitions that have a checkpoint, and of `others`.
@@ -191,6 +217,8 @@ actor MirrorCheckpoints: SourceConnector {
         let groups = settings.taskGroups.filter { !core.partitions(of: $0).isEmpty }
         guard !groups.isEmpty else { return }
         let logs = await remoteLogs(with: [])
+        if Task.isCancelled { return }
+        for group in groups { changed += core.update(group, committed: nil, logs: logs) }
         _ = await forEachGroup(groups, in: settings.target) { [target, core] group in
             try await target.sync(group, core, logs)
         }

@@ -108,12 +108,6 @@ func required<Value>(
 }
 
 extension ClientError {
-    /// Returns a message that states what failed, this error, and the remedy if there is one.
-    func report(_ failure: String, _ remedy: String?) -> String {
-        let reason = description.hasSuffix(".") ? String(description.dropLast()) : description
-        return "\(failure): \(reason)" + (remedy.map { ". \($0)" } ?? "")
-    }
-
     /// Returns the remedy for this error of a topic's creation, if one is known.
     ///
     /// - Parameter key: the key that sets the replication factor.

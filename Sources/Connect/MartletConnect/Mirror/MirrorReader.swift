@@ -28,6 +28,8 @@ actor MirrorReader {
     /// The remote topics whose writes are denied, and whose source topics are not read meanwhile.
     private let pausedTopics = Mutex<Set<String>>([])
     private var hasPausedPartitions = false
+    /// The partitions whose pass has started since the last poll.
+    private var started: [TopicPartition] = []
     private var errors = PartitionErrors()
     private var job: Task<Void, Never>?
 
@@ -90,6 +92,8 @@ actor MirrorReader {
     ///
     /// - Throws: `RetriableError` for an error that concerns all partitions.
     func next() async throws -> [SourceRecord] {
+        let identified = exchange(&started, with: []).compactMap(identifiedOffset)
+        guard identified.isEmpty else { return identified }
         try applyPauses()
         let batch: ConsumerBatch?
         do throws(ClientError) { batch = try await consumer.poll(timeout: .seconds(1)) } catch {
@@ -112,6 +116,13 @@ actor MirrorReader {
         let remote = settings.remote(partition)
         return zip(batch.records, offsets).map { record, offset in
             SourceRecord(Self.copy(record, to: remote), sourcePartition: key, sourceOffset: offset)
+        }
+    }
+
+    private func identifiedOffset(of partition: TopicPartition) -> SourceRecord? {
+        let offset = copies.update(partition) { $0.takeIdentifiedOffset() } ?? nil
+        return offset.map {
+            SourceRecord(.offsetOnly, sourcePartition: key(partition), sourceOffset: $0)
         }
     }
 
@@ -229,6 +240,7 @@ actor MirrorReader {
                 let start = copies.update(partition, { $0.start(from: from, to: to) })
             else { continue }
             offsets[partition] = start.offset
+            started.append(partition)
             if let change = start.change { report(change, of: partition, from) }
         }
         try assign()
@@ -294,6 +306,13 @@ actor MirrorReader {
                 """
                 task \(task.id) copies \(partition) again from offset \(log.start), the first that \
                 the source still has, because the topic of \(remote) was recreated
+                """)
+        case .sourceMigrated:
+            task.log.warning(
+                """
+                task \(task.id) continues \(partition) at its stored offset, although cluster \
+                \(settings.source) has another cluster ID. If that cluster was rebuilt instead of \
+                migrated, records are missed: reset the connector's offsets
                 """)
         case .remoteTruncated:
             task.log.warning(

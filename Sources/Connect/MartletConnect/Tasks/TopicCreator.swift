@@ -54,10 +54,3 @@ extension Admin {
         }
     }
 }
-
-extension ClientError {
-    /// Whether an ACL on a topic or on the cluster is missing.
-    var isDenial: Bool {
-        kafkaError == .topicAuthorizationFailed || kafkaError == .clusterAuthorizationFailed
-    }
-}
