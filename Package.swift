@@ -598,7 +598,7 @@ let testTargets: [Target] = [
         "Connectors/MySQLConnector",
         data: ["Golden"]),
     tests("Connectors/MySQLCore", ["KafkaWire"], data: ["Golden"]),
-    tests("Connectors/PostgresConnector", ["KafkaWire", "TestSupport"], data: ["Golden"]),
+    tests("Connectors/PostgresConnector", ["TestSupport"], data: ["Golden"]),
     tests("Connectors/PostgresWire"),
     tests(
         "Connectors/S3Connector", ["TestSupport"],

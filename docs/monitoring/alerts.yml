@@ -465,6 +465,17 @@ groups:
             is running, check its log and the path to its REST listener.
           condition: worker-unreachable
           manual: docs/guides/connect.md#health
+      - alert: KafkaConnectWorkerUnhealthy
+        expr: martlet_connect_worker_problems > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "The Connect worker {{ $labels.instance }} cannot use its group or an internal topic"
+          description: >-
+            Effect: its tasks may have stopped, and the statuses of connectors may be out of date. Remedy:
+            correct the cause that the worker's GET /health reports.
+          condition: worker-unhealthy
+          manual: docs/guides/connect.md#several-workers
       - alert: KafkaConnectorFailed
         expr: kafka_connect_connector_status{status="failed"} > 0
         for: 1m

@@ -19,7 +19,7 @@ struct SharedWork {
         /// Runs whose stop was requested but has not completed.
         var stopping: [UInt64] = []
         var stopCount = 0
-        /// Runs that were told to pause.
+        /// Runs whose pause was requested.
         var paused: Set<UInt64> = []
         /// The refreshes of connectors that are scheduled.
         var refreshes: [(due: ClientInstant, name: String, number: UInt64)] = []

@@ -25,7 +25,7 @@ package struct WriteSize: Sendable {
     /// - Parameters:
     ///   - limit: `max.poll.records`.
     ///   - pollInterval: `max.poll.interval.ms`. A longer write costs the task its partitions.
-    ///   - stopTimeout: how long a write may continue after its task was told to stop.
+    ///   - stopTimeout: how long a write may continue once its task is stopping.
     package init(limit: Int, pollInterval: Duration, stopTimeout: Duration) {
         self.limit = max(1, limit)
         self.pollInterval = pollInterval
@@ -37,7 +37,7 @@ package struct WriteSize: Sendable {
     package mutating func measure(_ count: Int, took: Duration) {
         let rate = Double(count) / (max(took, .microseconds(1)) / .seconds(1))
         if took >= pollInterval { return shrink(at: rate) }
-        // A write that had too little input says nothing about the size.
+        // A write that had too little input is not a measure of the size.
         guard count >= records else { return }
         switch mode {
         case .large(let smallRate):

@@ -87,7 +87,7 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
     private func run(_ writer: SinkWriter<Sink>) async throws {
         while !Task.isCancelled {
             let wait = try await mutex.take { () -> (time: Duration, isPause: Bool)? in
-                // Cancellation may have come while this call waited for a rebalance.
+                // The task may have been cancelled while this call waited for a rebalance.
                 if Task.isCancelled { return nil }
                 let isPaused = task.gate.isPaused
                 switch core.withLock({ $0.next(isPaused: isPaused, now: Self.now) }) {

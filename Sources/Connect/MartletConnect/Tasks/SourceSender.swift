@@ -168,7 +168,7 @@ final class SourceSender<Source: SourceConnector>: Sendable {
     /// Sends the held records of each topic that accepts the first of them. Returns whether none
     /// is left.
     func retryDenials(_ pipeline: inout RecordPipeline) async throws -> Bool {
-        // Records in flight may still be denied, and come before later held ones.
+        // Records in flight may still be denied, and precede later held ones.
         try await flush()
         for topic in held.withLock({ $0.topics }) {
             let entries = held.withLock { $0.take(topic) }
