@@ -336,6 +336,21 @@ def test_a_source_that_cannot_write_is_stalled_and_loses_nothing(new_setup, tmp_
     assert setup.read("t") == lines
 
 
+@pytest.mark.slow
+def test_a_stalled_source_names_its_deleted_topic(new_setup, tmp_path):
+    setup = new_setup()
+    setup.create("t")
+    lines = append(tmp_path / "file", ["one"])
+    setup.worker.call("PUT", "/connectors/s/config", source("s", "t", tmp_path / "file"), 201)
+    wait_for(lambda: setup.read("t") == lines, "the first line", 60)
+    setup.admin.delete_topics(["t"])["t"].result(30)
+    lines = append(tmp_path / "file", ["two"])
+    setup.wait_for_trace("topic t")
+    setup.create("t")
+    setup.wait_for_health()
+    assert setup.read("t") == lines
+
+
 def test_a_source_is_paused_once_its_offsets_are_stored(new_setup, tmp_path):
     setup = new_setup(offset_flush_interval_ms=HOUR)
     setup.create("t")

@@ -51,6 +51,17 @@ def findings(site, *options):
     return json.loads(done.stdout)["findings"]
 
 
+def test_an_edited_file_applies_before_any_task_starts(east, west, start):
+    east.create("orders", TEN)
+    mirror = start()
+    mirror.copies(west, "east.orders", TEN)
+    mirror.process.terminate()
+    assert mirror.process.wait(60) == 0
+    east.write("orders", numbers(10, 20))
+    settle(start({"topics.exclude": "orders"}), east, west, "later", "east.later")
+    assert len(west.read("east.orders")) == 10
+
+
 # Internal topics
 
 

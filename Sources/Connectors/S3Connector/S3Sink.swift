@@ -18,6 +18,11 @@ public actor S3Sink: SinkConnector {
         var objects = UTF8Dictionary<PendingObject>()
         /// Whether finishing the files has started but not yet succeeded.
         var isEnding = false
+        /// The offset of the last record that was added to a file.
+        var lastOffset: Int64?
+        /// Whether the partition's offsets have started again, so that a new file may have the name
+        /// of one with other records.
+        var reusesOffsets = false
 
         init(_ rules: Rotation.Rules) { rotation = Rotation(rules) }
     }
@@ -115,6 +120,13 @@ public actor S3Sink: SinkConnector {
         let now = Self.now
         let open = files[partition] ?? OpenFiles(rules)
         files[partition] = open
+        if let last = open.lastOffset, record.offset <= last {
+            // The topic was recreated or truncated. A file must not mix both logs, because its
+            // first offset decides what is committed.
+            try await end(open)
+            open.lastOffset = nil
+            open.reusesOffsets = true
+        }
         var line: (entry: Rotation.Entry, pieces: [RecordFiles.Piece])?
         do throws(DataError) { line = try self.line(record, open, now) } catch {
             refused[partition, default: [:]][record.offset] = error.description
@@ -135,6 +147,7 @@ public actor S3Sink: SinkConnector {
             if object.size >= settings.partSize { full.append(object) }
         }
         open.rotation.add(entry, now: now)
+        open.lastOffset = record.offset
         accepted[partition] = record.offset + 1
         if open.rotation.isFull { return try await end(open) }
         for object in full { try await sendPart(object) }
@@ -213,6 +226,7 @@ public actor S3Sink: SinkConnector {
     private func end(_ open: OpenFiles) async throws {
         open.isEnding = true
         for (place, object) in open.objects.sortedByKey() {
+            if open.reusesOffsets { try await requireUnusedKey(of: object) }
             if !object.isStored { try await store(object) }
             try await tag(object)
             open.objects[place] = nil
@@ -227,6 +241,20 @@ public actor S3Sink: SinkConnector {
         guard hasUploadError, !files.values.contains(where: \.isEnding) else { return }
         hasUploadError = false
         task.reportRecovery(of: Self.uploads)
+    }
+
+    /// Fails the task instead of replacing the records of a deleted topic with those of its
+    /// successor.
+    private func requireUnusedKey(of object: PendingObject) async throws {
+        guard !object.hasUnusedKey else { return }
+        let found = try await client.list(object.key, after: nil)
+        guard !found.objects.contains(where: { $0.key == object.key }) else {
+            throw RunFailure(
+                "the topic was recreated or truncated, and its new records would overwrite "
+                    + "\(object.key). Move the topic's objects or change topics.dir, and then "
+                    + "restart the task")
+        }
+        object.hasUnusedKey = true
     }
 
     private func store(_ object: PendingObject) async throws {

@@ -235,14 +235,23 @@ public struct ProducerCore: ClientMachine {
     /// The fatal error that prevents further sends; `nil` while the producer is usable.
     public var failure: ClientError? { fatal }
 
-    /// Why buffered records cannot be sent, if no broker is reachable or their topic is missing.
+    /// Why buffered records cannot be sent, if their topic is missing or its leader is unreachable.
     public var obstacle: String? {
         guard incomplete > 0 || !waits.topics.isEmpty else { return nil }
         if let problem = network.lastProblem { return "no broker is reachable; \(problem)" }
-        let missing = listed.first { queue in
-            network.metadata.topics[queue.id.topic]?.error == .unknownTopicOrPartition
+        return listed.lazy.compactMap(obstacle(of:)).first
+    }
+
+    private func obstacle(of queue: PartitionQueue) -> String? {
+        guard queue.all.contains(where: { !$0.isDone }) else { return nil }
+        if network.metadata.topics[queue.topic]?.error == .unknownTopicOrPartition {
+            return "topic \(queue.topic) does not exist"
         }
-        return missing.map { "topic \($0.id.topic) does not exist" }
+        guard let leader = network.metadata.partition(queue.id)?.leader else { return nil }
+        if leader == .none { return "\(queue.id) has no leader" }
+        return network.unreachable(.broker(leader), after: 0).map {
+            "broker \(leader), the leader of \(queue.id), is unreachable: \($0)"
+        }
     }
 
     /// Shuts down immediately. Incomplete records and calls fail with `closed`.

@@ -125,12 +125,17 @@ package struct SinkCore: Sendable {
         var parts: [Part] = []
         var room = size.records
         var finished = 0
+        var ends: [TopicPartition: Offset] = [:]
         while room > 0, finished < backlog.count {
             let rest = backlog[finished]
             // The partition may have been lost just now, and its next owner writes these records.
             let isOwned = owns(rest.end)
             let range = isOwned ? rest.range.prefix(room) : rest.range
             if isOwned {
+                // After a truncation, lower offsets start a write of their own.
+                let first = rest.batch.records[range.lowerBound].offset
+                let end = ends.updateValue(rest.batch.nextOffset, forKey: rest.batch.partition)
+                if let end, first < end { break }
                 parts.append(Part(batch: rest.batch, range: range))
                 room -= range.count
             }

@@ -72,6 +72,11 @@ extension WorkerCore {
         return (delay, nil)
     }
 
+    /// Ends a start without an outcome, because its config has been replaced.
+    package mutating func skipStart(_ name: String, number: UInt64) {
+        if awaitsTasks(name, number: number) { endStart(name) }
+    }
+
     private mutating func accept(_ configs: [[String: String]], of name: String) -> ConfigChange? {
         guard var connector = connectors[name] else { return nil }
         connector.status = RunStatus(.running, trace: connector.retry?.trace)

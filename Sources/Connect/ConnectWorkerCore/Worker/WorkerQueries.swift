@@ -10,6 +10,9 @@ extension WorkerCore {
     /// Returns a connector's config as submitted, with its variables unresolved.
     public func config(of name: String) -> [String: String]? { known(name)?.config }
 
+    /// Returns the connector config that the current task configs were generated from.
+    package func appliedConfig(of name: String) -> [String: String]? { known(name)?.appliedConfig }
+
     /// Returns a connector's task configs.
     public func taskConfigs(of name: String) -> [[String: String]]? { known(name)?.taskConfigs }
 

@@ -48,16 +48,17 @@ public final class DistributedWorker: Sendable {
     ) async throws -> DistributedWorker {
         try await start(
             properties: properties, connectors: connectors, build: build, levels: levels,
-            hasAPI: hasAPI, workerID: nil, foreignConnectors: [], log: log)
+            hasAPI: hasAPI, workerID: nil, foreignConnectors: [], declared: [], log: log)
     }
 
     /// - Parameters:
     ///   - workerID: the ID in statuses, or nil for the advertised address.
     ///   - foreignConnectors: the configs of connectors that run in other groups.
+    ///   - declared: the configs that the caller is about to store.
     static func start(
         properties: [String: String], connectors: [ConnectorPlugin], build: String,
         levels: LogLevels, hasAPI: Bool, workerID: String?, foreignConnectors: [[String: String]],
-        log: Logger
+        declared: [[String: String]], log: Logger
     ) async throws -> DistributedWorker {
         let (settings, variables) = try WorkerStart.settings(properties, .distributed, log)
         guard hasAPI || settings.exactlyOnceSources == .disabled else {
@@ -92,7 +93,8 @@ public final class DistributedWorker: Sendable {
                 WorkerEnvironment(
                     settings: settings, plugins: PluginTable(connectors: connectors),
                     catalog: .builtIn, offsets: offsets, variables: variables, java: java, log: log,
-                    sourceEnded: { _ in }, foreignConnectors: foreignConnectors),
+                    sourceEnded: { _ in }, foreignConnectors: foreignConnectors,
+                    declared: DeclaredConfigs(declared)),
                 cluster: ClusterCore(workerID: workerID))
             let cluster = try WorkerCluster(
                 worker, offsets, clients, levels: levels,

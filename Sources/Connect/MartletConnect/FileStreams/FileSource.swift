@@ -77,7 +77,10 @@ struct FileLines: AsyncSequence {
     let task: TaskContext
 
     func makeAsyncIterator() -> Iterator {
-        Iterator(tail: FileTail(path: path, position: position, log: task.log), lines: self)
+        let tail = FileTail(path: path, position: position, log: task.log) { [task] error in
+            task.report(error, of: "its file")
+        }
+        return Iterator(tail: tail, lines: self)
     }
 
     struct Iterator: AsyncIteratorProtocol {

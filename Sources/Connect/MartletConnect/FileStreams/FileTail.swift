@@ -23,6 +23,8 @@ struct FileTail {
 
     private let path: String?
     private let log: Logger
+    /// Shows or removes an error that does not keep the open file from being read.
+    private let report: @Sendable (String?) -> Void
     private var file: OpenFile?
     private var position: Int64
     private var splitter = LineSplitter()
@@ -38,7 +40,11 @@ struct FileTail {
     private var wait = minWait
 
     /// - Parameter path: nil for standard input.
-    init(path: String?, position: Int64, log: Logger) {
+    init(
+        path: String?, position: Int64, log: Logger,
+        report: @escaping @Sendable (String?) -> Void = { _ in }
+    ) {
+        self.report = report
         self.path = path
         self.position = position
         self.log = log
@@ -114,9 +120,11 @@ struct FileTail {
 
     /// Checks for rotation or truncation after reaching the end of the file.
     private mutating func checkRotation(than file: OpenFile) -> ReadResult {
-        guard let path, let now = FileState(path), let state = file.state, state.isRegular else {
-            return .nothing
-        }
+        guard let path else { return .nothing }
+        let found = FileState(path)
+        let isDenied = found == nil && errno == EACCES
+        report(isDenied ? "cannot check \(path) for a rotation: permission denied" : nil)
+        guard let now = found, let state = file.state, state.isRegular else { return .nothing }
         if now.identity == state.identity {
             isReplaced = false
             guard state.size < position + Int64(splitter.rest) else { return .nothing }

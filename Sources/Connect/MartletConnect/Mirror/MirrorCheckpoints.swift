@@ -75,10 +75,14 @@ actor MirrorCheckpoints: SourceConnector {
     private func runNextJob() async throws -> [SourceRecord] {
         let (job, due) = schedule.next
         try await Task.sleep(until: startTime + due)
+        let mayEmit = job == .emitCheckpoints ? await restore() : false
+        // The resets must not wait for a round that an unreachable source makes long.
+        if mayEmit { _ = await resetCheckpoints() }
+        guard changed.isEmpty else { return try exchange(&changed, with: []).map(record) }
         schedule.start(job, now: .now - startTime)
         if job == .syncGroupOffsets {
             await syncGroups()
-        } else if await restore() {
+        } else if mayEmit {
             let meanwhile = Task { await self.syncGroupsMeanwhile() }
             await updateCheckpoints()
             meanwhile.cancel()
@@ -175,6 +179,16 @@ actor MirrorCheckpoints: SourceConnector {
         }
     }
 
+    /// Resets the checkpoints of recreated remote topics, which needs only the target cluster.
+    /// Returns the logs of the partitions that have a checkpoint.
+    private func resetCheckpoints() async -> [TopicPartition: PartitionLog] {
+        let logs = await remoteLogs(with: [])
+        for group in settings.taskGroups {
+            changed += core.update(group, committed: nil, logs: logs)
+        }
+        return logs
+    }
+
     /// Returns the available logs of the partitions that have a checkpoint, and of `others`.
     private func remoteLogs(with others: [TopicPartition]) async -> [TopicPartition: PartitionLog] {
         let partitions = Set(settings.taskGroups.flatMap { core.partitions(of: $0) } + others)
@@ -216,9 +230,7 @@ actor MirrorCheckpoints: SourceConnector {
     private func syncGroups() async {
         let groups = settings.taskGroups.filter { !core.partitions(of: $0).isEmpty }
         guard !groups.isEmpty else { return }
-        let logs = await remoteLogs(with: [])
-        if Task.isCancelled { return }
-        for group in groups { changed += core.update(group, committed: nil, logs: logs) }
+        let logs = await resetCheckpoints()
         _ = await forEachGroup(groups, in: settings.target) { [target, core] group in
             try await target.sync(group, core, logs)
         }

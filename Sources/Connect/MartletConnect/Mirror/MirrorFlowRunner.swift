@@ -38,7 +38,7 @@ final class MirrorFlowRunner: Sendable {
             try await DistributedWorker.start(
                 properties: flow.worker, connectors: StandaloneWorker.connectors, build: build,
                 levels: levels, hasAPI: false, workerID: workerID,
-                foreignConnectors: file.allConnectors, log: log)
+                foreignConnectors: file.allConnectors, declared: flow.connectors, log: log)
         }
     }
 

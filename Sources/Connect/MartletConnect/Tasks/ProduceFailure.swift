@@ -53,8 +53,10 @@ struct ProduceFailure: Error, CustomStringConvertible {
 
     var description: String {
         if cause == .record {
-            return "\(recordFailure). Raise the producer's max.request.size and the topic's "
-                + "max.message.bytes, or set errors.tolerance=all to skip such records"
+            return "\(recordFailure). Raise the topic's max.message.bytes and "
+                + "producer.override.max.request.size (in MirrorMaker's file, "
+                + "TARGET.producer.max.request.size), or set errors.tolerance=all to skip such "
+                + "records"
         }
         guard isTopicCreation else { return recordFailure.description }
         return "cannot create topic \(topic): \(error). Create it, or correct topic.creation.*"

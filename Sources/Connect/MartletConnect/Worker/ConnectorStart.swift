@@ -7,6 +7,12 @@ import Logging
 extension Worker {
     /// Performs the connector start `number`.
     func startConnector(_ name: String, _ config: [String: String], _ number: UInt64) async {
+        let isReplaced = await result {
+            try await environment.declared.waitForReplacement(of: config, name, in: self)
+        }
+        guard case .success(false) = isReplaced else {
+            return update { $0.skipStart(name, number: number) }
+        }
         // An upgrade or a new worker config may change the runtime that a stored config selects.
         let previous = ConnectorRuntime(ofTask: update { $0.taskConfigs(of: name)?.first })
         let choice = environment.choice(for: config)

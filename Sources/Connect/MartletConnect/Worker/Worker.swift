@@ -241,6 +241,7 @@ final class Worker: Sendable {
     ) async -> RunFailure? {
         var secrets = Secrets(config, resolved: config)
         let outcome = await result {
+            try await environment.declared.waitWhileOutdated(id, run: run, in: self)
             let resolved = try environment.resolve(config)
             secrets = Secrets(config, resolved: resolved)
             let plugin = try environment.plugins.connector(resolved)
@@ -357,6 +358,8 @@ struct WorkerEnvironment: Sendable {
     let sourceEnded: @Sendable (TaskID) -> Void
     /// The configs of connectors that are known to run in other groups.
     var foreignConnectors: [[String: String]] = []
+    /// The connectors that the program stores when it starts.
+    var declared = DeclaredConfigs([])
 
     /// Returns a stored connector config ready for use, with its variables resolved.
     ///

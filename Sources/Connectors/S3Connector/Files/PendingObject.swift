@@ -7,6 +7,8 @@ final class PendingObject {
     var parts: [String] = []
     /// Whether the store has the complete object, so that only its tags remain to be written.
     var isStored = false
+    /// Whether the bucket was checked for an older object with its key, and had none.
+    var hasUnusedKey = false
     /// The first and last offset and the number of records of an object that is tagged with them.
     var records: (first: Int64, last: Int64, count: Int)?
 
