@@ -413,17 +413,17 @@ def test_workers_that_keep_the_default_aliases_stop_after_one_round(east, west, 
 
 
 def test_a_failed_task_is_shown_and_restarted(east, west, start):
-    east.create("large", [b"x" * 5000])
-    west.create("east.large", max_message_bytes="1000")
+    east.create("old", TEN)
+    west.create("east.old", message_timestamp_before_max_ms="1")
     mirror = start({"sync.topic.configs.enabled": "false"})
     labels = f'{{flow="east->west",connector="{SOURCE}",runtime="native"'
     mirror.until(lambda: f'kafka_connect_connector_task_status{labels},status="failed",task="0"}} 1'
                  in mirror.request("/metrics")[1], "failed task in the metrics")
-    mirror.until(lambda: "east.large" in "".join(task.get("trace", "") for task in mirror.status()["tasks"]), "trace")
+    mirror.until(lambda: "east.old" in "".join(task.get("trace", "") for task in mirror.status()["tasks"]), "trace")
     found = mirror.until(lambda: [one for one in findings(west) if "task 0 has failed" in json.dumps(one)], "finding")
     assert "east->west" in json.dumps(found) and "curl" not in json.dumps(found)
-    west.set_config("east.large", "max.message.bytes=100000")
-    mirror.copies(west, "east.large", [b"x" * 5000])
+    west.set_config("east.old", "message.timestamp.before.max.ms=86400000")
+    mirror.copies(west, "east.old", TEN)
     mirror.recovers()
     assert f'martlet_connect_task_recent_exits{labels},task="0"}} 0' not in mirror.request("/metrics")[1]
     assert not [one for one in findings(west) if "Mirror" in json.dumps(one)]
