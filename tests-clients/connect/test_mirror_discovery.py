@@ -2,6 +2,7 @@
 and circles. Also the health endpoints and the restarts of `connect-mirror-maker`."""
 
 import json
+import re
 import socket
 import subprocess
 
@@ -60,6 +61,27 @@ def test_an_edited_file_applies_before_any_task_starts(east, west, start):
     east.write("orders", numbers(10, 20))
     settle(start({"topics.exclude": "orders"}), east, west, "later", "east.later")
     assert len(west.read("east.orders")) == 10
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_follower", [True, False])
+def test_a_file_that_cannot_be_applied_holds_back_no_task(east, west, start, is_follower):
+    """It is a follower's, or it is invalid."""
+    topics = [f"t{number}" for number in range(4)]
+    for topic in topics:
+        east.create(topic, TEN)
+    mirror = start({"tasks.max": 4})
+    for topic in topics:
+        mirror.copies(west, f"east.{topic}", TEN)
+    if not is_follower:
+        mirror.process.terminate()
+        assert mirror.process.wait(60) == 0
+    edited = start({"tasks.max": 4} | ({"topics.exclude": "t0"} if is_follower else {"topics": "(t"}))
+    edited.until(lambda: re.search("assigned .* and [1-9].* tasks", edited.log()), "tasks of the edited process")
+    for topic in topics:
+        east.write(topic, numbers(10, 20))
+        # A process that held its tasks back would do so for a minute.
+        edited.until(lambda topic=topic: numbers(19, 20)[0] in west.read(f"east.{topic}"), "a copy", 40)
 
 
 # Internal topics

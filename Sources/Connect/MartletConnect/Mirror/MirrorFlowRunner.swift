@@ -111,6 +111,7 @@ final class MirrorFlowRunner: Sendable {
                 do throws(APIError) { _ = try await api.put(request, replaces: true) } catch {
                     let problem = "cannot configure connector \(name): \(error.message)"
                     errors[name] = problem
+                    api.worker.environment.declared.reject(name)
                     if problem != old[name], !Task.isCancelled {
                         log.error("\(problem)", metadata: ["event": "connector-failed"])
                     }
