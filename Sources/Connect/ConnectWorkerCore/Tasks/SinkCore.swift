@@ -225,8 +225,8 @@ package struct SinkCore: Sendable {
         nextCommit = now + commitInterval
     }
 
-    /// Records that the task is paused and has tried to commit. Until it resumes, commits no longer
-    /// flush, since a flush may write.
+    /// Records that the task is paused or stopping, and has tried to commit. Until it resumes,
+    /// commits no longer flush, since a flush may write.
     package mutating func finishPause() { isDrained = true }
 
     // MARK: Rebalances

@@ -76,7 +76,11 @@ final class SinkTask<Sink: SinkConnector>: Sendable {
         task.gate.onPause(nil)
         await unlessCancelled {
             if let writer {
-                await self.mutex.take { await self.commit(writer, before: "it stopped") }
+                await self.mutex.take {
+                    await self.commit(writer, before: "it stopped")
+                    // A pause that is still waiting must not flush a connector that is stopping.
+                    self.core.withLock { $0.finishPause() }
+                }
             }
             await self.consumer.close()
             await writer?.sink.stop()
