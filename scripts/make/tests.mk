@@ -172,7 +172,7 @@ check-docs: build-tests
 ## check-released: stored data, flags, routes and API of earlier releases; needs ../shared/released
 check-released: build-tests
 	@if test -x ../shared/released/check; then \
-	    BUILD=.build BINARY=$(BINARY) ../shared/released/check data cli http api; \
+	    BUILD=.build BINARY=$(BINARY) DECIDED=scripts/make/decided.txt ../shared/released/check data cli http api; \
 	else echo "Skipped: the checks of earlier releases, because ../shared/released is missing."; fi
 
 # Each share has its own fixed seeds; `make simulate` draws new ones.

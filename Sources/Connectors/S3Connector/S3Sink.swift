@@ -122,7 +122,7 @@ public actor S3Sink: SinkConnector {
         files[partition] = open
         if let last = open.lastOffset, record.offset <= last {
             // The topic was recreated or truncated. A file must not mix both logs, because its
-            // first offset decides what is committed.
+            // first offset limits the commit.
             try await end(open)
             open.lastOffset = nil
             open.reusesOffsets = true
