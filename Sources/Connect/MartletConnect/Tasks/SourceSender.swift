@@ -29,6 +29,8 @@ final class SourceSender<Source: SourceConnector>: Sendable {
     /// The approximate size of the records in flight.
     private let pendingBytes = Atomic(0)
     private let held = Mutex(HeldRecords<Pending>())
+    /// Whether a record was ever held. Until then, sends need not look at `held`.
+    private let hasHeld = Atomic(false)
     /// Announces that records were held or released.
     private let heldChanged = AsyncCondition()
     /// The first failed send that `errors.tolerance` does not skip. It ends this run of the task.
@@ -128,6 +130,7 @@ final class SourceSender<Source: SourceConnector>: Sendable {
     /// tolerated, or else fails the task without storing its offset. May run on an event loop.
     private func handle(_ error: ProduceFailure, _ entry: Entry) {
         if isHeld(error) {
+            hasHeld.store(true, ordering: .sequentiallyConsistent)
             held.withLock { $0.add([entry], of: error.topic) }
             setPaused(true, [entry])
             task.context.reportError(error.description, of: Self.subject(error.topic))
@@ -191,7 +194,8 @@ final class SourceSender<Source: SourceConnector>: Sendable {
 
     /// Holds a record if its topic has held ones. Returns whether it has.
     private func holdIfDenied(_ entry: Entry, _ topic: String) -> Bool {
-        held.withLock { held in
+        guard hasHeld.load(ordering: .sequentiallyConsistent) else { return false }
+        return held.withLock { held in
             guard held.contains(topic) else { return false }
             held.add([entry], of: topic)
             return true
