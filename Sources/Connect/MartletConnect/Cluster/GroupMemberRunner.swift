@@ -28,10 +28,11 @@ final class GroupMemberRunner: Sendable {
     /// - Parameters:
     ///   - catchUp: called when the worker must read the config topic to its end, and then call
     ///     `caughtUp`.
-    ///   - tell: called with each assignment, in order.
+    ///   - onAssignment: called with each assignment, in order.
     init(
         _ settings: ConnectMember.Settings, _ network: NetworkSettings, _ log: Logger,
-        catchUp: @escaping @Sendable () -> Void, tell: @escaping @Sendable (GroupAssignment) -> Void
+        catchUp: @escaping @Sendable () -> Void,
+        onAssignment: @escaping @Sendable (GroupAssignment) -> Void
     ) throws(ClientError) {
         let departure = departure
         groupID = settings.groupID
@@ -41,7 +42,7 @@ final class GroupMemberRunner: Sendable {
         ) { outputs in
             for output in outputs {
                 switch output {
-                case .assigned(let assignment): tell(assignment)
+                case .assigned(let assignment): onAssignment(assignment)
                 case .left: departure.end()
                 case .lagging: catchUp()
                 case .failed(let reason):

@@ -79,7 +79,7 @@ final class WorkerCluster: Sendable {
         let lags = lags.continuation
         runner = try GroupMemberRunner(
             .init(settings, url: url), network, log, catchUp: { lags.yield() },
-            tell: { assignment in
+            onAssignment: { assignment in
                 worker.updateCluster { cluster, _ in cluster.assigned(assignment) }
             })
     }

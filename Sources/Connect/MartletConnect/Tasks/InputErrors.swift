@@ -24,13 +24,7 @@ final class InputErrors: Sendable {
         reportResets()
         // A sink may be started before its topics are created.
         let errors = consumer.readErrors.filter { $0.kafkaError != .unknownTopicOrPartition }
-        guard
-            let error = filter.withLock({
-                $0.error(among: errors, now: ClientLoop<ConsumerCore>.now)
-            })
-        else {
-            return task.reportRecovery(of: Self.subject)
-        }
-        task.reportError(error.description, of: Self.subject)
+        let error = filter.withLock { $0.error(among: errors, now: ClientLoop<ConsumerCore>.now) }
+        task.report(error?.description, of: Self.subject)
     }
 }
