@@ -63,6 +63,7 @@ package final class LinkAgent {
         status.findings = Array((status.findings + groups.findings).prefix(Self.maxFindings))
         status.groupsCopiedMs = groups.copiedMs
         status.finalCopy = groups.finalPass
+        status.omissions = Array(groups.omissions.prefix(BrokerLinkStatus.maxItems))
         status.finalClamp = clamp.finalPass
         for finding in status.findings where finding.kind != .waiting && !logged.contains(finding) {
             context.log(.warning, "\(finding)")

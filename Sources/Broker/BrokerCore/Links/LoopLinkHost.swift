@@ -61,7 +61,7 @@ final class LoopLinkHost: LinkHost {
             then(
                 outcome.decoded(Request.Response.self).map { ($0, body) }.mapError { failure in
                     LinkFinding(
-                        failure == .unsupportedVersion ? .unsupported : .unavailable, "",
+                        failure == .unsupportedVersion ? .incompatible : .unavailable, "",
                         "\(Request.apiKey.name) failed at the source's \(route.address): \(failure)."
                     )
                 })

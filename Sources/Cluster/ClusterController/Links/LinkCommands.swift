@@ -45,6 +45,7 @@ extension LinkChange {
         var values = values
         values["id"] = "\(KafkaUUID.random(using: &random))"
         values["producer.id.limit"] = "\(max(0, image.nextProducerID))"
+        if controller.storesLinkVerdicts { values["version"] = "2" }
         _ = try configure(name, from: [:], values)
         moveProducerIDs(above: 0)
     }

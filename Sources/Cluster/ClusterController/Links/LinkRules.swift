@@ -6,6 +6,8 @@ import NodeStatus
 extension SupportedFeatures {
     /// Registered by the nodes that keep linked topics read-only (ADR 66). Never finalized.
     package static let links = "martlet.links"
+    /// Registered by the nodes that know a link's `version` and `verdict`. Never finalized.
+    package static let linkVerdicts = "martlet.link.verdicts"
 }
 
 /// The rules that keep other requests from changing the state of links.
@@ -33,6 +35,9 @@ extension Controller {
             try checkLinkSupport("\(readOnly) cannot be set")
         }
     }
+
+    /// Whether every node can read a link with a verdict (ADR 82).
+    package var storesLinkVerdicts: Bool { node(lacking: SupportedFeatures.linkVerdicts) == nil }
 
     /// Throws unless every node supports links.
     func checkLinkSupport(_ subject: String) throws(DecisionFailure) {

@@ -52,6 +52,8 @@ final class GroupCopier {
     /// The end of the last complete round, in ms since 1970.
     private(set) var copiedMs: Int64?
     private(set) var finalPass: BrokerLinkStatus.GroupPass?
+    /// The groups that `finalPass` did not carry over.
+    private(set) var omissions: [LinkFinding] = []
     private let context: LinkContext
     private let client: SourceClient
     private var schedule = RoundSchedule()

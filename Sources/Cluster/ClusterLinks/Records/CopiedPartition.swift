@@ -96,6 +96,8 @@ final class CopiedPartition {
             preconditionFailure("\(name) cannot be \(event) while it is \(copy)")
         }
         copy = next
+        if case .ready(.fetch, _) = next { return }
+        status.sourceEpoch = nil
     }
 
     private func locate() {
@@ -190,7 +192,8 @@ final class CopiedPartition {
 
     /// Records that a response had nothing more for the partition.
     func confirm(_ now: ClockReading) {
-        guard copy.source != nil, let sourceEnd = status.sourceEndOffset else { return }
+        guard let source = copy.source, let sourceEnd = status.sourceEndOffset else { return }
+        status.sourceEpoch = source.epoch
         status.contactMs = now.wallMs
         status.problem = nil
         if end.rawValue >= sourceEnd {

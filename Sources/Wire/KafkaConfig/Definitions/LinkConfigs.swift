@@ -72,6 +72,8 @@ package enum LinkConfigs {
         key(
             "producer.id.limit", .long, "0", .atLeast(0),
             "End of the producer IDs that this cluster allocated before the link existed."),
+        key("version", .int, nil, .any, "2, unless the link has the defaults of Martlet 0.2.0."),
+        key("verdict", .string, nil, .any, "Items that have not carried over, as JSON."),
     ]
 
     /// The keys of Kafka's clients with which brokers connect to the source.

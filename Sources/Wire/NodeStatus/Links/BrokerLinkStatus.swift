@@ -27,15 +27,24 @@ package struct BrokerLinkStatus: Equatable, Sendable {
         }
     }
 
+    /// The maximum length of a list of items. No promotion can accept so many.
+    package static let maxItems = 5 * LinkVerdict.maxAccepted
+
     package var link: String
     /// Whether this broker copies the link's topics, configs and ACLs, and advances its phases.
     package var isSupervisor = false
     /// When this broker last copied its groups' offsets, in ms since 1970.
     package var groupsCopiedMs: Int64?
-    /// The last complete passes for the topics in `syncing` and for those in `finishing`.
+    /// The last complete passes for the topics in `syncing`, of which there may be none, and for
+    /// those in `finishing`.
     package var finalCopy: GroupPass?
     package var finalClamp: GroupPass?
     package var findings: [LinkFinding] = []
+    /// The groups that `finalCopy` did not carry over, each with its item. There are at most
+    /// `maxItems`. While topics are `syncing`, these are the groups of those topics.
+    package var omissions: [LinkFinding] = []
+    /// The items for which the supervisor holds a promotion back, at most `maxItems`.
+    package var unaccepted: [LinkFinding] = []
     /// The partitions that this broker leads, in order of name.
     package var partitions: [PartitionLinkStatus] = []
 
@@ -49,7 +58,9 @@ package struct BrokerLinkStatus: Equatable, Sendable {
             "groupsCopiedMs": groupsCopiedMs.map { .integer($0) }, "finalCopy": finalCopy?.value,
             "finalClamp": finalClamp?.value,
         ])
-        let values = [head] + findings.map(\.value) + partitions.map(\.value)
+        let items: [JSONValue] =
+            omissions.map { ["omission": $0.value] } + unaccepted.map { ["unaccepted": $0.value] }
+        let values = [head] + findings.map(\.value) + items + partitions.map(\.value)
         return values.enumerated().map {
             StatusKey.link.entry(link, "\($0)", value: $1.description)
         }
@@ -71,6 +82,10 @@ package struct BrokerLinkStatus: Equatable, Sendable {
                     all[last].partitions.append(partition)
                 } else if let finding = LinkFinding(fields) {
                     all[last].findings.append(finding)
+                } else if let finding = LinkFinding(JSONFields(value: fields["omission"])) {
+                    all[last].omissions.append(finding)
+                } else if let finding = LinkFinding(JSONFields(value: fields["unaccepted"])) {
+                    all[last].unaccepted.append(finding)
                 }
             }
         }

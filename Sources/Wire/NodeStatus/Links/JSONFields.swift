@@ -28,6 +28,11 @@ package struct JSONFields {
     /// Returns a string member.
     package func text(_ name: String) -> String? { object[name]?.string }
 
+    /// Returns the strings of an array.
+    package func texts(_ name: String) -> [String] {
+        (object[name]?.array ?? []).compactMap(\.string)
+    }
+
     /// Returns whether a member is `true`.
     package func flag(_ name: String) -> Bool { object[name]?.boolean == true }
 

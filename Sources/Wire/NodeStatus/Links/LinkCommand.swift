@@ -31,8 +31,13 @@ package struct LinkCommand: Equatable, Sendable {
     package var topics: [String]
     /// For `truncate`, the partitions of each topic; empty for all.
     package var partitions: [Int32]
+    /// For `promote`, the items that it may leave behind.
+    package var accepted: [LinkItem]
 
-    package init(_ action: Action, topics: [String] = [], partitions: [Int32] = []) {
+    package init(
+        _ action: Action, topics: [String] = [], partitions: [Int32] = [], accepted: [LinkItem] = []
+    ) {
+        self.accepted = accepted
         self.action = action
         self.topics = topics
         self.partitions = partitions
@@ -43,6 +48,7 @@ package struct LinkCommand: Equatable, Sendable {
         JSONValue.members([
             "action": .string(action.rawValue), "topics": .array(topics.map(JSONValue.string)),
             "partitions": .integers(partitions),
+            "accepted": accepted.isEmpty ? nil : .array(accepted.map { .string("\($0)") }),
         ]).description
     }
 
@@ -52,9 +58,13 @@ package struct LinkCommand: Equatable, Sendable {
             return nil
         }
         self.init(
-            action, topics: (fields["topics"]?.array ?? []).compactMap(\.string),
-            partitions: fields.numbers("partitions"))
-        for (name, count) in [("topics", topics.count), ("partitions", partitions.count)] {
+            action, topics: fields.texts("topics"), partitions: fields.numbers("partitions"),
+            accepted: fields.texts("accepted").compactMap(LinkItem.init))
+        let counts = [
+            ("topics", topics.count), ("partitions", partitions.count),
+            ("accepted", accepted.count),
+        ]
+        for (name, count) in counts {
             if let given = fields[name], given.array?.count != count { return nil }
         }
     }

@@ -12,6 +12,10 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
         case denied
         /// The source or this cluster lacks a feature, or a config cannot be copied.
         case unsupported
+        /// The source lacks a request without which the link cannot work.
+        case incompatible
+        /// Something does not carry over, although the link works as it is configured.
+        case omitted
         /// A local topic, group or setting prevents a copy.
         case conflict
         /// A SCRAM user, whose credentials cannot be read.
@@ -40,12 +44,18 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
     }
 
     private static let maxScalars = 1000
+    private static let maxTopics = 10
 
     package let kind: Kind
     /// The topic, partition, group or user concerned; empty for the whole link.
     package let subject: String
     /// The cause and the remedy, as sentences.
     package let message: String
+    /// The item that does not carry over. A promotion waits until it does, or is accepted.
+    package private(set) var item: LinkItem?
+    /// The linked topics whose promotion `item` concerns. If there are none, a topic concerns only
+    /// the promotion of the whole link, and any other item concerns every promotion.
+    package private(set) var topics: [String] = []
 
     /// Creates a finding. Long strings are shortened, because they may quote the source.
     package init(_ kind: Kind, _ subject: String = "", _ message: String) {
@@ -56,13 +66,38 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
 
     package var description: String { subject.isEmpty ? message : "\(subject): \(message)" }
 
+    /// Returns the finding as the reason why `item` does not carry over.
+    package func about(_ item: LinkItem, in topics: some Sequence<String> = []) -> LinkFinding {
+        var finding = self
+        let names = Set(topics).sorted()
+        finding.item = item
+        finding.topics = names.count > Self.maxTopics ? [] : names
+        return finding
+    }
+
+    /// Returns whether the finding's item belongs to the verdict of a promotion or a failover.
+    ///
+    /// - Parameter isWhole: whether the command ends the link, and so covers the omitted topics.
+    package func concerns(_ promoted: Set<String>, isWhole: Bool) -> Bool {
+        guard let item else { return false }
+        guard topics.isEmpty else { return topics.contains(where: promoted.contains) }
+        if case .topic = item { return isWhole }
+        return true
+    }
+
     var value: JSONValue {
-        ["kind": .string(kind.rawValue), "subject": .string(subject), "message": .string(message)]
+        .members([
+            "kind": .string(kind.rawValue), "subject": .string(subject),
+            "message": .string(message), "item": item.map { .string("\($0)") },
+            "topics": topics.isEmpty ? nil : .array(topics.map(JSONValue.string)),
+        ])
     }
 
     /// An unknown kind counts as `unavailable`.
     init?(_ fields: JSONFields?) {
         guard let fields, let message = fields.text("message") else { return nil }
         self.init(fields.choice("kind") ?? .unavailable, fields.text("subject") ?? "", message)
+        item = fields.text("item").flatMap(LinkItem.init)
+        topics = fields.texts("topics")
     }
 }

@@ -58,6 +58,9 @@ package struct LinkReport: Equatable, Sendable {
     package private(set) var setAside: [Offsets] = []
     /// The number of entries beyond `maxEntries`. The leaders' logs have all of them.
     package private(set) var omitted = 0
+    /// The sum of the source's known end offsets in the partitions that `uncopied` omits. It is
+    /// `nil` if there are none, and in the reports of 0.2.0.
+    package private(set) var omittedEnds: Int64?
 
     /// Creates the report of a promotion.
     package init(uncopied: [Offsets], aborted: [OpenLinkTransaction]) {
@@ -67,6 +70,8 @@ package struct LinkReport: Equatable, Sendable {
         self.uncopied = Array(sorted.prefix(Self.maxEntries))
         self.aborted = Array(aborted.prefix(Self.maxEntries))
         omitted = uncopied.count + aborted.count - self.uncopied.count - self.aborted.count
+        let rest = sorted.dropFirst(Self.maxEntries)
+        if !rest.isEmpty { omittedEnds = rest.reduce(0) { $0 &+ max($1.start, $1.end) } }
     }
 
     /// Creates the report of an alignment.
@@ -80,6 +85,7 @@ package struct LinkReport: Equatable, Sendable {
         .members([
             "uncopied": .rows(uncopied.map(\.row)), "aborted": .rows(aborted.map(\.row)),
             "setAside": .rows(setAside.map(\.row)), "omitted": .integer(omitted),
+            "omittedEnds": omittedEnds.map { .integer($0) },
         ])
     }
 
@@ -89,5 +95,6 @@ package struct LinkReport: Equatable, Sendable {
         aborted = fields.rows("aborted", width: 3).map(OpenLinkTransaction.init(row:))
         setAside = fields.rows("setAside", width: 4).map(Offsets.init(row:))
         omitted = fields.number("omitted") ?? 0
+        omittedEnds = fields.number("omittedEnds")
     }
 }

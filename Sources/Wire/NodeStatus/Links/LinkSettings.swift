@@ -86,6 +86,9 @@ package struct LinkSettings: Sendable {
 
     /// Zero for a link that is not stored.
     package var id: KafkaUUID { values["id"].flatMap { KafkaUUID($0) } ?? .zero }
+    /// Whether 0.2.0 has stored the link, or a cluster with such a node. It keeps their defaults.
+    package var isLegacy: Bool { values["id"] != nil && values["version"] == nil }
+    package var verdict: LinkVerdict { LinkVerdict(json: values[LinkVerdict.key]) }
     package var mode: Mode { Mode(rawValue: text("mode")) ?? .copy }
     package var acls: ACLScope { ACLScope(rawValue: text("acls")) ?? .none }
     package var sourceClusterID: String? { parsed["source.cluster.id"]?.text }

@@ -16,7 +16,10 @@ package struct PartitionLinkStatus: Equatable, Sendable {
     package var isSettled = false
     /// The source's high watermark at the last contact; `nil` if this leader has had none.
     package var sourceEndOffset: Int64?
-    /// The time of that contact, in ms since 1970.
+    /// The source's leader epoch in which a fetch last confirmed that the copy is a prefix of the
+    /// source's log; `nil` while that is in doubt.
+    package var sourceEpoch: Int32?
+    /// The time of the last contact, in ms since 1970.
     package var contactMs: Int64?
     /// The age of the copy in ms: 0 while it has all of the source's records.
     package var lagMs: Int64 = 0
@@ -48,6 +51,7 @@ package struct PartitionLinkStatus: Equatable, Sendable {
             "logStartOffset": .integer(logStartOffset), "highWatermark": .integer(highWatermark),
             "isSettled": .boolean(isSettled),
             "sourceEndOffset": sourceEndOffset.map { .integer($0) },
+            "sourceEpoch": sourceEpoch.map { .integer($0) },
             "contactMs": contactMs.map { .integer($0) }, "lagMs": .integer(lagMs),
             "syncedMs": syncedMs.map { .integer($0) }, "copiedBytes": .integer(copiedBytes),
             "problem": problem?.value,
@@ -69,6 +73,7 @@ package struct PartitionLinkStatus: Equatable, Sendable {
         highWatermark = fields.number("highWatermark") ?? 0
         isSettled = fields.flag("isSettled")
         sourceEndOffset = fields.number("sourceEndOffset")
+        sourceEpoch = fields.number("sourceEpoch")
         contactMs = fields.number("contactMs")
         lagMs = fields.number("lagMs") ?? 0
         syncedMs = fields.number("syncedMs")

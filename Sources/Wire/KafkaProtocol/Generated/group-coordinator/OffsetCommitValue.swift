@@ -21,15 +21,20 @@ public struct OffsetCommitValue: CoordinatorRecordValue, Sendable {
     public var expireTimestamp: Int64 = -1
     /// Versions 4+.
     public var topicID: KafkaUUID = .zero
+    /// Martlet only (ADR 83). In a linked topic, its generation if the link has copied the offset,
+    /// and the negated generation if a client has committed it here. Otherwise 0.
+    /// Versions 4+.
+    public var linkOrigin: Int32 = 0
 
     public init() {}
-    public init(offset: Int64 = 0, leaderEpoch: Int32 = -1, metadata: String = "", commitTimestamp: Int64 = 0, expireTimestamp: Int64 = -1, topicID: KafkaUUID = .zero) {
+    public init(offset: Int64 = 0, leaderEpoch: Int32 = -1, metadata: String = "", commitTimestamp: Int64 = 0, expireTimestamp: Int64 = -1, topicID: KafkaUUID = .zero, linkOrigin: Int32 = 0) {
         self.offset = offset
         self.leaderEpoch = leaderEpoch
         self.metadata = metadata
         self.commitTimestamp = commitTimestamp
         self.expireTimestamp = expireTimestamp
         self.topicID = topicID
+        self.linkOrigin = linkOrigin
     }
 
     public init(from reader: inout WireReader, version: Int16) throws(WireError) {
@@ -48,6 +53,7 @@ public struct OffsetCommitValue: CoordinatorRecordValue, Sendable {
                 let end = reader.offset + size
                 switch tag {
                 case 0 where version >= 4: topicID = try reader.readUUID()
+                case 10000 where version >= 4: linkOrigin = try reader.readInt32()
                 default: _ = try reader.take(size)
                 }
                 guard reader.offset == end else { throw .badTaggedFields }
@@ -67,10 +73,17 @@ public struct OffsetCommitValue: CoordinatorRecordValue, Sendable {
             var tags: UInt32 = 0
             let hasTag0 = version >= 4 && topicID != .zero
             if hasTag0 { tags += 1 }
+            let hasTag10000 = version >= 4 && linkOrigin != 0
+            if hasTag10000 { tags += 1 }
             writer.writeUnsignedVarint(tags)
             if hasTag0 {
                 let start = writer.beginTagged(0)
                 writer.write(topicID)
+                writer.endTagged(from: start)
+            }
+            if hasTag10000 {
+                let start = writer.beginTagged(10000)
+                writer.write(linkOrigin)
                 writer.endTagged(from: start)
             }
         }
