@@ -30,7 +30,8 @@ enum RecordSchemasFile {
         "transaction-coordinator",
     ]
 
-    /// All record schemas without comments.
+    /// All record schemas without comments. Martlet's own tags are omitted, so that the tools print
+    /// what Kafka's print.
     static func text(_ schemas: URL) throws -> String {
         var text = ""
         for folder in folders {
@@ -41,7 +42,7 @@ enum RecordSchemasFile {
                 for line in file.split(separator: "\n") {
                     var code = line[..<(line.firstRange(of: "//")?.lowerBound ?? line.endIndex)]
                     while code.last == " " { code.removeLast() }
-                    if !code.isEmpty { text += code + "\n" }
+                    if !code.isEmpty, !code.contains(" tag 10000") { text += code + "\n" }
                 }
             }
         }

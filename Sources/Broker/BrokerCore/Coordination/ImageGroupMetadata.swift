@@ -9,6 +9,7 @@ struct ImageGroupMetadata: GroupMetadataSource {
     /// The last metadata log offset included in `image`.
     let version: Int64
     let changes: GroupTopicChanges
+    let links: ConfiguredLinks
 
     var topicNames: [String] { image.topics.names }
     var groupVersion: Int16 { image.features.level(of: .group) }
@@ -31,6 +32,7 @@ struct ImageGroupMetadata: GroupMetadataSource {
     }
 
     func wasLinked(_ topic: String) -> Bool { image.linkState(of: topic) != nil }
+    func linkGeneration(of topic: String) -> Int32? { links.generation(ofCopy: topic, in: image) }
 
     func groupConfigs(of group: String) -> ConfigSet {
         image.configs[ConfigResource(.group, group)]

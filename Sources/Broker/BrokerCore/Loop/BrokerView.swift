@@ -135,7 +135,8 @@ public final class BrokerView: Sendable {
         groupEnvironment = GroupEnvironment(
             settings: coordination.groups,
             metadata: ImageGroupMetadata(
-                image: controller.image, version: imageOffset.rawValue, changes: topicChanges))
+                image: controller.image, version: imageOffset.rawValue, changes: topicChanges,
+                links: links))
     }
 
     /// Returns this node's partitions of a topic.

@@ -60,6 +60,16 @@ package struct ConfiguredLinks: Sendable {
 
     /// Returns a link's topics, including the promoted ones, by name.
     package func topics(of link: LinkSettings) -> [String: LinkedTopic] { topics[link.id] ?? [:] }
+
+    /// Returns the generation of a topic that is linked and not promoted. Without links, it does
+    /// no lookup.
+    package func generation(ofCopy topic: String, in image: MetadataImage) -> Int32? {
+        guard !links.isEmpty || !unreadable.isEmpty else { return nil }
+        let state =
+            unreadable.isEmpty
+            ? topics.values.compactMap { $0[topic] }.first : image.linkState(of: topic)
+        return state?.phase == .promoted ? nil : state?.generation
+    }
 }
 
 extension MetadataImage {

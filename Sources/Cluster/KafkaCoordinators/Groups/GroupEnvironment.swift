@@ -62,11 +62,15 @@ public protocol GroupMetadataSource: Sendable {
     func groupConfigs(of group: String) -> ConfigSet
     /// Returns whether a link copies or has copied the topic from another cluster.
     func wasLinked(_ topic: String) -> Bool
+    /// Returns the generation of a linked topic, or `nil` if it is promoted or was never linked.
+    func linkGeneration(of topic: String) -> Int32?
 }
 
 extension GroupMetadataSource {
     /// Returns `false`, for a cluster without links.
     public func wasLinked(_ topic: String) -> Bool { false }
+    /// Returns `nil`, for a cluster without links.
+    public func linkGeneration(of topic: String) -> Int32? { nil }
 }
 
 /// The creation, change or deletion of a topic.

@@ -69,7 +69,7 @@ package final class RestoredPositions {
                     let value = OffsetCommitValue(
                         offset: end, leaderEpoch: -1, metadata: commit.metadata,
                         commitTimestamp: commit.commitMs, expireTimestamp: commit.expireMs,
-                        topicID: commit.topicID)
+                        topicID: commit.topicID, linkOrigin: commit.linkOrigin)
                     let key = OffsetCommitKey(group: group, topic: name, partition: partition)
                     records.append(.offsetCommit(key, value))
                 }

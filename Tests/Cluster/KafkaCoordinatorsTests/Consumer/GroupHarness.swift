@@ -14,6 +14,7 @@ struct StubMetadata: GroupMetadataSource {
     private var topics: [String: (id: KafkaUUID, partitions: Int32)] = [:]
     private var changes = GroupTopicChanges(since: 0)
     var configs: [String: ConfigSet] = [:]
+    var generations: [String: Int32] = [:]
 
     static func id(_ name: String) -> KafkaUUID {
         KafkaUUID(high: 1, low: name.utf8.reduce(0) { $0 << 8 | UInt64($1) })
@@ -37,6 +38,7 @@ struct StubMetadata: GroupMetadataSource {
     }
     func racks(of topic: KafkaUUID, partition: Int32) -> [String] { [] }
     func groupConfigs(of group: String) -> ConfigSet { configs[group] ?? [:] }
+    func linkGeneration(of topic: String) -> Int32? { generations[topic] }
 }
 
 /// An in-memory group shard whose writes commit immediately and whose clock advances only

@@ -41,12 +41,15 @@ struct OffsetCommitPlan {
         let error = check(target, partition, metadata)
         outcomes.append(error)
         guard error == .none else { return }
+        // The only record version with an expiration time has no origin.
+        let expireMs = target.linkOrigin == 0 ? expireMs : -1
         planned.append(
             .offsetCommit(
                 OffsetCommitKey(group: groupID, topic: target.name, partition: partition),
                 OffsetCommitValue(
                     offset: offset, leaderEpoch: leaderEpoch, metadata: metadata ?? "",
-                    commitTimestamp: commitMs, expireTimestamp: expireMs, topicID: target.id)))
+                    commitTimestamp: commitMs, expireTimestamp: expireMs, topicID: target.id,
+                    linkOrigin: target.linkOrigin)))
     }
 
     private mutating func check(
@@ -104,6 +107,8 @@ public typealias TopicFilter = @Sendable (String) -> Bool
 struct CommitTarget {
     var name: String
     var id: KafkaUUID
+    /// The origin of the offsets (`CopiedOffset.origin`), which is a client unless it is changed.
+    var linkOrigin: Int32
     private var partitions: Int32
     private var unknown: KafkaError
 
@@ -118,6 +123,7 @@ struct CommitTarget {
     ) {
         self.name = hasID ? metadata.topicName(of: id) ?? "" : name
         self.id = hasID ? id : metadata.topicID(of: name) ?? .zero
+        linkOrigin = 0 &- (metadata.linkGeneration(of: self.name) ?? 0)
         let count = metadata.partitionCount(of: self.id)
         partitions = count ?? 0
         unknown = hasID && count == nil ? .unknownTopicID : .unknownTopicOrPartition

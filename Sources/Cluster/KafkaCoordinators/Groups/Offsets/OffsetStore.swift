@@ -15,6 +15,8 @@ struct CommittedOffset: Equatable {
     var expireMs: Int64
     /// The topic id, or `zero` for commits that predate topic ids.
     var topicID: KafkaUUID
+    /// See `CopiedOffset.origin`.
+    var linkOrigin: Int32
     /// The offset of the commit record in the log.
     var recordOffset: Offset
 
@@ -25,6 +27,7 @@ struct CommittedOffset: Equatable {
         commitMs = value.commitTimestamp
         expireMs = value.expireTimestamp
         topicID = value.topicID
+        linkOrigin = value.linkOrigin
         self.recordOffset = recordOffset
     }
 }
