@@ -67,8 +67,20 @@ package protocol LinkHost: AnyObject {
     func startShareGroup(
         at offsets: [CopiedOffset], inShard shard: Int32, then: @escaping (KafkaError) -> Void
     )
+    /// Reads the start offsets of share-partitions, in order; -1 where there is none. `then`
+    /// receives `nil` after a failure.
+    func shareStartOffsets(of keys: [SharePartitionKey], then: @escaping ([Int64]?) -> Void)
     /// Requests the creation of `__consumer_offsets`.
     func createGroupTopic()
+}
+
+extension LinkHost {
+    /// Reports no start offsets, for a host without a share coordinator.
+    package func shareStartOffsets(
+        of keys: [SharePartitionKey], then: @escaping ([Int64]?) -> Void
+    ) {
+        after(ms: 0) { then(keys.map { _ in -1 }) }
+    }
 }
 
 /// The importance of a line in the broker's log.

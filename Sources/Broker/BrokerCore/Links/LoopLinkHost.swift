@@ -216,6 +216,13 @@ final class LoopLinkHost: LinkHost {
         }
     }
 
+    func shareStartOffsets(of keys: [SharePartitionKey], then: @escaping ([Int64]?) -> Void) {
+        let finish = timed { (outcomes: [ShareStateOutcome]) in
+            then(try? outcomes.map { try $0.result.get().startOffset })
+        }
+        loop.persist(keys.map { ShareStateOperation(.summary, $0) }, now: now, then: finish)
+    }
+
     func createGroupTopic() {
         guard let kind = InternalTopic(named: TopicName.consumerOffsets) else { return }
         // The supervisor repeats this until the topic exists.

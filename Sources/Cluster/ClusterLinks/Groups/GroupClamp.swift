@@ -20,9 +20,10 @@ final class GroupClamp {
         guard !shards.isEmpty else { return }
         renew(shards)
         let due = context.topics { $0 == .finishing || $0 == .aligning }.filter(\.state.needsClamp)
-        guard !due.isEmpty, clamps.start(context.host.now, pauseMs: RoundSchedule.urgentMs) else {
-            return
-        }
+        let isDone = finalPass?.fingerprint == LinkProgress.fingerprint(due)
+        let isAwaited = !isDone && due.contains { $0.state.phase == .finishing }
+        let pauseMs = isAwaited ? 0 : RoundSchedule.urgentMs
+        guard !due.isEmpty, clamps.start(context.host.now, pauseMs: pauseMs) else { return }
         context.statuses(of: due) { [self] progress in
             let topics = progress.clamped(among: due)
             let pass = BrokerLinkStatus.GroupPass(
@@ -43,10 +44,10 @@ final class GroupClamp {
         to logs: [TopicPartition: PartitionLinkStatus], _ shards: [Int32],
         then: @escaping (Bool) -> Void
     ) {
+        let revisions = Dictionary(logs.map { ($0.key.topic, $0.value.revision) }) { $1 }
         gather(shards) { [context] (shard, done: @escaping (Bool?) -> Void) in
             let states = context.states
-            let current = logs.filter { states[$0.key.topic]?.revision == $0.value.revision }
-            let names = Set(current.keys.map(\.topic))
+            let names = Set(revisions.filter { states[$0.key]?.revision == $0.value }.keys)
             context.host.withGroups(
                 inShard: shard,
                 { machine, now in
@@ -71,13 +72,11 @@ final class GroupClamp {
             return
         }
         let names = Set(context.states.filter { $0.value.phase.isCopy }.keys)
-        gather(shards) { [context] (shard, done: @escaping (Int?) -> Void) in
+        gather(shards) { [context] (shard, done: @escaping (()?) -> Void) in
             context.host.withGroups(
                 inShard: shard,
                 { machine, now in
-                    let old = machine.offsets(in: names, before: now.wallMs - retentionMs / 2)
-                    // A group with members rejects this, and its offsets do not expire.
-                    return machine.commit(old, now).count
+                    machine.renewOffsets(in: names, before: now.wallMs - retentionMs / 2, now)
                 }, then: done)
         } then: { [self] _ in
             renewals.end(context.host.now)

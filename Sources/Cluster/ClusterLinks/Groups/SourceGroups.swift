@@ -1,4 +1,3 @@
-import KafkaCoordinators
 import KafkaProtocol
 import KafkaText
 import KafkaWire
@@ -101,91 +100,18 @@ extension SourceClient {
         }
     }
 
-    /// Requests a group's offsets in some topics.
-    ///
-    /// - Parameter stable: the partitions in which an open transaction with offsets makes the
-    ///   request fail. Unless they are named, a group's first offset there goes unnoticed.
-    func offsets(
-        of group: SourceGroup, in topics: Set<String>,
-        stable: [OffsetFetchRequest.OffsetFetchRequestTopic]?,
-        then: @escaping Then<[CopiedOffset]>
-    ) {
-        guard let coordinator = group.coordinator else {
-            return find(group) { [self] in
-                switch $0 {
-                case .success(let found):
-                    offsets(of: found, in: topics, stable: stable, then: then)
-                case .failure(let failure): then(.failure(failure))
-                }
-            }
-        }
-        func finish(_ api: String, _ result: Result<(Int16, [(Int16, CopiedOffset)]), LinkFinding>)
-        {
-            then(
-                result.flatMap { code, all in
-                    let own = all.filter { topics.contains($0.1.partition.topic) }
-                    let error = KafkaError(code: ([code] + own.map(\.0)).first { $0 != 0 } ?? 0)
-                    guard error == .none else { return .failure(LinkFinding(error, group.id, api)) }
-                    return .success(own.map(\.1).filter { $0.offset >= 0 })
-                })
-        }
-        if group.isShareGroup {
-            let request = DescribeShareGroupOffsetsRequest(groups: [
-                .init(groupID: group.id, topics: nil)
-            ])
-            return send(request, to: coordinator) {
-                finish("DescribeShareGroupOffsets", $0.map { Self.offsets(in: $0, of: group.id) })
-            }
-        }
-        let request = OffsetFetchRequest(
-            groupID: group.id, topics: stable, requireStable: stable != nil)
-        send(request, versions: 7...7, to: coordinator) {
-            finish("OffsetFetch", $0.map { Self.offsets(in: $0, of: group.id) })
-        }
-    }
-
-    private func find(_ group: SourceGroup, then: @escaping Then<SourceGroup>) {
-        send(FindCoordinatorRequest(key: group.id), versions: 1...3) { result in
+    /// Looks up the coordinator of a group that no broker has listed.
+    func find(group: String, then: @escaping Then<SourceGroup>) {
+        send(FindCoordinatorRequest(key: group), versions: 1...3) { result in
             then(
                 result.flatMap { response in
                     guard response.errorCode == 0, 1...65535 ~= response.port else {
                         let error = KafkaError(code: response.errorCode)
-                        return .failure(LinkFinding(error, group.id, "FindCoordinator"))
+                        return .failure(LinkFinding(error, group, "FindCoordinator"))
                     }
                     let address = HostPort(host: response.host, port: Int(response.port))
-                    return .success(SourceGroup(id: group.id, coordinator: address))
+                    return .success(SourceGroup(id: group, coordinator: address))
                 })
         }
-    }
-
-    private static func offsets(
-        in response: OffsetFetchResponse, of group: String
-    ) -> (Int16, [(Int16, CopiedOffset)]) {
-        var found: [(Int16, CopiedOffset)] = []
-        for topic in response.topics {
-            for entry in topic.partitions {
-                let offset = CopiedOffset(
-                    group: group,
-                    partition: TopicPartition(topic: topic.name, partition: entry.partitionIndex),
-                    offset: entry.committedOffset, leaderEpoch: entry.committedLeaderEpoch,
-                    metadata: entry.metadata ?? "")
-                found.append((entry.errorCode, offset))
-            }
-        }
-        return (response.errorCode, found)
-    }
-
-    private static func offsets(
-        in response: DescribeShareGroupOffsetsResponse, of group: String
-    ) -> (Int16, [(Int16, CopiedOffset)]) {
-        var found: [(Int16, CopiedOffset)] = []
-        for topic in response.groups.first?.topics ?? [] {
-            for entry in topic.partitions {
-                let name = TopicPartition(topic: topic.topicName, partition: entry.partitionIndex)
-                let offset = CopiedOffset(group: group, partition: name, offset: entry.startOffset)
-                found.append((entry.errorCode, offset))
-            }
-        }
-        return (response.groups.first?.errorCode ?? -1, found)
     }
 }
