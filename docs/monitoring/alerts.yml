@@ -384,7 +384,7 @@ groups:
           condition: link-lag
           manual: docs/operations/links.md#reading-the-status
       - alert: KafkaLinkFailing
-        expr: sum by (job, link, kind) (martlet_link_findings{kind=~"unavailable|denied|conflict"}) > 0
+        expr: sum by (job, link, kind) (martlet_link_findings{kind=~"unavailable|denied|conflict|incompatible"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

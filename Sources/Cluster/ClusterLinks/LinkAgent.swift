@@ -10,6 +10,7 @@ package final class LinkAgent {
     private let groups: GroupCopier
     private let clamp: GroupClamp
     private let follower: SourceFollower
+    private let watch: SourceWatch
     private let transitions: LocalTransitions
     private let publish: (BrokerLinkStatus) -> Void
     private var isRefreshDue = false
@@ -24,11 +25,12 @@ package final class LinkAgent {
     package init(
         _ settings: LinkSettings, host: any LinkHost, publish: @escaping (BrokerLinkStatus) -> Void
     ) {
-        context = LinkContext(settings, host: host)
+        context = LinkContext(settings, host: host, tracksSettings: true)
         records = RecordCopier(context)
         groups = GroupCopier(context)
         clamp = GroupClamp(context)
         follower = SourceFollower(context)
+        watch = SourceWatch(context)
         transitions = LocalTransitions(context)
         self.publish = publish
         context.after(ms: 0) { [self] in tick() }
@@ -58,22 +60,32 @@ package final class LinkAgent {
         if status.isSupervisor {
             follower.startIfDue()
             transitions.startIfDue()
-            status.findings = transitions.findings + follower.findings
+            watch.startIfDue()
+            status.findings = transitions.findings + watch.findings + follower.findings
+            status.unaccepted = Array(follower.unaccepted.prefix(BrokerLinkStatus.maxItems))
         }
         status.findings = Array((status.findings + groups.findings).prefix(Self.maxFindings))
         status.groupsCopiedMs = groups.copiedMs
         status.finalCopy = groups.finalPass
         status.omissions = Array(groups.omissions.prefix(BrokerLinkStatus.maxItems))
         status.finalClamp = clamp.finalPass
-        for finding in status.findings where finding.kind != .waiting && !logged.contains(finding) {
-            context.log(.warning, "\(finding)")
-        }
-        logged = status.findings
+        log(status.findings + status.omissions)
         publish(status)
         let isBusy = context.states.values.contains {
             $0.phase != .copying && $0.phase != .promoted
         }
         context.after(ms: isBusy ? Self.busyTickMs : Self.tickMs) { [self] in tick() }
+    }
+
+    /// Logs each finding once for as long as it lasts.
+    private func log(_ findings: [LinkFinding]) {
+        guard findings != logged else { return }
+        var known = Set(logged.map(\.description))
+        for finding in findings
+        where finding.kind != .waiting && known.insert(finding.description).inserted {
+            context.log(.warning, "\(finding)")
+        }
+        logged = findings
     }
 }
 

@@ -14,21 +14,23 @@ final class LinkContext {
     /// The local topics that had to be empty to be linked, and were not.
     var occupiedTopics: Set<KafkaUUID> = []
     private var lastSettings: LinkSettings
+    private let tracksSettings: Bool
 
     /// The maximum number of steps, and of the partitions that they affect, in one request.
     private static let maxSteps = 200
     private static let maxPartitions = 5000
 
-    init(_ settings: LinkSettings, host: any LinkHost) {
+    /// - Parameter tracksSettings: whether the stored link's settings replace the given ones.
+    init(_ settings: LinkSettings, host: any LinkHost, tracksSettings: Bool = false) {
         lastSettings = settings
+        self.tracksSettings = tracksSettings
         self.host = host
     }
 
     /// The current settings, or the last ones of a deleted link.
     var settings: LinkSettings {
-        if let current = host.configured.links[lastSettings.name], current.id == lastSettings.id {
-            lastSettings = current
-        }
+        let stored = tracksSettings ? host.configured.links[lastSettings.name] : nil
+        if let stored, stored.id == lastSettings.id { lastSettings = stored }
         return lastSettings
     }
 
@@ -83,8 +85,9 @@ final class LinkContext {
                 zip(chunk, response.responses).compactMap { step, result in
                     let error = KafkaError(code: result.errorCode)
                     if error == .none || error == .invalidUpdateVersion { return nil }
-                    let kind: LinkFinding.Kind = error.isRetriable ? .unavailable : .conflict
-                    return LinkFinding(kind, step.topic, result.errorMessage ?? error.message)
+                    let message = result.errorMessage ?? error.message
+                    if error.isRetriable { return LinkFinding(.unavailable, step.topic, message) }
+                    return step.omission(LinkFinding(.conflict, step.topic, message))
                 })
         }
     }
@@ -99,11 +102,24 @@ final class LinkContext {
         }
         let brokers = Set(images.flatMap { $0.partitions.map(\.leader) }).filter { $0 >= 0 }
         let name = settings.name
-        let names = topics.map(\.image.name)
-        gather(names.isEmpty ? [] : brokers.sorted()) { [host] broker, done in
+        // An empty list would select all partitions, and no link has the groups' topic.
+        let names = topics.isEmpty ? [TopicName.consumerOffsets] : topics.map(\.image.name)
+        gather(brokers.sorted()) { [host] broker, done in
             host.status(at: broker, link: name, topics: names, then: done)
         } then: { (found: [BrokerLinkStatus?]) in
             then(LinkProgress(found.compactMap { $0 }))
+        }
+    }
+}
+
+extension LinkStep {
+    /// Returns the step's failure with the item that then does not carry over.
+    fileprivate func omission(_ failure: LinkFinding) -> LinkFinding {
+        switch action {
+        case .create, .adopt: failure.about(.topic(topic))
+        case .update: failure.about(.topic(topic), in: [topic])
+        case .addACL, .removeACL: failure.about(.acls)
+        default: failure
         }
     }
 }

@@ -33,6 +33,9 @@ struct LinkProgress {
                     topic.state.phase == .aligning
                     ? "Start or reassign absent ones."
                     : "If too few are in sync, start their brokers or lower min.insync.replicas."
+                if let problem = status?.problem, problem.kind.isRejection {
+                    return .failure(problem)
+                }
                 let reason =
                     status.map {
                         $0.problem?.message ?? "Its replicas have not caught up. \(remedy)"
@@ -62,6 +65,15 @@ struct LinkProgress {
         let fingerprint = Self.fingerprint(topics)
         let passes = brokers.compactMap(pass).filter { $0.fingerprint == fingerprint }
         return Set(passes.flatMap(\.shards)).isSuperset(of: 0..<Int32(shards))
+    }
+
+    /// Returns the groups that the coordinators could not carry over while the given topics were
+    /// `syncing`; `nil` until those of all `shards` have completed a pass.
+    func omittedGroups(syncing topics: [LinkContext.Topic], shards: Int) -> [LinkFinding]? {
+        guard covers(topics, shards: shards, by: \.finalCopy) else { return nil }
+        let fingerprint = Self.fingerprint(topics)
+        let current = brokers.filter { $0.finalCopy?.fingerprint == fingerprint }
+        return shards == 0 ? [] : current.flatMap(\.omissions)
     }
 
     /// Returns a number that identifies some topics and their revisions.

@@ -15,6 +15,8 @@ private func fuzzLinkText(_ input: RawSpan) {
     if let command = LinkCommand(json: text) {
         require(LinkCommand(json: command.json) == command, "a command changed in a round trip")
     }
+    let verdict = LinkVerdict(json: text)
+    require(LinkVerdict(json: verdict.json) == verdict, "a verdict changed in a round trip")
     if let step = JSONFields(text).flatMap(LinkStep.init) {
         let copy = JSONFields(step.json(.zero)).flatMap(LinkStep.init)
         require(copy == step, "a step changed in a round trip")

@@ -11,6 +11,10 @@ import Testing
         DoctorChecksTests.Plant("link-stopped") { $0.links = [link(lagMs: 300_000, .diverged)] },
         DoctorChecksTests.Plant("link-lag") { $0.links = [link(lagMs: 300_000)] },
         DoctorChecksTests.Plant("link-failing") { $0.links = [link(lagMs: 299_999, .denied)] },
+        DoctorChecksTests.Plant("link-incomplete") {
+            $0.links = [link(lagMs: 0)]
+            $0.links[0].verdict.settle(.init([LinkFinding(.denied, "g", "").about(.group("g"))]))
+        },
     ]
 
     private static func link(lagMs: Int64, _ kind: LinkFinding.Kind? = nil) -> LinkOverview {

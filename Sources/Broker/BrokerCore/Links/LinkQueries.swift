@@ -21,6 +21,8 @@ extension StatusRequest {
             $0.subject.isEmpty || mayDescribe($0.subject)
                 ? $0 : LinkFinding($0.kind, "", "The details need ALTER on the cluster.")
         }
+        status.omissions = []
+        status.unaccepted = []
         return status
     }
 
@@ -39,7 +41,9 @@ extension StatusRequest {
         let host = loop.startedLinks().host
         let ticket = loop.suspend(context)
         host.now = context.now
-        DryRun.start(settings, host: host) { findings in
+        // A link that has failed over copies nothing more.
+        let start = settings.mode == .failover ? SourceWatch.check : DryRun.start
+        start(settings, host) { findings in
             var status = BrokerLinkStatus(link: name)
             status.findings = findings
             complete(ticket, with: success(Self.configs(status.entries)), now: host.now)

@@ -12,8 +12,26 @@ extension LinkOverview {
             "name": .string(name), "state": .string(condition), "source": .string(source),
             "lagRecords": number(topics.lagRecords), "lagMs": number(topics.lagMs),
             "groupsCopiedMs": number(groupsCopiedMs), "settings": .object(JSONObject(settings)),
-            "findings": .array(findings.map(\.json)),
+            "findings": .array(findings.map(\.json)), "verdict": verdictJSON,
+            "unaccepted": .array(unaccepted.map(\.json)),
             "topics": .array(topics.map { $0.json(withPartitions: withPartitions) }),
+        ]
+    }
+
+    /// The outcome, and the items of each list with the number of those that are not listed.
+    package var verdictJSON: JSONValue {
+        let left = verdict.settled.listed.map { finding in
+            finding.item.map { LinkFinding(finding.kind, finding.subject, finding.cause).about($0) }
+        }
+        return [
+            "outcome": outcome.map { .string($0.rawValue) } ?? .null,
+            "leftBehind": .array(left.compactMap { $0?.json }),
+            "leftBehindUnlisted": .integer(verdict.settled.unlisted),
+            "failedOver": .array(failedOver.map { .string($0.name) }),
+            "lateWrites": .array(lateWrites.map(\.json)),
+            "notCopied": .array(openItems.listed.map(\.json)),
+            "notCopiedUnlisted": .integer(openItems.unlisted),
+            "accepted": .array(verdict.accepted.map { .string("\($0)") }),
         ]
     }
 }
@@ -62,9 +80,12 @@ extension LinkOverview.Topic {
 }
 
 extension LinkFinding {
-    /// The kind, the subject and the message as an object.
+    /// The kind, the subject, the message and any item as an object.
     package var json: JSONValue {
-        ["kind": .string(kind.rawValue), "subject": .string(subject), "message": .string(message)]
+        .members([
+            "kind": .string(kind.rawValue), "subject": .string(subject),
+            "message": .string(message), "item": item.map { .string("\($0)") },
+        ])
     }
 }
 

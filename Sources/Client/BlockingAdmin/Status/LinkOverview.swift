@@ -36,11 +36,15 @@ package struct LinkOverview: Sendable {
     }
 
     package let name: String
-    /// The stored settings, by key without the prefix.
+    /// The stored settings, by key without the prefix, apart from the verdict.
     package var values: [String: String]
+    package var verdict: LinkVerdict
+    /// The items for which the supervisor holds a promotion back.
+    package var unaccepted: [LinkFinding] = []
     /// In order of name.
     package var topics: [Topic] = []
-    /// The findings of all brokers and partitions. Those that differ only in subject are merged.
+    /// The findings of all brokers and partitions. Those that differ only in subject are merged,
+    /// unless they have an item.
     package var findings: [LinkFinding] = []
     /// When the slowest coordinator last copied its groups' offsets, in ms since 1970.
     package var groupsCopiedMs: Int64?
@@ -50,6 +54,7 @@ package struct LinkOverview: Sendable {
     package init(name: String, values: [String: String]) {
         self.name = name
         self.values = values
+        verdict = LinkVerdict(json: self.values.removeValue(forKey: LinkVerdict.key))
     }
 
     package var source: String { values["bootstrap.servers"] ?? "" }
@@ -66,7 +71,7 @@ package struct LinkOverview: Sendable {
         if isFinished { return values["mode"] == "failover" ? "failed-over" : "promoted" }
         if topics.contains(where: { !$0.stopped.isEmpty }) { return "stopped" }
         if isPaused { return "paused" }
-        if findings.contains(where: { $0.kind == .unavailable || $0.kind == .denied }) {
+        if findings.contains(where: { $0.kind == .unavailable || $0.kind.isRejection }) {
             return "failing"
         }
         let settled: [LinkedTopic.Phase] = [.aligning, .copying, .promoted]
@@ -106,15 +111,21 @@ extension LinkFinding {
     {
         var firsts: [LinkFinding] = []
         var subjects: [String: Set<String>] = [:]
+        var items: [LinkFinding] = []
         for (broker, finding) in reports {
+            guard finding.item == nil else {
+                items.append(finding)
+                continue
+            }
             let isLocal = finding.subject.isEmpty && finding.kind == .unavailable
             if subjects[finding.message] == nil { firsts.append(finding) }
             subjects[finding.message, default: []]
                 .insert(isLocal ? "broker \(broker)" : finding.subject)
         }
-        return firsts.map { first in
+        let merged = firsts.map { first in
             let names = (subjects[first.message] ?? []).filter { !$0.isEmpty }.sorted()
             return LinkFinding(first.kind, Formatting.list(names), first.message)
         }
+        return merged + items
     }
 }

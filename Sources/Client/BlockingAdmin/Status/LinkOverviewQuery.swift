@@ -91,6 +91,7 @@ extension LinkOverview {
                 continue
             }
             reports += status.findings.map { (broker.rawValue, $0) }
+            unaccepted += status.unaccepted
             groupsCopiedMs = [groupsCopiedMs, status.groupsCopiedMs].compactMap { $0 }.min()
             for found in status.partitions {
                 guard let index = indices[found.partition.topic] else {

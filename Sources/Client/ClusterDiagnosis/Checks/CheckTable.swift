@@ -33,6 +33,7 @@ extension Check {
         Check("link-stopped", needs: .settings) { $0.stoppedLinks() },
         Check("link-lag", needs: .settings) { $0.laggingLinks() },
         Check("link-failing", needs: .settings) { $0.failingLinks() },
+        Check("link-incomplete", needs: .settings) { $0.incompleteLinks() },
         Check("table-stopped", needs: .groups) { $0.tables(thatAre: .stopped) },
         Check("table-failing", needs: .groups) { $0.tables(thatAre: .failing) },
         Check("table-silent", needs: .groups) { $0.silentTables() },

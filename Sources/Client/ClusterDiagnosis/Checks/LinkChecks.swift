@@ -41,16 +41,35 @@ extension ClusterSnapshot {
     func failingLinks() -> [Finding] {
         links.compactMap { link in
             let kinds: [LinkFinding.Kind] =
-                link.isFinished
-                ? [.sourceWritten] : [.sourceWritten, .unavailable, .denied, .conflict]
-            let found = kinds.flatMap { kind in link.findings.filter { $0.kind == kind } }
+                link.isFinished ? [] : [.incompatible, .unavailable, .denied, .conflict]
+            let found =
+                link.lateWrites + kinds.flatMap { kind in link.findings.filter { $0.kind == kind } }
             guard let first = found.first else { return nil }
             return Finding(
                 subject: "link \(link.name)",
                 cause: "it reports \(Formatting.count(found.count, "problem")), such as "
                     + "'\(first.kind.rawValue)'"
                     + (first.subject.isEmpty ? "" : " for \(first.subject)"),
-                remedy: first.message, command: describing(link))
+                remedy: first.message.isEmpty ? nil : first.message, command: describing(link))
+        }
+    }
+
+    /// Returns a finding for each link whose verdict lists items or failed-over topics.
+    func incompleteLinks() -> [Finding] {
+        links.compactMap { link in
+            let left = link.verdict.settled
+            let more = left.unlisted > 0 ? [Formatting.count(left.unlisted, "other item")] : []
+            let items = left.items.map(\.description) + more
+            let forced = link.failedOver.map(\.name)
+            let causes = [
+                items.isEmpty ? nil : "\(Formatting.list(items)) did not carry over",
+                forced.isEmpty
+                    ? nil : "\(Formatting.list(forced)) may lack records after the failover",
+            ].compactMap { $0 }
+            guard !causes.isEmpty else { return nil }
+            return Finding(
+                subject: "link \(link.name)", cause: causes.joined(separator: ", and "),
+                remedy: nil, command: describing(link))
         }
     }
 

@@ -70,14 +70,10 @@ extension LinkChange {
         switch command.action {
         case .create: break
         case .delete: try delete(link, try self.topics([], of: link))
-        case .promote: try promote(topics, of: link, isWhole: isWhole)
-        case .failover:
-            if isWhole { set("mode", to: "failover", inLink: link.name) }
-            for (topic, state) in topics where state.phase.isCopy && state.phase != .stopping {
-                enter(.stopping, state, of: topic.name)
-            }
+        case .promote: try promote(topics, of: link, isWhole: isWhole, command.accepted)
+        case .failover: failOver(topics, of: link, isWhole: isWhole)
         case .cancel:
-            let waiting = topics.filter { [.draining, .syncing].contains($0.state.phase) }
+            let waiting = topics.filter(\.state.phase.awaitsSource)
             if link.mode == .promote, !waiting.isEmpty { set("mode", to: nil, inLink: link.name) }
             for (topic, state) in waiting { enter(.copying, state, of: topic.name) }
         case .truncate, .recopy:
@@ -113,8 +109,17 @@ extension LinkChange {
         for key in link.values.keys.sorted() { set(key, to: nil, inLink: link.name) }
     }
 
+    private mutating func failOver(_ topics: Topics, of link: LinkSettings, isWhole: Bool) {
+        let copies = topics.filter { $0.state.phase.isCopy && $0.state.phase != .stopping }
+        if !copies.isEmpty || isWhole && link.mode == .copy {
+            abandonOpenItems(of: link, with: Set(copies.map(\.topic.name)), isWhole: isWhole)
+        }
+        if isWhole { set("mode", to: "failover", inLink: link.name) }
+        for (topic, state) in copies { enter(.stopping, state, of: topic.name) }
+    }
+
     private mutating func promote(
-        _ topics: Topics, of link: LinkSettings, isWhole: Bool
+        _ topics: Topics, of link: LinkSettings, isWhole: Bool, _ accepted: [LinkItem]
     ) throws(DecisionFailure) {
         let pending = topics.filter { $0.state.phase.copies || $0.state.phase == .aligning }
         let obstacle: String? =
@@ -132,7 +137,14 @@ extension LinkChange {
                 "Link \(link.name) cannot be promoted, because \(obstacle). Let it catch up, or "
                     + "use failover.")
         }
-        if isWhole, link.mode == .copy { set("mode", to: "promote", inLink: link.name) }
+        let endsLink = isWhole && link.mode == .copy
+        if !pending.isEmpty {
+            let isPending = try self.topics([], of: link).contains { $0.state.phase.awaitsSource }
+            try accept(accepted, in: link, continuing: isPending)
+        } else if endsLink {
+            try settleOpenItems(of: link, accepting: accepted)
+        }
+        if endsLink { set("mode", to: "promote", inLink: link.name) }
         for (topic, state) in pending where state.phase == .copying {
             enter(.draining, state, of: topic.name)
         }

@@ -30,7 +30,8 @@ package struct LinkStep: Equatable, Sendable {
         /// Adds the offsets that `report` lists as set aside to the topic's report.
         case setAside
         /// Enters `phase`. `number` is the sum of the source's end offsets for `syncing`, and the
-        /// highest producer ID in the logs for `finishing`.
+        /// highest producer ID in the logs for `finishing`. A promotion that enters `sealing`
+        /// leaves `items` behind.
         case advance
         /// Unlinks a topic that had to be empty and is not.
         case release
@@ -38,6 +39,10 @@ package struct LinkStep: Equatable, Sendable {
         case addACL
         /// Deletes the ACL with the ID in `text`, if the link created it.
         case removeACL
+        /// Stores `items` as `LinkVerdict.open`.
+        case open
+        /// Stores `items` as `LinkVerdict.late`.
+        case late
     }
 
     package var action: Action
@@ -58,6 +63,7 @@ package struct LinkStep: Equatable, Sendable {
     package var firstEpoch: Int32?
     package var text = ""
     package var acl: CreateAclsRequest.AclCreation?
+    package var items: LinkVerdict.Items?
 
     package init(_ action: Action) { self.action = action }
 
@@ -94,6 +100,7 @@ package struct LinkStep: Equatable, Sendable {
             "leadership": leadership.map { .integer($0) }, "report": report?.value,
             "number": number.map { .integer($0) }, "text": .string(text),
             "firstEpoch": firstEpoch.map { .integer($0) }, "acl": acl.map(Self.value),
+            "items": items?.value,
         ]).description
     }
 
@@ -116,6 +123,7 @@ package struct LinkStep: Equatable, Sendable {
         report = JSONFields(value: fields["report"]).map(LinkReport.init)
         text = fields.text("text") ?? ""
         firstEpoch = fields.number("firstEpoch")
+        items = fields["items"].map(LinkVerdict.Items.init(value:))
         acl = JSONFields(value: fields["acl"]).map { rule in
             .init(
                 resourceType: rule.number("type") ?? 0, resourceName: rule.text("name") ?? "",

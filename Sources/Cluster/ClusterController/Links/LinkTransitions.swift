@@ -17,6 +17,7 @@ extension LinkChange {
         case .create: try create(step, try newState(step, link), link)
         case .adopt: try adopt(step, try newState(step, link), link)
         case .addACL, .removeACL: try alterACL(step, link)
+        case .open, .late: try review(step, link)
         case .update, .raise, .synced, .setAside, .advance, .release:
             guard let topic = image.topics[step.topicID],
                 let state = image.linkState(of: topic.name), state.linkID == link.id,
@@ -28,7 +29,7 @@ extension LinkChange {
     }
 
     /// Returns whether the link still takes new topics and ACLs.
-    private func follows(_ link: LinkSettings) -> Bool {
+    func follows(_ link: LinkSettings) -> Bool {
         guard !link.isPaused, link.mode == .promote else {
             return !link.isPaused && link.mode == .copy
         }
@@ -164,6 +165,7 @@ extension LinkChange {
         case (.syncing, .draining), (.finishing, .promoted): break
         case (.syncing, .sealing), (.stopping, .sealing):
             next.isForced = state.phase == .stopping
+            if !next.isForced, let items = step.items { try settle(items, in: link) }
             next.syncedMs = nowMs
             next.sharedPartitions = Int32(topic.partitions.count)
             try raiseEpochs(

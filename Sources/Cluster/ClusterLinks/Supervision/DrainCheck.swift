@@ -7,16 +7,29 @@ import NodeStatus
 struct DrainCheck {
     typealias Offsets = [String: Result<[Int64], LinkFinding>]
 
+    /// The result of one check.
+    struct Outcome {
+        var steps: [LinkStep] = []
+        /// The reason why the topics cannot be sealed yet, unless that is `unaccepted`.
+        var waiting: LinkFinding?
+        /// The items that would be left behind without the operator's consent.
+        var unaccepted: [LinkFinding] = []
+    }
+
     /// The source's ends when the topics were first seen drained, and that time (monotonic ms).
     private var quiet: (ends: [Int64], sinceMs: Int64)?
 
-    /// Returns the next steps, and the reason why the topics cannot be sealed yet.
+    /// Returns the next steps.
     ///
-    /// - Parameter source: the last stable offsets and the end offsets, read after `progress`.
+    /// - Parameters:
+    ///   - source: the last stable offsets and the end offsets, read after `progress`.
+    ///   - omissions: the findings about the source's topics and ACLs; `nil` unless they were
+    ///     examined while all topics were `syncing`.
     mutating func check(
         _ topics: [LinkContext.Topic], _ progress: LinkProgress,
-        source: (stable: Offsets, ends: Offsets), groupShards: Int, quietMs: Int64, nowMs: Int64
-    ) -> (steps: [LinkStep], waiting: LinkFinding?) {
+        source: (stable: Offsets, ends: Offsets), omissions: [LinkFinding]?, groupShards: Int,
+        link: LinkSettings, nowMs: Int64
+    ) -> Outcome {
         let syncing = topics.filter { $0.state.phase == .syncing }
         var sums: [Int64] = []
         for topic in topics {
@@ -26,29 +39,51 @@ struct DrainCheck {
                 let ends = try (source.ends[name] ?? .failure(unknown)).get()
                 sums.append(ends.reduce(0, &+))
                 if topic.state.phase == .syncing, topic.state.drainedEnds != sums.last {
-                    return (syncing.map { LinkStep($0, to: .draining) }, Self.growing(name))
+                    let steps = syncing.map { LinkStep($0, to: .draining) }
+                    return Outcome(steps: steps, waiting: Self.growing(name))
                 }
                 let stable = try (source.stable[name] ?? .failure(unknown)).get()
                 try Self.checkDrained(name, try progress.settled(topic).get(), stable, ends)
             } catch {
-                return ([], LinkFinding(.waiting, error.subject, error.message))
+                let kind = error.kind.isRejection ? error.kind : .waiting
+                return Outcome(waiting: LinkFinding(kind, error.subject, error.message))
             }
         }
         guard syncing.count == topics.count else {
             if quiet?.ends != sums { quiet = (sums, nowMs) }
-            guard nowMs - (quiet?.sinceMs ?? nowMs) >= quietMs else {
-                return (
-                    [], LinkFinding(.waiting, "", "The source must not grow for \(quietMs) ms.")
-                )
+            guard nowMs - (quiet?.sinceMs ?? nowMs) >= link.quietMs else {
+                let message = "The source must not grow for \(link.quietMs) ms."
+                return Outcome(waiting: LinkFinding(.waiting, "", message))
             }
             let steps = zip(topics, sums).filter { $0.0.state.phase == .draining }
-            return (steps.map { LinkStep($0, to: .syncing, number: $1) }, nil)
+            return Outcome(steps: steps.map { LinkStep($0, to: .syncing, number: $1) })
         }
-        let isCopied = progress.covers(topics, shards: groupShards, by: \.finalCopy)
-        guard isCopied || PlantedBug.linkStaleOffsets.isPlanted else {
-            return ([], LinkFinding(.waiting, "", "The groups' offsets are being copied."))
+        var groups = progress.omittedGroups(syncing: topics, shards: groupShards)
+        if PlantedBug.linkStaleOffsets.isPlanted { groups = groups ?? [] }
+        guard let groups, let omissions else {
+            return Outcome(
+                waiting: LinkFinding(.waiting, "", "The groups' offsets are being copied."))
         }
-        return (topics.map { LinkStep($0, to: .sealing) }, nil)
+        return Self.seal(topics, leaving: omissions + groups, link)
+    }
+
+    /// Seals the topics if the operator has accepted every item that concerns them.
+    static func seal(
+        _ topics: [LinkContext.Topic], leaving findings: [LinkFinding], _ link: LinkSettings
+    ) -> Outcome {
+        let names = Set(topics.map(\.image.name))
+        let left = findings.filter { $0.concerns(names, isWhole: link.mode == .promote) }
+        let verdict = link.verdict
+        let unaccepted = left.filter { !verdict.accepts($0) }
+        guard unaccepted.isEmpty else { return Outcome(unaccepted: unaccepted) }
+        // Each step has all items, because any of the others may fail.
+        let items = LinkVerdict.Items(left)
+        return Outcome(
+            steps: topics.map { topic in
+                var step = LinkStep(topic, to: .sealing)
+                step.items = items
+                return step
+            })
     }
 
     private static func checkDrained(

@@ -27,12 +27,17 @@ final class LocalTransitions {
             let due = progress.clamped(among: topics)
             let isCovered = progress.covers(due, shards: context.groupShardCount, by: \.finalClamp)
             let clamped = Set(isCovered ? due.map(\.image.id) : [])
+            let shards = context.image.topics[TopicName.consumerOffsets]?.partitions ?? []
+            let hasCoordinators = shards.allSatisfy { $0.leader >= 0 }
             var steps: [LinkStep] = []
             var waiting: [LinkFinding] = []
             for topic in topics {
                 let isClamped = clamped.contains(topic.image.id)
                 do throws(LinkFinding) {
-                    steps.append(try Self.step(for: topic, progress, isClamped: isClamped))
+                    steps.append(
+                        try Self.step(
+                            for: topic, progress, isClamped: isClamped,
+                            hasCoordinators: hasCoordinators))
                 } catch {
                     waiting.append(error)
                 }
@@ -49,15 +54,16 @@ final class LocalTransitions {
     ///
     /// - Throws: the reason why it must wait.
     static func step(
-        for topic: LinkContext.Topic, _ progress: LinkProgress, isClamped: Bool
+        for topic: LinkContext.Topic, _ progress: LinkProgress, isClamped: Bool,
+        hasCoordinators: Bool = true
     ) throws(LinkFinding) -> LinkStep {
         if topic.state.phase == .stopping { return LinkStep(topic, to: .sealing) }
         let partitions = try progress.settled(topic).get()
         guard isClamped || !topic.state.needsClamp else {
             throw LinkFinding(
                 .waiting, topic.image.name,
-                "The groups' offsets are being clamped. Each partition of __consumer_offsets "
-                    + "needs a leader.")
+                "The groups' offsets are being clamped."
+                    + (hasCoordinators ? "" : " A partition of __consumer_offsets has no leader."))
         }
         func offsets(_ status: PartitionLinkStatus, _ start: Int64, _ end: Int64)
             -> LinkReport.Offsets

@@ -3,21 +3,28 @@ import KafkaProtocol
 import KafkaWire
 import NodeStatus
 
-/// The supervisor's work that needs the source. Each round copies ACLs, topics and configs, and
-/// then advances an orderly promotion or watches the promoted topics.
+/// The supervisor's work that follows the source. A round copies ACLs, topics and configs, stores
+/// the items that do not carry over, and then advances an orderly promotion.
 final class SourceFollower {
     private(set) var findings: [LinkFinding] = []
+    /// The items for which a promotion is held back.
+    private(set) var unaccepted: [LinkFinding] = []
     private let context: LinkContext
     private let client: SourceClient
     private var schedule = RoundSchedule()
+    /// The rounds that have examined the whole source. Those in between only watch the ends.
+    private var surveys = RoundSchedule()
     private var drain = DrainCheck()
+    /// The findings of the current or the last survey.
     private var pending: [LinkFinding] = []
     /// Whether the last round changed the metadata, so that the next one has more to do.
     private var hasProgressed = false
-    /// The source's end offsets of each promoted topic, summed, when they were first seen.
-    private var promotedEnds: [KafkaUUID: Int64] = [:]
+    /// Whether the last survey found nothing more that this cluster can copy.
+    private var isCurrent = false
 
     private static let latest = SpecialTimestamp.latest.rawValue
+    /// The pause between rounds while a promotion waits for an operator, in ms.
+    private static let heldBackMs: Int64 = 1000
 
     init(_ context: LinkContext) {
         self.context = context
@@ -26,17 +33,35 @@ final class SourceFollower {
 
     func startIfDue() {
         let settings = context.settings
-        guard !settings.isPaused else {
+        guard !settings.isPaused, context.follows else {
             findings = []
+            unaccepted = []
             return
         }
-        let isUrgent = hasProgressed || !draining.isEmpty
-        let pauseMs = isUrgent ? RoundSchedule.urgentMs : settings.syncIntervalMs
-        guard schedule.start(context.host.now, pauseMs: pauseMs) else { return }
+        let now = context.host.now
+        let topics = context.topics { $0.awaitsSource }
+        let urgentMs = unaccepted.isEmpty ? RoundSchedule.urgentMs : Self.heldBackMs
+        let isUrgent = hasProgressed || !topics.isEmpty
+        guard schedule.start(now, pauseMs: isUrgent ? urgentMs : settings.syncIntervalMs) else {
+            return
+        }
+        let isDraining = !topics.isEmpty && topics.contains { $0.state.phase == .draining }
+        let isRecent = isCurrent && surveys.idleMs(now) < settings.syncIntervalMs
+        guard isDraining, isRecent, !hasProgressed else { return survey(promoting: topics) }
+        client.metadata(of: topics.map(\.image.name)) { [self] result in
+            switch result {
+            case .failure(let failure): finish([failure])
+            case .success(let cluster): promote(topics, cluster, omissions: nil)
+            }
+        }
+    }
+
+    private func survey(promoting topics: [LinkContext.Topic]) {
+        let settings = context.settings
         pending = []
         hasProgressed = false
-        let topics = draining
-        client.metadata(of: context.follows ? nil : context.states.keys.sorted()) { [self] result in
+        isCurrent = false
+        client.metadata(of: nil) { [self] result in
             switch result {
             case .failure(let failure): finish([failure])
             case .success(let cluster) where settings.sourceClusterID == nil:
@@ -46,21 +71,20 @@ final class SourceFollower {
             case .success(let cluster):
                 let names = TopicPlan.names(in: cluster, settings, linked: context.states)
                 client.configs(of: names) { [self] configs in
-                    copy(cluster, configs) { [self] isCurrent in
-                        guard isCurrent, !topics.isEmpty else { return watch(cluster, configs) }
-                        promote(topics, cluster)
+                    copy(cluster, configs) { [self] in
+                        isCurrent = $0
+                        surveys.end(context.host.now)
+                        guard isCurrent, !topics.isEmpty else { return finish() }
+                        promote(topics, cluster, omissions: pending)
                     }
                 }
             }
         }
     }
 
-    private var draining: [LinkContext.Topic] {
-        context.topics { $0 == .draining || $0 == .syncing }
-    }
-
-    private func finish(_ more: [LinkFinding] = []) {
+    private func finish(_ more: [LinkFinding] = [], unaccepted: [LinkFinding] = []) {
         findings = more + pending
+        self.unaccepted = unaccepted
         schedule.end(context.host.now)
     }
 
@@ -81,7 +105,6 @@ final class SourceFollower {
         _ cluster: SourceCluster, _ configs: [String: Result<SourceConfigs, LinkFinding>],
         then: @escaping (Bool) -> Void
     ) {
-        guard context.follows else { return then(false) }
         let settings = context.settings
         if settings.copiesGroups, context.groupShardCount == 0 { context.host.createGroupTopic() }
         context.planACLs(client) { [self] acls in
@@ -99,8 +122,10 @@ final class SourceFollower {
                     let isCurrent =
                         isComplete && !hasProgressed
                         && !pending.contains { $0.kind == .unavailable }
-                    guard isCurrent, !settings.isDiscovered else { return then(isCurrent) }
-                    submit([LinkStep(.discovered)]) { then(false) }
+                    context.storeOpenItems(pending, isComplete: isCurrent) { [self] in
+                        guard isCurrent, !settings.isDiscovered else { return then(isCurrent) }
+                        submit([LinkStep(.discovered)]) { then(false) }
+                    }
                 }
             }
         }
@@ -136,7 +161,8 @@ final class SourceFollower {
                                 .unsupported, step.topic,
                                 "It has too many partitions for this start, and is copied whole.")
                         } catch {
-                            pending.append(error)
+                            let isLasting = error.kind.isRejection
+                            pending.append(isLasting ? error.about(.topic(step.topic)) : error)
                             return error.kind == .unsupported ? step : nil
                         }
                     })
@@ -147,56 +173,33 @@ final class SourceFollower {
     // MARK: Promotion
 
     /// The source's ends are read last, so that they also cover the groups' final offsets.
-    private func promote(_ topics: [LinkContext.Topic], _ cluster: SourceCluster) {
+    private func promote(
+        _ topics: [LinkContext.Topic], _ cluster: SourceCluster, omissions: [LinkFinding]?
+    ) {
         let names = topics.map(\.image.name)
         context.statuses(of: topics, coordinators: true) { [self] progress in
             client.offsets(ofTopics: names, in: cluster, at: Self.latest, isStable: true) {
                 [self] stable in
                 client.offsets(ofTopics: names, in: cluster, at: Self.latest) { [self] ends in
-                    let settings = context.settings
-                    let shards = settings.copiesGroups ? max(1, context.groupShardCount) : 0
-                    let (steps, waiting) = drain.check(
-                        topics, progress, source: (stable, ends), groupShards: shards,
-                        quietMs: settings.quietMs, nowMs: context.host.now.monotonicMs)
-                    guard steps.contains(where: { $0.phase == .sealing }) else {
-                        return submit(steps) { [self] in finish(waiting.map { [$0] } ?? []) }
-                    }
-                    client.confirmLeaders(of: names, in: cluster) { [self] doubt in
-                        submit(doubt == nil ? steps : []) { [self] in
-                            finish(doubt.map { [$0] } ?? [])
-                        }
-                    }
+                    let outcome = drain.check(
+                        topics, progress, source: (stable, ends), omissions: omissions,
+                        groupShards: context.copiedShardCount, link: context.settings,
+                        nowMs: context.host.now.monotonicMs)
+                    advance(outcome, names, cluster)
                 }
             }
         }
     }
 
-    /// Reports promoted topics that still grow at the source, unless it follows this cluster.
-    private func watch(
-        _ cluster: SourceCluster, _ configs: [String: Result<SourceConfigs, LinkFinding>]
-    ) {
-        let topics = context.topics { $0 == .promoted }.filter { topic, state in
-            let upstream = (try? configs[topic.name]?.get())?.linkState
-            let isReversed =
-                upstream?.sourceClusterID == context.host.controller.settings.clusterID
-                && upstream?.generation ?? 0 > state.generation
-            return !isReversed && (try? cluster.topic(topic.name, copiedAs: state).get()) != nil
-        }
-        client.offsets(ofTopics: topics.map(\.image.name), in: cluster, at: Self.latest) {
-            [self] found in
-            var written: [LinkFinding] = []
-            for (topic, _) in topics {
-                guard let sum = (try? found[topic.name]?.get())?.reduce(0, &+) else { continue }
-                let first = promotedEnds[topic.id] ?? sum
-                promotedEnds[topic.id] = first
-                guard sum > first else { continue }
-                written.append(
-                    LinkFinding(
-                        .sourceWritten, topic.name,
-                        "The source has accepted records since the promotion, which are not "
-                            + "copied. Stop its producers, or reverse the link."))
+    private func advance(_ outcome: DrainCheck.Outcome, _ names: [String], _ cluster: SourceCluster)
+    {
+        guard outcome.steps.contains(where: { $0.phase == .sealing }) else {
+            return submit(outcome.steps) { [self] in
+                finish(outcome.waiting.map { [$0] } ?? [], unaccepted: outcome.unaccepted)
             }
-            finish(written)
+        }
+        client.confirmLeaders(of: names, in: cluster) { [self] doubt in
+            submit(doubt == nil ? outcome.steps : []) { [self] in finish(doubt.map { [$0] } ?? []) }
         }
     }
 }

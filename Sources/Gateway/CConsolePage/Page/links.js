@@ -10,8 +10,10 @@ import { count, counted, duration } from './format.js';
 /**
  * @typedef {{name: string, state: string, lagRecords: number | null, lagMs: number | null}} Copy
  * @typedef {Copy & {partitionCount: number, stoppedPartitions: number}} Topic
- * @typedef {{kind: string, subject: string, message: string}} Finding
- * @typedef {Copy & {source: string, findings: Finding[], topics: Topic[]}} Link
+ * @typedef {{kind: string, subject: string, message: string, item?: string}} Finding
+ * @typedef {{outcome: string | null, failedOver: string[], lateWrites: Finding[]}} Records
+ * @typedef {Records & {leftBehind: Finding[], leftBehindUnlisted: number}} Verdict
+ * @typedef {Copy & {source: string, findings: Finding[], topics: Topic[], verdict: Verdict}} Link
  */
 
 /** The topics and the findings that are shown for each link. */
@@ -19,6 +21,9 @@ const shown = 50;
 
 /** @type {Record<string, string>} */
 const kinds = { copying: 'good', stopped: 'bad', failing: 'bad', paused: 'warn' };
+
+/** @type {Record<string, string>} */
+const outcomes = { clean: 'good', incomplete: 'bad', unrecorded: 'warn' };
 
 /** @param {Copy} copy */
 const state = (copy) => h('span', { class: `badge ${kinds[copy.state] ?? ''}` }, copy.state);
@@ -46,6 +51,26 @@ const problem = ({ kind, subject, message }) =>
         subject ? ` ${subject}: ${message}` : ` ${message}`,
     );
 
+/** @param {Verdict} verdict */
+function outcome(verdict) {
+    if (!verdict.outcome) return null;
+    const line = (/** @type {Finding} */ one) => `${one.item ?? one.subject}: ${one.message}`;
+    const { failedOver, leftBehindUnlisted } = verdict;
+    const lines = [
+        failedOver.length ? `${counted(failedOver.length, 'topic')} may lack records.` : '',
+        ...verdict.lateWrites.slice(0, shown).map(line),
+        ...verdict.leftBehind.map(line),
+        leftBehindUnlisted ? `${counted(leftBehindUnlisted, 'other item')} did not carry over.` : '',
+    ];
+    const badge = h('span', { class: `badge ${outcomes[verdict.outcome] ?? ''}` }, verdict.outcome);
+    return h(
+        'div',
+        null,
+        h('p', null, 'Verdict: ', badge),
+        lines.filter(Boolean).map((text) => h('p', null, text)),
+    );
+}
+
 /** @param {Link} link */
 function panel(link) {
     const topics = [...link.topics].sort(worstFirst).slice(0, shown);
@@ -55,7 +80,11 @@ function panel(link) {
         { class: 'panel', 'aria-label': link.name },
         h('h2', null, link.name, ' ', state(link)),
         h('p', null, `${counted(link.topics.length, 'topic')} from ${link.source}${part}.`),
-        link.findings.slice(0, shown).map(problem),
+        outcome(link.verdict),
+        link.findings
+            .filter((one) => one.kind !== 'source-written')
+            .slice(0, shown)
+            .map(problem),
         table(`Topics of ${link.name}`, columns, topics),
         h('p', null, h('code', null, command('link describe', '--name', link.name))),
     );

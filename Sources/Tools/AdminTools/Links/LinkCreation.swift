@@ -20,8 +20,9 @@ extension LinkSession {
         show(
             link,
             [text.head, options.has("--partitions") ? text.partitions : text.topics]
-                + [text.findings] + text.promotion + text.setAside + [text.settings])
-        return link.topics.allSatisfy(\.stopped.isEmpty) ? 0 : 1
+                + [text.findings] + text.promotion + text.verdict + text.setAside
+                + [text.settings])
+        return link.needsOperator ? 1 : 0
     }
 
     func create(isReverse: Bool) throws {
@@ -43,17 +44,19 @@ extension LinkSession {
             if before == nil { try Self.check(findings, values, "The link would not work.") }
             return
         }
-        var users: [LinkFinding] = []
+        var notes: [LinkFinding] = []
         if before == nil {
             if !options.has("--force") {
                 let findings = try dryRun(values)
                 try Self.check(findings, values, "Link \(name) was not created.")
-                users = findings.filter { $0.kind == .user }
+                notes = findings.filter { $0.kind == .user || $0.kind == .omitted }
             }
             try send(values, LinkCommand(.create))
         }
-        let link = try wait { options.has("--force") ? nil : $0.obstacleToCopying }
-        let text = LinkText(link, adding: users)
+        var link = try wait { options.has("--force") ? nil : $0.obstacleToCopying }
+        // The command has waited for these.
+        link.findings.removeAll { $0.kind == .waiting }
+        let text = LinkText(link, adding: notes + link.openItems.listed)
         let outcome = before == nil ? "Created link \(name)." : "Link \(name) already exists."
         let next = "The topics are read-only until they are promoted. Follow the copy with:\n  "
         show(
@@ -97,11 +100,26 @@ extension LinkSession {
             + LinkFinding.merged(reports.filter(\.finding.subject.isEmpty))
     }
 
+    /// Returns the findings of one broker, among them its failure to reach the source.
+    func examine(_ values: [String: String]) throws -> [LinkFinding] {
+        do {
+            return try cluster.call { [name] admin in
+                let broker = try await admin.describeCluster().nodes.map(\.id).min()
+                guard let broker else { return [] }
+                return try await admin.dryRun(ofLink: name, values, at: broker)
+            }
+        } catch let error as ClientError where error.isTransient {
+            return [LinkFinding(.unavailable, "", "The source was not examined: \(error.cause)")]
+        }
+    }
+
     /// Throws if a broker cannot reach the source, or if the link would copy no topic.
     private static func check(
         _ findings: [LinkFinding], _ values: [String: String], _ outcome: String
     ) throws {
-        let failures = findings.filter { $0.kind == .unavailable }
+        let failures = findings.filter {
+            $0.kind == .unavailable || $0.kind == .incompatible && $0.item == nil
+        }
         let denied = Set(findings.filter { $0.kind == .denied }.map(\.subject))
         // Schemas are copied by default, and must not hide a mistake in the pattern.
         let hasTopics = findings.contains {
@@ -157,16 +175,58 @@ extension LinkSession {
     }
 
     func delete() throws {
-        let existed = try find() != nil
+        var link = try find()
+        var unchecked = ""
+        if var found = link, found.topics.allSatisfy({ $0.state.phase == .promoted }) {
+            unchecked = try checkSource(of: &found)
+            link = found
+            guard found.lateWrites.isEmpty || options.has("--force") else {
+                show(found, LinkText(found).verdict)
+                throw Failure(
+                    "Link \(name) was not deleted, because its source has records that this "
+                        + "cluster lacks.",
+                    remedy: "Recover them before the source is shut down, and then add --force.")
+            }
+        }
         // The broker that responded may not have known the link yet.
         try send([:], LinkCommand(.delete))
+        let document = JSONValue.members([
+            "name": .string(name), "existed": .boolean(link != nil), "verdict": link?.verdictJSON,
+        ])
+        guard let link else { return show(document, ["Link \(name) does not exist."]) }
+        let text = LinkText(link)
         show(
-            ["name": .string(name), "existed": .boolean(existed)],
-            [existed ? "Deleted link \(name). Its topics remain." : "Link \(name) does not exist."])
+            document,
+            ["Deleted link \(name). Its topics remain.", unchecked] + text.loss + text.verdict
+                + [text.items("Never copied", link.openItems)])
+    }
+
+    /// Adds the source's late records to the findings. Returns the reason why they are unknown.
+    private func checkSource(of link: inout LinkOverview) throws -> String {
+        guard !link.topics.isEmpty else { return "" }
+        let prefix = "The source was not checked for records that arrived after the promotion"
+        guard !link.isPaused else { return "\(prefix), because the link is paused." }
+        let findings = try examine(link.values.merging(["mode": "failover"]) { $1 })
+        let late = findings.filter { $0.kind == .sourceWritten }
+        let failure = findings.first { $0.kind != .sourceWritten }
+        let updated = Set(late.compactMap(\.item))
+        link.findings = late + link.findings.filter { $0.item.map(updated.contains) != true }
+        return failure.map { "\(prefix). \($0)" } ?? ""
     }
 }
 
 extension LinkOverview {
+    /// The age of a copy from which a failed request is no longer a passing fault, in ms.
+    private static let failingMs: Int64 = 5000
+
+    /// Whether the link does not do its work, or its source has late records.
+    fileprivate var needsOperator: Bool {
+        guard topics.allSatisfy(\.stopped.isEmpty), lateWrites.isEmpty else { return true }
+        return condition == "failing"
+            && (findings.contains(where: \.kind.isRejection)
+                || topics.lagMs ?? .max >= Self.failingMs)
+    }
+
     /// The reason why the link has not started to copy its topics.
     fileprivate var obstacleToCopying: String? {
         guard !isPaused else { return nil }

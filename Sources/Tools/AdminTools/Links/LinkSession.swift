@@ -15,8 +15,8 @@ struct LinkSession {
     private let pattern: TopicPattern?
     private let deadline: Deadline
 
-    /// The number of topics in one command, whose names must fit into a config value.
-    private static let maxTopics = 100
+    /// The number of topics in one command, whose names and items must fit into a config value.
+    private static let maxTopics = 80
     private static let pollMs = 200
     /// The minimum interval between two lines about the progress, in ms.
     private static let progressMs = 2000
@@ -91,6 +91,9 @@ struct LinkSession {
         return link
     }
 
+    /// Returns whether `--topics` is given, and selects a name.
+    func names(_ topic: String) -> Bool { pattern?.matches(topic) == true }
+
     /// Sets or deletes settings, and runs a command, in one atomic change.
     func send(_ values: [String: String?], _ command: LinkCommand? = nil) throws {
         var changes: [String: ConfigChange] = [:]
@@ -109,10 +112,11 @@ struct LinkSession {
     }
 
     /// Runs a command for the selected topics, or without `--topics` for the whole link.
-    func send(_ action: LinkCommand.Action, to link: LinkOverview) throws {
-        guard pattern != nil else { return try send([:], LinkCommand(action)) }
+    func send(_ action: LinkCommand.Action, to link: LinkOverview, accepted: [LinkItem] = []) throws
+    {
+        guard pattern != nil else { return try send([:], LinkCommand(action, accepted: accepted)) }
         for names in link.topics.map(\.name).batches(of: Self.maxTopics) {
-            try send([:], LinkCommand(action, topics: names))
+            try send([:], LinkCommand(action, topics: names, accepted: accepted))
         }
     }
 
@@ -133,7 +137,9 @@ struct LinkSession {
     ///
     /// - Parameter remedy: the advice for a timeout or a lost connection.
     func wait(
-        remedy: String = "The brokers continue. Repeat the command to wait for them.",
+        remedy: (LinkOverview?) -> String = { _ in
+            "The brokers continue. Repeat the command to wait for them."
+        },
         _ obstacle: (LinkOverview) throws -> String?
     ) throws -> LinkOverview {
         var shown = ""
@@ -141,7 +147,7 @@ struct LinkSession {
         while true {
             let start = Clocks.monotonic
             let found: LinkOverview?
-            do { found = try find() } catch { throw Failure(error.cause, remedy: remedy) }
+            do { found = try find() } catch { throw Failure(error.cause, remedy: remedy(nil)) }
             var reason = "A broker does not know the link."
             if let link = found {
                 let unread = "DESCRIBE_CONFIGS is missing for some of the link's topics."
@@ -151,7 +157,7 @@ struct LinkSession {
                 }
                 reason = next
             }
-            if deadline.hasPassed { throw Failure("Timed out. \(reason)", remedy: remedy) }
+            if deadline.hasPassed { throw Failure("Timed out. \(reason)", remedy: remedy(found)) }
             if reason != shown, quiet.hasPassed {
                 warn("Waiting. \(reason)")
                 shown = reason
@@ -166,14 +172,18 @@ struct LinkSession {
 extension LinkOverview {
     /// Returns the reason why a topic has not left its phase.
     func obstacle(of topic: Topic) -> String {
-        let causes: [LinkFinding.Kind] = [.clusterChanged, .unavailable, .waiting, .denied]
+        let causes: [LinkFinding.Kind] = [
+            .clusterChanged, .incompatible, .denied, .unavailable, .waiting,
+        ]
         // A failover and the end of a promotion do not need the source.
         let needsSource = topic.state.phase.copies || topic.state.phase == .aligning
         let cause = (needsSource ? causes : [.waiting]).lazy
-            .compactMap { kind in findings.first { $0.kind == kind } }.first
+            .compactMap { kind in findings.first { $0.kind == kind && $0.item == nil } }.first
         let silent = topic.partitions.firstIndex { $0 == nil }
             .map { "Partition \($0) has no leader that reports its progress." }
-        let detail = isPaused && needsSource ? "The link is paused." : cause?.description ?? silent
+        let held = unaccepted.first.map { "\($0.itemName): \($0.message)" }
+        let reason = (topic.state.phase.awaitsSource ? held : nil) ?? cause?.description ?? silent
+        let detail = isPaused && needsSource ? "The link is paused." : reason
         return "Topic \(topic.name) is \(topic.state.phase.rawValue). \(detail ?? "")".trimmed
     }
 }

@@ -3,50 +3,8 @@ import KafkaText
 import NodeStatus
 import ToolSupport
 
-/// The commands that change the phases of topics.
+/// The commands that change the phases of topics, apart from `promote`.
 extension LinkSession {
-    func promote() throws {
-        let before = try selection()
-        if options.has("--dry-run") {
-            let findings = try dryRun(before.values).filter { $0.kind != .selected }
-            let text = LinkText(before, adding: findings)
-            show(text.link, ["Dry run: nothing was changed.", text.topics, text.findings])
-            return try checkPromotable(before)
-        }
-        try checkPromotable(before)
-        // The brokers stop reporting these once the link no longer follows the source.
-        let omitted = before.findings.filter {
-            [.conflict, .denied, .unsupported].contains($0.kind)
-        }
-        try send(.promote, to: before)
-        let revisions = before.revisions
-        let remedy =
-            "The promotion stays pending, and completes by itself once the source is idle. Repeat "
-            + "the command to wait for it, or withdraw it with "
-            + command("cancel", withTopics: true)
-        let link = try wait(remedy: remedy) { link in
-            let link = select(from: link)
-            try checkPromotable(link)
-            if let topic = link.topics.first(where: {
-                $0.state.phase == .copying && $0.state.revision > revisions[$0.name] ?? .max
-            }) {
-                throw Failure("The promotion of \(topic.name) was canceled by another command.")
-            }
-            return obstacleToWriting(link)
-        }
-        showPromotion(select(from: link), omitted)
-    }
-
-    private func checkPromotable(_ link: LinkOverview) throws {
-        let waiting = link.topics.filter { $0.state.phase != .stopping }
-        guard let problem = waiting.flatMap(\.stopped).first?.problem else { return }
-        let isPending = waiting.contains { [.draining, .syncing].contains($0.state.phase) }
-        throw Failure(
-            "Link \(name) cannot be promoted while a partition is stopped. \(problem)",
-            remedy: isPending
-                ? "The promotion stays pending until \(command("cancel", withTopics: true))" : nil)
-    }
-
     func failOver() throws {
         let before = try selection()
         if options.has("--dry-run") {
@@ -54,30 +12,36 @@ extension LinkSession {
             let note =
                 "A failover would lose the source's records from END-OFFSET on. LAG is the number "
                 + "that was known at the last contact."
+            let known = text.items("It would also leave behind", before.openItems)
             return show(
-                before, ["Dry run: nothing was changed.", text.partitions, note, text.findings])
+                before,
+                ["Dry run: nothing was changed.", text.partitions, note, known, text.findings])
         }
         try send(.failover, to: before)
         // The failover's report replaces that of an unfinished alignment.
         var aligning = before
         aligning.topics.removeAll { $0.state.phase != .aligning }
         let link = try wait { obstacleToWriting(select(from: $0)) }
-        showPromotion(select(from: link), [], after: LinkText(aligning).setAside)
+        showPromotion(select(from: link), after: LinkText(aligning).setAside)
     }
 
-    private func obstacleToWriting(_ link: LinkOverview) -> String? {
+    /// Returns the reason why the selected topics do not all accept records.
+    func obstacleToWriting(_ link: LinkOverview) -> String? {
         if let topic = link.topics.first(where: { !$0.isWritable }) {
             return link.obstacle(of: topic)
         }
         return options.has("--topics") || link.isFinished ? nil : "A broker has outdated metadata."
     }
 
-    private func showPromotion(
-        _ link: LinkOverview, _ omitted: [LinkFinding], after setAside: [String] = []
+    /// Prints the result of a promotion or a failover.
+    ///
+    /// - Parameter notes: findings that the brokers no longer report.
+    func showPromotion(
+        _ link: LinkOverview, notes: [LinkFinding] = [], after setAside: [String] = []
     ) {
         var link = link
         // The source's failures no longer matter to writable topics.
-        link.findings = omitted + link.findings.filter { $0.kind == .sourceWritten }
+        link.findings = notes + link.findings.filter { $0.kind == .sourceWritten }
         let text = LinkText(link)
         let count = Formatting.count(link.topics.count, "topic")
         var next = ["Point the clients of these topics at this cluster, and restart them."]
@@ -94,13 +58,14 @@ extension LinkSession {
         show(
             link,
             ["Link \(name): \(count) \(link.topics.count == 1 ? "is" : "are") writable."]
-                + setAside + text.promotion + [text.findings, LinkText.section("Next", next)])
+                + setAside + text.promotion + text.verdict
+                + [text.findings, LinkText.section("Next", next)])
     }
 
     func cancel() throws {
         let before = try selection()
         func waiting(_ link: LinkOverview) -> [LinkOverview.Topic] {
-            select(from: link).topics.filter { [.draining, .syncing].contains($0.state.phase) }
+            select(from: link).topics.filter(\.state.phase.awaitsSource)
         }
         try send(.cancel, to: before)
         let link = select(from: try wait { link in waiting(link).first.map(link.obstacle) })
@@ -161,7 +126,8 @@ extension LinkSession {
 }
 
 extension LinkOverview {
-    fileprivate var revisions: [String: Int32] {
+    /// The revision of each topic's state, by name.
+    var revisions: [String: Int32] {
         Dictionary(topics.map { ($0.name, $0.state.revision) }) { $1 }
     }
 }

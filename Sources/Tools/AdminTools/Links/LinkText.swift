@@ -9,7 +9,12 @@ struct LinkText {
 
     init(_ link: LinkOverview, adding findings: [LinkFinding] = []) {
         self.link = link
-        self.link.findings += findings.filter { !link.findings.contains($0) }
+        var known = Set(link.findings.map(Self.key))
+        self.link.findings += findings.filter { known.insert(Self.key($0)).inserted }
+    }
+
+    private static func key(_ finding: LinkFinding) -> String {
+        finding.item == nil ? finding.description : "\(finding.itemName) \(finding.kind)"
     }
 
     /// Returns a title and indented lines, or nothing if there are none.
@@ -44,7 +49,38 @@ struct LinkText {
         return Self.section("Settings", lines.sorted())
     }
 
-    var findings: String { Self.section("Needs attention", link.findings.map(Self.line)) }
+    /// The findings, apart from those that `verdict` has.
+    var findings: String {
+        let all = LinkText(link, adding: link.unaccepted + link.openItems.listed).link.findings
+        return Self.section(
+            "Needs attention", all.filter { $0.kind != .sourceWritten }.map(Self.line))
+    }
+
+    /// The summary of all promotions and failovers, and the items that they have left behind.
+    var verdict: [String] {
+        guard let outcome = link.outcome else { return [] }
+        let summary =
+            switch outcome {
+            case .clean: "Everything that the promoted topics need has carried over."
+            case .incomplete: "This cluster may lack something that the source has."
+            case .unrecorded: "Martlet 0.2.0 does not account for groups, ACLs or omitted topics."
+            }
+        return [
+            "Verdict: \(outcome.rawValue). \(summary)", items("Left behind", link.verdict.settled),
+            Self.section("Only at the source", link.lateWrites.map(Self.line)),
+        ]
+    }
+
+    /// Returns a list of items with their causes.
+    func items(_ title: String, _ items: LinkVerdict.Items) -> String {
+        let more = "and \(items.unlisted) more, which the brokers' logs name"
+        return Self.section(
+            title,
+            items.listed.map { "\($0.itemName): \($0.cause)" } + (items.unlisted > 0 ? [more] : []))
+    }
+
+    /// The records that failovers may have lost.
+    var loss: [String] { link.failedOver.isEmpty ? [] : Self.loss(link.failedOver) }
 
     var topics: String {
         Self.table(
@@ -71,14 +107,14 @@ struct LinkText {
     /// The outcome of the topics' promotions.
     var promotion: [String] {
         let promoted = link.topics.filter { $0.state.phase == .promoted }
-        let forced = promoted.filter(\.state.isForced)
+        let forced = link.failedOver
         let aborted = Self.transactions(promoted)
         let complete = promoted.filter { !$0.state.isForced }.map(\.name)
         let ends = "Copied to the source's end: \(Formatting.list(complete))."
         let caution =
             "A transaction may be committed in one partition and aborted in another, and groups "
             + "may repeat or skip work."
-        return [complete.isEmpty ? "" : ends] + (forced.isEmpty ? [] : Self.loss(forced)) + [
+        return [complete.isEmpty ? "" : ends] + loss + [
             forced.isEmpty || !aborted.isEmpty
                 ? Self.section("Aborted transactions", aborted) : "No transaction was aborted.",
             forced.isEmpty ? "" : caution, Self.omissions(forced),
@@ -152,14 +188,17 @@ struct LinkText {
 
     private static func lag(_ topics: [LinkOverview.Topic]) -> [String] {
         guard topics.contains(where: \.state.phase.isCopy) else { return ["-", "-"] }
+        // A copy that ages has had no contact, and its source may have grown by any amount.
+        let isStale = topics.lagRecords == 0 && topics.lagMs ?? 0 > 0
         return [
-            topics.lagRecords.map { "\($0)" } ?? "unknown",
+            topics.lagRecords.flatMap { isStale ? nil : "\($0)" } ?? "unknown",
             topics.lagMs.map(Formatting.duration) ?? "unknown",
         ]
     }
 
     private static func line(_ finding: LinkFinding) -> String {
-        "[\(finding.kind.rawValue)] \(finding)"
+        let text = finding.message.isEmpty ? "\(finding.itemName): \(finding.cause)" : "\(finding)"
+        return "[\(finding.kind.rawValue)] \(text)"
     }
 
     private static func text(_ number: Int64?) -> String { number.map { "\($0)" } ?? "-" }

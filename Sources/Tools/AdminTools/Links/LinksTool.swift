@@ -27,8 +27,8 @@ enum LinksTool: Tool {
         Verb(name: "list", summary: "Show the state and lag of all links."),
         Verb(
             name: "describe",
-            summary: "Show a link's lag, problems and last results. Exits with 1 if a partition "
-                + "is stopped.",
+            summary: "Show a link's lag, problems and verdict. Exits with 1 if it is stopped or "
+                + "failing, or if the source has records that a promotion has left behind.",
             options: [topics, .flag("--partitions", help: "Show each partition.")]),
         Verb(
             name: "alter", summary: "Change a link's settings.",
@@ -42,8 +42,14 @@ enum LinksTool: Tool {
         Verb(
             name: "promote",
             summary: "Wait until the source stops changing and everything is copied, then make "
-                + "the topics writable.",
-            options: [topics, dryRun]),
+                + "the topics writable. Fails if something does not carry over.",
+            options: [
+                topics, dryRun,
+                .value(
+                    "--accept", label: "item",
+                    help: "Promote without this item: topic:NAME, group:ID or acls.",
+                    isRepeatable: true),
+            ]),
         Verb(name: "cancel", summary: "Cancel a promotion that is waiting.", options: [topics]),
         Verb(
             name: "failover",
@@ -62,7 +68,13 @@ enum LinksTool: Tool {
             name: "recopy",
             summary: "Set aside all records of failing topics, and copy them again.",
             options: [topics, .flag("--force", help: "Also recopy topics that have no problem.")]),
-        Verb(name: "delete", summary: "Delete a link whose topics are promoted or deleted."),
+        Verb(
+            name: "delete",
+            summary: "Check the source once more, and delete a link whose topics are promoted or "
+                + "deleted.",
+            options: [
+                .flag("--force", help: "Delete it although the source has uncopied records.")
+            ]),
     ]
 
     private static let topics = OptionSpec.value(
@@ -96,7 +108,9 @@ enum LinksTool: Tool {
         case "create", "reverse": try session.create(isReverse: invocation.verb == "reverse")
         case "alter": try session.alter()
         case "pause", "resume": try session.setPaused(invocation.verb == "pause")
-        case "promote": try session.promote()
+        case "promote":
+            var promotion = try LinkPromotion(session)
+            try promotion.run()
         case "cancel": try session.cancel()
         case "failover": try session.failOver()
         case "truncate": try session.align(.truncate)
@@ -117,9 +131,7 @@ extension ParsedOptions {
         }
         found.merge(ClientOptions.pairs(values("--config"))) { $1 }
         if let servers = value("--source-bootstrap-server") { found["bootstrap.servers"] = servers }
-        if let topics = value("--topics") {
-            found["topics"] = String(topics.filter { $0 != " " }.map { $0 == "," ? "|" : $0 })
-        }
+        if let topics = value("--topics") { found["topics"] = TopicPattern.alternatives(topics) }
         return found
     }
 }

@@ -7,13 +7,22 @@ package struct TopicPattern {
 
     /// Throws `Failure` if `text` is not a valid regular expression.
     package init(_ text: String) throws(Failure) {
-        var pattern = text.filter { $0 != " " }
-        pattern = String(pattern.map { $0 == "," ? "|" : $0 })
+        var pattern = Self.alternatives(text)
         while let first = pattern.first, first == "\"" || first == "'" { pattern.removeFirst() }
         while let last = pattern.last, last == "\"" || last == "'" { pattern.removeLast() }
         do { regex = try JavaBacktrackingPattern(pattern) } catch {
             throw Failure("'\(text)' is an invalid regular expression: \(error).")
         }
+    }
+
+    /// Removes spaces, and replaces each comma with `|`, except in a quantifier such as `{3,8}`.
+    package static func alternatives(_ text: String) -> String {
+        var isQuantifier = false
+        return String(
+            text.filter { $0 != " " }.map { character in
+                if character == "{" || character == "}" { isQuantifier = character == "{" }
+                return character == "," && !isQuantifier ? "|" : character
+            })
     }
 
     /// Returns whether the whole topic name matches; false if matching exceeds the regex engine's

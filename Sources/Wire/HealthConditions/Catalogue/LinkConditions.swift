@@ -48,8 +48,8 @@ extension Condition {
                     Alert(
                         "KafkaLinkFailing", in: .links,
                         "sum by (job, link, kind) "
-                            + "(martlet_link_findings{kind=~\"unavailable|denied|conflict\"}) > "
-                            + "0",
+                            + "(martlet_link_findings{kind=~"
+                            + "\"unavailable|denied|conflict|incompatible\"}) > 0",
                         for: "15m",
                         summary: "Link {{ $labels.link }} cannot copy everything: {{ "
                             + "$labels.kind }}"),
@@ -60,5 +60,12 @@ extension Condition {
                         summary: "The source of link {{ $labels.link }} accepts records for "
                             + "topics that were promoted"),
                 ])),
+        Condition(
+            "link-incomplete", .warning,
+            "a promotion or a failover that has left topics, offsets, ACLs or records behind",
+            effect: "applications in this cluster may lack data, or repeat or skip work",
+            remedy: "recover the items that martlet link describe lists, or notify their owners. "
+                + "Then delete the link",
+            manual: "operations/links.md#the-verdict", .advice),
     ]
 }

@@ -41,6 +41,9 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
         package var stops: Bool {
             [.clusterChanged, .deleted, .recreated, .diverged, .expired, .compacted].contains(self)
         }
+
+        /// Whether a request fails until an operator changes the source or the link.
+        package var isRejection: Bool { self == .denied || self == .incompatible }
     }
 
     private static let maxScalars = 1000
@@ -65,6 +68,9 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
     }
 
     package var description: String { subject.isEmpty ? message : "\(subject): \(message)" }
+
+    /// The description of `item`; empty if there is none.
+    package var itemName: String { item?.description ?? "" }
 
     /// Returns the finding as the reason why `item` does not carry over.
     package func about(_ item: LinkItem, in topics: some Sequence<String> = []) -> LinkFinding {

@@ -37,6 +37,8 @@ package struct LinkVerdict: Equatable, Sendable {
             }
         }
 
+        /// The listed items.
+        package var items: [LinkItem] { listed.compactMap(\.item) }
         package var count: Int { listed.count + unlisted }
         package var isEmpty: Bool { count == 0 }
 
@@ -73,11 +75,31 @@ package struct LinkVerdict: Equatable, Sendable {
 
     package init() {}
 
+    /// Returns whether one promotion can accept so many items.
+    package static func canAccept(_ items: [LinkItem]) -> Bool {
+        items.count <= maxAccepted && value(of: items).description.utf8.count <= maxAcceptedBytes
+    }
+
+    /// Returns whether the operator has accepted a finding's item.
+    package func accepts(_ finding: LinkFinding) -> Bool {
+        finding.item.map(accepted.contains) == true
+    }
+
+    /// Records that a promotion or a failover has left `items` behind, and nothing else.
+    package mutating func settle(_ items: Items) {
+        settled = settled.adding(items)
+        isRecorded = true
+    }
+
+    private static func value(of items: [LinkItem]) -> JSONValue {
+        .array(items.map { .string("\($0)") })
+    }
+
     /// The verdict as a JSON object whose members are named like the properties.
     package var json: String {
         JSONValue.members([
             "open": open.value, "settled": settled.value, "late": late.value,
-            "accepted": .array(accepted.map { .string("\($0)") }),
+            "accepted": Self.value(of: accepted),
             "isRecorded": .boolean(isRecorded),
         ]).description
     }

@@ -23,6 +23,8 @@ package struct LinkedTopic: Equatable, Sendable {
 
         /// Whether records, configs and offsets are copied.
         package var copies: Bool { self == .copying || self == .draining || self == .syncing }
+        /// Whether a promotion is pending, and can still be canceled.
+        package var awaitsSource: Bool { self == .draining || self == .syncing }
         /// Whether the logs hold only the source's leader epochs.
         package var isCopy: Bool { copies || self == .aligning || self == .stopping }
     }
