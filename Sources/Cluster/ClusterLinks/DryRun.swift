@@ -38,22 +38,28 @@ package final class DryRun {
     private func checkTopics(_ cluster: SourceCluster) {
         let link = context.settings
         let controller = context.host.controller
-        let names = TopicPlan.names(in: cluster, link, linked: [:])
+        let names = TopicPlan.names(in: cluster, link, linked: context.states)
         client.configs(of: names) { [self] configs in
-            let plan = TopicPlan(link, controller, cluster, configs: configs)
-            findings += plan.steps.map { LinkFinding(.selected, $0.topic, Self.effect(of: $0)) }
-            findings += plan.findings
-            for name in names
-            where !Self.allows(.read, cluster.topics[name]?.topicAuthorizedOperations) {
-                findings.append(LinkFinding(.topicAuthorizationFailed, name, "Fetch"))
+            context.planTopics(client, cluster, configs: configs) { [self] plan in
+                findings += plan.steps.map { LinkFinding(.selected, $0.topic, Self.effect(of: $0)) }
+                findings += plan.findings
+                for name in names
+                where !Self.allows(.read, cluster.topics[name]?.topicAuthorizedOperations) {
+                    let state = context.states[name]
+                    if state?.phase.copies == false { continue }
+                    let denial = LinkFinding(.topicAuthorizationFailed, name, "Fetch")
+                    findings.append(denial.about(.topic(name), in: state == nil ? [] : [name]))
+                }
+                if names.isEmpty {
+                    add(
+                        .conflict, "No topic that the link's principal may describe matches topics."
+                    )
+                }
+                if link.replicationFactor > controller.image.brokers.count {
+                    add(.conflict, "replication.factor exceeds the number of brokers.")
+                }
+                checkGroups(cluster)
             }
-            if names.isEmpty {
-                add(.conflict, "No topic that the link's principal may describe matches topics.")
-            }
-            if link.replicationFactor > controller.image.brokers.count {
-                add(.conflict, "replication.factor exceeds the number of brokers.")
-            }
-            checkGroups(cluster)
         }
     }
 

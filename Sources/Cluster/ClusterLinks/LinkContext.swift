@@ -84,7 +84,9 @@ final class LinkContext {
                     let error = KafkaError(code: result.errorCode)
                     if error == .none || error == .invalidUpdateVersion { return nil }
                     let kind: LinkFinding.Kind = error.isRetriable ? .unavailable : .conflict
-                    return LinkFinding(kind, step.topic, result.errorMessage ?? error.message)
+                    let failure = LinkFinding(
+                        kind, step.topic, result.errorMessage ?? error.message)
+                    return error.isRetriable ? failure : step.omission(failure)
                 })
         }
     }

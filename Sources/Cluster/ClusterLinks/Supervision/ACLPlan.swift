@@ -62,15 +62,10 @@ extension SourceClient {
         let request = DescribeAclsRequest(
             resourceTypeFilter: 1, resourceNameFilter: nil, patternTypeFilter: 1,
             principalFilter: nil, hostFilter: nil, operation: 1, permissionType: 1)
-        send(request) { result in
-            then(
-                result.flatMap { response in
-                    switch KafkaError(code: response.errorCode) {
-                    case .none: .success(response.resources.flatMap(Self.acls))
-                    case .securityDisabled: .success(nil)
-                    case let error: .failure(LinkFinding(error, "", "DescribeAcls"))
-                    }
-                })
+        let disabled = KafkaError.securityDisabled.rawValue
+        sendOptional(request, errorCode: { $0.errorCode == disabled ? 0 : $0.errorCode }) {
+            result in
+            then(result.map { $0.errorCode == disabled ? nil : $0.resources.flatMap(Self.acls) })
         }
     }
 
@@ -90,12 +85,13 @@ extension SourceClient {
 }
 
 extension LinkContext {
-    /// Plans the ACLs. `then` receives no steps if the link or either cluster has none.
+    /// Plans the ACLs. `then` receives no steps if the link or either cluster has none. A
+    /// failure that will last has the item `acls`.
     func planACLs(_ client: SourceClient, then: @escaping SourceClient.Then<[LinkStep]>) {
         guard settings.acls != .none else { return then(.success([])) }
         client.acls { [self] result in
             then(
-                result.flatMap { source in
+                result.mapError(Self.withoutACLs).flatMap { source in
                     guard let source else { return .success([]) }
                     let promoted = Set(states.filter { !$0.value.phase.isCopy }.keys)
                     let plan = ACLPlan(settings, image, source: source, promoted: promoted)
@@ -106,8 +102,15 @@ extension LinkContext {
                         LinkFinding(
                             .unsupported, "",
                             "The source's ACLs are not copied, because this cluster has no "
-                                + "authorizer. Set authorizer.class.name, or acls=none."))
+                                + "authorizer. Set authorizer.class.name, or acls=none."
+                        ).about(.acls))
                 })
         }
+    }
+
+    private static func withoutACLs(_ failure: LinkFinding) -> LinkFinding {
+        guard failure.kind != .unavailable else { return failure }
+        let remedy = " Its ACLs are not copied. To manage them here instead, set acls=none."
+        return LinkFinding(failure.kind, "", failure.message + remedy).about(.acls)
     }
 }

@@ -85,22 +85,21 @@ final class SourceFollower {
         let settings = context.settings
         if settings.copiesGroups, context.groupShardCount == 0 { context.host.createGroupTopic() }
         context.planACLs(client) { [self] acls in
-            let plan = TopicPlan(
-                settings, context.host.controller, cluster, configs: configs,
-                occupied: context.occupiedTopics)
-            var isComplete = plan.isComplete
-            if case .failure(let failure) = acls {
-                pending.append(failure)
-                if failure.kind == .unavailable { isComplete = false }
-            }
-            pending += plan.findings
-            position(plan.steps, cluster) { [self, isComplete] steps in
-                submit(((try? acls.get()) ?? []) + steps) { [self] in
-                    let isCurrent =
-                        isComplete && !hasProgressed
-                        && !pending.contains { $0.kind == .unavailable }
-                    guard isCurrent, !settings.isDiscovered else { return then(isCurrent) }
-                    submit([LinkStep(.discovered)]) { then(false) }
+            context.planTopics(client, cluster, configs: configs) { [self] plan in
+                var isComplete = plan.isComplete
+                if case .failure(let failure) = acls {
+                    pending.append(failure)
+                    if failure.kind == .unavailable { isComplete = false }
+                }
+                pending += plan.findings
+                position(plan.steps, cluster) { [self, isComplete] steps in
+                    submit(((try? acls.get()) ?? []) + steps) { [self] in
+                        let isCurrent =
+                            isComplete && !hasProgressed
+                            && !pending.contains { $0.kind == .unavailable }
+                        guard isCurrent, !settings.isDiscovered else { return then(isCurrent) }
+                        submit([LinkStep(.discovered)]) { then(false) }
+                    }
                 }
             }
         }

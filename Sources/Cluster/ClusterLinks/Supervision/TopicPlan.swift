@@ -44,9 +44,19 @@ struct TopicPlan {
                 let source = try cluster.topic(name, copiedAs: own).get()
                 try add(name, source, try result.get(), own: own, occupied)
             } catch {
-                findings.append(error)
                 if error.kind == .unavailable { isComplete = false }
+                // A topic that is gone has nothing to copy, or its partitions report that.
+                let isLoss = error.kind != .unavailable && !error.kind.stops
+                findings.append(
+                    isLoss ? error.about(.topic(name), in: own == nil ? [] : [name]) : error)
             }
+        }
+    }
+
+    /// Removes the item of a topic that is not copied, but has no records at the source.
+    fileprivate mutating func excuse(_ name: String) {
+        findings = findings.map {
+            $0.item == .topic(name) ? LinkFinding($0.kind, $0.subject, $0.message) : $0
         }
     }
 
@@ -59,6 +69,12 @@ struct TopicPlan {
         let isFromHere = upstream?.sourceClusterID == controller.settings.clusterID
         if own == nil, isFromHere, upstream?.phase != .promoted {
             throw LinkFinding(.conflict, name, "The source's topic is a copy of this cluster's.")
+        }
+        if let upstream, !isFromHere, upstream.phase.isCopy {
+            let message =
+                "The source's topic is itself a copy from cluster \(upstream.sourceClusterID), "
+                + "and may lack its records. Promote link \(upstream.link) at the source first."
+            findings.append(LinkFinding(.omitted, name, message).about(.topic(name), in: [name]))
         }
         var state = LinkedTopic(
             link: link.name, linkID: link.id, phase: .copying, sourceClusterID: cluster.id,
@@ -128,5 +144,36 @@ struct TopicPlan {
             throw conflict("A local topic has this name. Delete it, or add it to topics.exclude.")
         }
         steps.append(step)
+    }
+}
+
+extension LinkContext {
+    /// Plans the topics that have an entry in `configs`.
+    func planTopics(
+        _ client: SourceClient, _ cluster: SourceCluster,
+        configs: [String: Result<SourceConfigs, LinkFinding>], then: @escaping (TopicPlan) -> Void
+    ) {
+        let plan = TopicPlan(
+            settings, host.controller, cluster, configs: configs, occupied: occupiedTopics)
+        let schemas = TopicName.schemas
+        guard plan.findings.contains(where: { $0.item == .topic(schemas) && $0.topics.isEmpty })
+        else { return then(plan) }
+        client.offsets(ofTopics: [schemas], in: cluster, at: SpecialTimestamp.latest.rawValue) {
+            var plan = plan
+            if (try? $0[schemas]?.get())?.allSatisfy({ $0 == 0 }) == true { plan.excuse(schemas) }
+            then(plan)
+        }
+    }
+}
+
+extension LinkStep {
+    /// Returns the controller's lasting rejection of the step with the item that it leaves behind.
+    func omission(_ rejection: LinkFinding) -> LinkFinding {
+        switch action {
+        case .create, .adopt: rejection.about(.topic(topic))
+        case .update: rejection.about(.topic(topic), in: [topic])
+        case .addACL, .removeACL: rejection.about(.acls)
+        default: rejection
+        }
     }
 }
