@@ -112,18 +112,6 @@ final class LinkContext {
     }
 }
 
-extension LinkStep {
-    /// Returns the step's failure with the item that then does not carry over.
-    fileprivate func omission(_ failure: LinkFinding) -> LinkFinding {
-        switch action {
-        case .create, .adopt: failure.about(.topic(topic))
-        case .update: failure.about(.topic(topic), in: [topic])
-        case .addACL, .removeACL: failure.about(.acls)
-        default: failure
-        }
-    }
-}
-
 /// Runs an operation for each item, at most `limit` at a time, and returns the results in order.
 func gather<Item, Value>(
     _ items: [Item], limit: Int = 64,
