@@ -38,7 +38,7 @@ test-all:
 	@scripts/install-clients --plan $(LIBRARIES) liblmdb-dev
 	$(MAKE) system-packages
 	$(MAKE) -j $(if $(VERIFYING),--assume-old=build-products) build-products clients
-	$(MAKE) -j $(STAGES_OF_TEST)
+	scripts/repeat-failures .build/stages.log $(MAKE) -j $(STAGES_OF_TEST)
 	@test -n "$(VERIFYING)" || echo "Not run, because they need another server or a browser:" \
 	    "$(SUITES:%=make test-%;) make verify runs them all."
 
