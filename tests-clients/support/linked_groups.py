@@ -10,7 +10,7 @@ import time
 from typing import Any
 
 import confluent_kafka
-from confluent_kafka import ConsumerGroupTopicPartitions, TopicPartition
+from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 import wire
@@ -18,16 +18,25 @@ from linking import client
 from martlet_server import wait_for
 
 OFFSET_FETCH, LIST_GROUPS, API_VERSIONS = 9, 16, 18
+LOADING = (KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.NOT_COORDINATOR)
 
 
 def commit(cluster: Any, groups: list[str], offset: int, topic: str = "orders") -> None:
     """Commits an offset for partition 0 without joining the groups."""
     admin = AdminClient(client(cluster))
-    for first in range(0, len(groups), 50):
-        names = groups[first:first + 50]
-        requests = [ConsumerGroupTopicPartitions(name, [TopicPartition(topic, 0, offset)]) for name in names]
+    left = list(groups)
+
+    def is_done() -> bool:
+        requests = [ConsumerGroupTopicPartitions(name, [TopicPartition(topic, 0, offset)]) for name in left[:50]]
         for futures in [admin.alter_consumer_group_offsets([one], request_timeout=120) for one in requests]:
-            assert not any(one.error for future in futures.values() for one in future.result(130).topic_partitions)
+            for name, future in futures.items():
+                error = future.result(130).topic_partitions[0].error
+                assert not error or error.code() in LOADING, error
+                if not error:
+                    left.remove(name)
+        return not left
+
+    wait_for(is_done, "committed offsets", 300, 0.01)
 
 
 def committed(cluster: Any, group: str, topic: str = "orders") -> int | None:

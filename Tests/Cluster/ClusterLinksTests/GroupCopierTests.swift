@@ -34,11 +34,11 @@ import Testing
         default: break
         }
         host.sourceOffset = offset
-        host.run(ms: 30_000)
+        host.run(ms: 12_000)
         #expect(host.offset == 4)
         // Once the leader has fetched, only a real difference still holds the offset back.
         host.frozen = nil
-        host.run(ms: 30_000)
+        host.run(ms: 12_000)
         #expect(host.offset == (["diverged", "recreated"].contains(accident) ? 4 : offset))
     }
 
@@ -47,10 +47,10 @@ import Testing
         let host = try copied()
         host.sourceOffset = nil
         host.errors[.offsetFetch] = error
-        host.run(ms: 30_000)
+        host.run(ms: 12_000)
         #expect(host.offset == 4 && host.omissions?.count == (error.isRetriable ? nil : 1))
         host.errors = [:]
-        host.run(ms: 30_000)
+        host.run(ms: 12_000)
         #expect(host.offset == nil && host.omissions == [])
     }
 

@@ -49,7 +49,9 @@ final class GroupHost: LinkHost {
         broker.run(ms: 3000)
         let metadata = Metadata(image: broker.controller.image)
         machine.environment = GroupEnvironment(settings: GroupSettings(), metadata: metadata)
-        copier = GroupCopier(LinkContext(try #require(configured.links["east"]), host: self))
+        refresh()
+        let settings = try #require(configured.links["east"])
+        copier = GroupCopier(LinkContext(settings, host: self, tracksSettings: true))
     }
 
     /// This cluster's offset.
@@ -58,9 +60,10 @@ final class GroupHost: LinkHost {
     var omissions: [String]? { copier?.finalPass == nil ? nil : copier?.omissions.map(\.message) }
 
     func run(ms: Int64) {
-        for _ in 0..<ms / 100 {
+        for _ in 0..<ms / 200 {
+            refresh()
             copier?.startIfDue()
-            broker.run(ms: 100)
+            broker.run(ms: 200)
         }
     }
 
@@ -95,10 +98,14 @@ final class GroupHost: LinkHost {
     // MARK: LinkHost
 
     var now: ClockReading { broker.now }
-    var configured: ConfiguredLinks { broker.configured }
+    private(set) var configured = ConfiguredLinks()
+    private(set) var controller = Controller(
+        image: .empty, settings: .init(nodeID: 1, clusterID: ""))
 
-    var controller: Controller {
-        var controller = broker.controller
+    /// Takes the broker's metadata, and adds `__consumer_offsets`.
+    private func refresh() {
+        configured = broker.configured
+        controller = broker.controller
         var node = RegisterBrokerRecord(brokerID: 1, fenced: false)
         node.features = [.init(name: SupportedFeatures.linkVerdicts, maxSupportedVersion: 1)]
         let id = KafkaUUID(high: 9, low: 9)
@@ -110,7 +117,6 @@ final class GroupHost: LinkHost {
                     .init(partitionID: 0, topicID: id, replicas: [1], isr: [1], leader: 1)),
             ])
         }
-        return controller
     }
 
     func send<Request: KafkaRequest>(
