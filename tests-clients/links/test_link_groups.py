@@ -199,23 +199,44 @@ def test_skipped_records_and_unlinked_state_are_named(source, destination):
     assert "Verdict: clean" in link.run("promote")
 
 
+def share_position(cluster):
+    """Returns the start offset and the lag of the share group `queue`."""
+    lines = martlet(cluster, "share-groups", "--describe", "--group", "queue", check=False).stdout.splitlines()
+    return next((line.split()[3:] for line in lines if line.split()[:2] == ["queue", "orders"]), [])
+
+
+def receive(cluster, count):
+    options = ["--topic", "orders", "--group", "queue", "--max-messages", count]
+    return martlet(cluster, "console-share-consumer", *options).stdout.split()
+
+
+def reset_queue(cluster, *position):
+    martlet(cluster, "share-groups", "--group", "queue", "--topic", "orders", "--reset-offsets", "--execute", *position)
+
+
 @pytest.mark.slow
 def test_a_share_group_can_move_first(link, source, destination):
-    def start_offset():
-        lines = martlet(destination, "share-groups", "--describe", "--group", "queue", check=False).stdout.splitlines()
-        return next((int(line.split()[3]) for line in lines if line.split()[:2] == ["queue", "orders"]), None)
-
-    def receive(count):
-        options = ["--topic", "orders", "--group", "queue", "--max-messages", count]
-        return martlet(destination, "console-share-consumer", *options).stdout.split()
-
-    reset = ["--topic", "orders", "--reset-offsets", "--to-earliest", "--execute"]
-    martlet(source, "share-groups", "--group", "queue", *reset)
-    wait_for(lambda: start_offset() == 0, "the copied start offset", 120, 0.2)
-    assert receive(100) == VALUES
-    wait_for(lambda: start_offset() == 100, "the stored start offset", 120, 0.2)
+    reset_queue(source, "--to-earliest")
+    wait_for(lambda: share_position(destination) == ["0", "100"], "the copied start offset", 120, 0.2)
+    assert receive(destination, 100) == VALUES
+    wait_for(lambda: share_position(destination)[1:] == ["0"], "the stored acknowledgements", 120, 0.2)
+    reset_queue(source, "--to-offset", 30)
+    destination.stop()
+    destination.start()
     assert "Verdict: clean" in link.run("promote")
-    assert not write(destination, "orders", ["new"]) and receive(1) == ["new"]
+    assert not write(destination, "orders", ["new"]) and receive(destination, 1) == ["new"]
+
+
+@pytest.mark.slow
+def test_a_share_group_is_named_if_it_would_repeat_records(link, source, destination):
+    reset_queue(source, "--to-earliest")
+    assert receive(source, 100) == VALUES
+    wait_for(lambda: share_position(source)[1:] == ["0"], "the stored acknowledgements", 120, 0.2)
+    if share_position(source)[0] != "100":
+        assert "--accept group:queue" in link.run("promote", code=1)
+        reset_queue(source, "--to-latest")
+    assert "Verdict: clean" in link.run("promote")
+    assert not write(destination, "orders", ["new"]) and receive(destination, 1) == ["new"]
 
 
 @pytest.mark.parametrize("version", [9, pytest.param(7, marks=pytest.mark.slow)])

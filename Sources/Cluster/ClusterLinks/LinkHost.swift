@@ -67,19 +67,18 @@ package protocol LinkHost: AnyObject {
     func startShareGroup(
         at offsets: [CopiedOffset], inShard shard: Int32, then: @escaping (KafkaError) -> Void
     )
-    /// Reads the start offsets of share-partitions, in order; -1 where there is none. `then`
-    /// receives `nil` after a failure.
-    func shareStartOffsets(of keys: [SharePartitionKey], then: @escaping ([Int64]?) -> Void)
+    /// Reads the states of share-partitions, in order and without their ranges. `then` receives
+    /// `nil` after a failure.
+    func shareStates(of keys: [SharePartitionKey], then: @escaping ([ShareState]?) -> Void)
     /// Requests the creation of `__consumer_offsets`.
     func createGroupTopic()
 }
 
 extension LinkHost {
-    /// Reports no start offsets, for a host without a share coordinator.
-    package func shareStartOffsets(
-        of keys: [SharePartitionKey], then: @escaping ([Int64]?) -> Void
-    ) {
-        after(ms: 0) { then(keys.map { _ in -1 }) }
+    /// Reports uninitialized states, for a host without a share coordinator.
+    package func shareStates(of keys: [SharePartitionKey], then: @escaping ([ShareState]?) -> Void)
+    {
+        after(ms: 0) { then(keys.map { _ in ShareState() }) }
     }
 }
 

@@ -216,9 +216,9 @@ final class LoopLinkHost: LinkHost {
         }
     }
 
-    func shareStartOffsets(of keys: [SharePartitionKey], then: @escaping ([Int64]?) -> Void) {
+    func shareStates(of keys: [SharePartitionKey], then: @escaping ([ShareState]?) -> Void) {
         let finish = timed { (outcomes: [ShareStateOutcome]) in
-            then(try? outcomes.map { try $0.result.get().startOffset })
+            then(try? outcomes.map { try $0.result.get() })
         }
         loop.persist(keys.map { ShareStateOperation(.summary, $0) }, now: now, then: finish)
     }

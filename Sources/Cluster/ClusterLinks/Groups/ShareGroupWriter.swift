@@ -6,8 +6,8 @@ import NodeStatus
 
 /// Applies the start offsets of the source's share groups, whose state has no origin.
 ///
-/// Setting a start offset discards the delivery state, so an equal one is left alone. One moves
-/// back only if the link has set it, or after a reversal.
+/// Setting a start offset discards the delivery state. So a share-partition that has been consumed
+/// here is left alone, unless its state may be from before a reversal.
 struct ShareGroupWriter {
     let round: GroupRound
     let memory: GroupMemory
@@ -37,7 +37,7 @@ struct ShareGroupWriter {
                 groupID: group, topicID: round.topics[name.topic]?.image.id ?? .zero,
                 partition: name.partition)
         }
-        context.host.shareStartOffsets(of: keys) { local in
+        context.host.shareStates(of: keys) { local in
             if local == nil { round.fail(nil) }
             let changes = zip(own, local ?? []).compactMap { change($0.difference, $0.log, $1) }
             let starts = round.current(changes, in: context)
@@ -56,28 +56,37 @@ struct ShareGroupWriter {
     }
 
     /// Returns the start offset to set, if any.
-    ///
-    /// - Parameter local: the start offset in this cluster, or -1.
     private func change(
-        _ difference: OffsetDifference, _ log: PartitionLinkStatus, _ local: Int64
+        _ difference: OffsetDifference, _ log: PartitionLinkStatus, _ local: ShareState
     ) -> CopiedOffset? {
         let source = difference.source
         let copied = memory.shareOffsets[source.group]?[source.partition]?.offset
+        let isStale = copied == nil && context.settings.isReverse
+        let hasAdvanced = local.startOffset >= 0 && local.startOffset != copied ?? local.startOffset
+        let isConsumed = !isStale && (local.deliveryCompleteCount > 0 || hasAdvanced)
         guard source.offset >= 0 else {
-            if local == copied { round.omit(source, .shareDeleted) } else { forget(source) }
+            let isCopy = local.startOffset == copied && !isConsumed
+            if isCopy { round.omit(source, .shareDeleted) } else { forget(source) }
             return nil
         }
         let start = source.clamped(to: log)
-        let isReplaceable = copied.map { $0 == local } ?? context.settings.isReverse
-        guard local <= start.offset || isReplaceable else {
-            if copied == nil, round.isFinal { round.omit(source, .shareAhead) }
+        // A stored start offset trails the finished records, which the lag accounts for. Only a
+        // drained copy shows the end from which the source has computed it.
+        let lag = log.phase == .syncing ? difference.lag : nil
+        let finished = max(start.offset, lag.map { log.highWatermark - $0 } ?? 0)
+        guard !isConsumed else {
+            let reached = local.startOffset + Int64(max(0, local.deliveryCompleteCount))
+            if reached < finished { round.omit(source, .committedInBoth) }
             return nil
         }
-        // Only a drained copy shows the end from which the source has computed the lag.
-        if let lag = difference.lag, log.phase == .syncing, lag < log.highWatermark - start.offset {
-            round.omit(source, .shareProgress)
+        guard local.startOffset <= start.offset || copied != nil || isStale else {
+            if round.isFinal { round.omit(source, .shareAhead) }
+            return nil
         }
-        guard local == start.offset else { return start }
+        if finished > start.offset { round.omit(source, .shareProgress) }
+        guard local.startOffset == start.offset, local.deliveryCompleteCount <= 0 else {
+            return start
+        }
         remember(start)
         return nil
     }
