@@ -13,6 +13,8 @@ final class LinkContext {
     var isStopped = false
     /// The local topics that had to be empty to be linked, and were not.
     var occupiedTopics: Set<KafkaUUID> = []
+    /// The source's last failure to support DescribeAcls, and its time (monotonic ms).
+    var unsupportedACLs: (failure: LinkFinding, atMs: Int64)?
     private var lastSettings: LinkSettings
     private let tracksSettings: Bool
 

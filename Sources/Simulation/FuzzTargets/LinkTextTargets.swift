@@ -15,6 +15,11 @@ private func fuzzLinkText(_ input: RawSpan) {
     if let command = LinkCommand(json: text) {
         require(LinkCommand(json: command.json) == command, "a command changed in a round trip")
     }
+    let restrictions = ACLRestrictions(json: text)
+    if restrictions.json.utf8.count <= JSONFields.maxBytes {
+        let copy = ACLRestrictions(json: restrictions.json)
+        require(copy == restrictions, "restrictions changed in a round trip")
+    }
     let verdict = LinkVerdict(json: text)
     require(LinkVerdict(json: verdict.json) == verdict, "a verdict changed in a round trip")
     if let step = JSONFields(text).flatMap(LinkStep.init) {

@@ -162,6 +162,7 @@ extension Controller {
         }
         for record in records { try checkRecord(record, on: resource) }
         try validate(next, of: resource)
+        if resource.type == .topic { try checkCopiedConfigs(next, of: resource.name) }
         return records.map { .configRecord($0) }
     }
 

@@ -56,18 +56,22 @@ extension Controller {
             "The cluster has links, which this node does not support. Promote and delete them.")
     }
 
-    /// Returns the record that remembers the linked topics that `records` delete. Stale replicas
+    /// Returns the records that remember the linked topics that `records` delete. Stale replicas
     /// and remote segments would belong to a new copy with the same ID.
     func recordsRetiringLinkedTopics(in records: [MetadataRecord]) -> [MetadataRecord] {
         var ids: [String] = []
+        var topics: [(name: String, state: LinkedTopic)] = []
         for case .removeTopicRecord(let record) in records {
-            let state = image.topics[record.topicID].flatMap { image.linkState(of: $0.name) }
-            if state != nil { ids.append("\(record.topicID)") }
+            guard let name = image.topics[record.topicID]?.name,
+                let state = image.linkState(of: name)
+            else { continue }
+            ids.append("\(record.topicID)")
+            topics.append((name, state))
         }
         guard !ids.isEmpty else { return [] }
         let value = (deletedLinkedTopics + ids).suffix(Self.maxDeletedTopics).joined(separator: ",")
         let key = ConfigKey.martletLinksDeletedTopics.name
-        return [.configRecord(ConfigRecord(.allBrokers, key, value))]
+        return [.configRecord(ConfigRecord(.allBrokers, key, value))] + recordsRetiring(topics)
     }
 
     /// The IDs that `recordsRetiringLinkedTopics` has stored.

@@ -18,8 +18,9 @@ package struct LinkStep: Equatable, Sendable {
         /// Records that the topics to which `start` applies exist.
         case discovered
         /// Creates `topic` with `state`, `partitions`, `configs` and, unless it is zero, `topicID`.
+        /// `number` is the source's replication factor.
         case create
-        /// Links an existing topic with `state`.
+        /// Links an existing topic with `state`, and sets `configs`.
         case adopt
         /// Sets `configs`, and adds partitions up to `partitions`.
         case update

@@ -1,5 +1,6 @@
 import KafkaConfig
 import KafkaProtocol
+import KafkaSecurity
 import KafkaWire
 import NodeStatus
 
@@ -55,10 +56,10 @@ extension LinkChange {
         let isUnused =
             step.topicID.high != 0 && image.topics[step.topicID] == nil
             && !controller.deletedLinkedTopics.contains("\(step.topicID)")
-        let topic = CreateTopicsRequest.CreatableTopic(
-            name: step.topic, numPartitions: step.partitions,
-            replicationFactor: link.replicationFactor,
-            configs: step.configs.sorted { $0.key < $1.key }.map { .init(name: $0, value: $1) })
+        if RetiredTopics(link).contains(step.topic, sourceID: state.sourceTopicID) {
+            throw Self.outdated
+        }
+        let topic = controller.newTopic(for: step, of: link)
         let decision = controller.createTopics(
             CreateTopicsRequest(topics: [topic]), context: .node, using: &random)
         for result in decision.response.topics { try check(result.errorCode, result.errorMessage) }
@@ -66,6 +67,7 @@ extension LinkChange {
         try append(new: records, of: step)
         var state = state
         state.syncedMs = nowMs
+        state.noteCopied(step.configs)
         enter(link.mode == .promote ? .draining : .copying, state, of: step.topic)
     }
 
@@ -81,6 +83,8 @@ extension LinkChange {
         else { throw Self.outdated }
         var state = state
         state.revision = step.revision
+        state.noteCopied(step.configs)
+        try set(step.configs, of: topic.name)
         enter(.aligning, state, of: topic.name)
         if state.alignment == .truncate {
             set(ConfigKey.martletReadOnly.name, to: nil, inTopic: topic.name)
@@ -134,18 +138,26 @@ extension LinkChange {
     private mutating func update(
         _ topic: TopicImage, _ state: LinkedTopic, _ step: LinkStep
     ) throws(DecisionFailure) {
-        if step.partitions > topic.partitions.count {
+        let isGrown = step.partitions > topic.partitions.count
+        if isGrown {
             let added = try controller.addPartitions(
                 to: topic, upTo: step.partitions, using: &random)
             try append(new: added, of: step)
-            if state.phase == .syncing { enter(.draining, state, of: topic.name) }
         }
-        guard !step.configs.isEmpty else { return }
-        let resource = ConfigResource.topic(topic.name)
-        try controller.validate(
-            image.configs[resource].texts.merging(step.configs) { $1 }, of: resource)
-        for (key, value) in step.configs.sorted(by: { $0.key < $1.key }) {
-            set(key, to: value, inTopic: topic.name)
+        try set(step.configs, of: topic.name)
+        var next = state
+        next.noteCopied(step.configs)
+        if isGrown, state.phase == .syncing { return enter(.draining, next, of: topic.name) }
+        store(next, of: topic.name)
+    }
+
+    private mutating func set(_ configs: [String: String], of topic: String) throws(DecisionFailure)
+    {
+        guard !configs.isEmpty else { return }
+        let resource = ConfigResource.topic(topic)
+        try controller.validate(image.configs[resource].texts.merging(configs) { $1 }, of: resource)
+        for (key, value) in configs.sorted(by: { $0.key < $1.key }) {
+            set(key, to: value, inTopic: topic)
         }
     }
 
@@ -219,8 +231,9 @@ extension LinkChange {
         guard follows(link) else { throw Self.outdated }
         guard step.action == .addACL, let creation = step.acl else {
             guard let id = KafkaUUID(step.text), id.high == link.id.high,
-                image.security.acls[id] != nil
+                let record = image.security.acls[id]
             else { throw Self.outdated }
+            if let acl = record.acl, acl.permission == .allow { noteRestriction(acl, in: link) }
             return append([.removeAccessControlEntryRecord(.init(id: id))])
         }
         let request = CreateAclsRequest(creations: [creation])
@@ -229,6 +242,7 @@ extension LinkChange {
         for case .accessControlEntryRecord(var record) in decision.records {
             record.id.high = link.id.high
             append([.accessControlEntryRecord(record)])
+            if let acl = record.acl, acl.permission == .deny { noteRestriction(acl, in: link) }
         }
     }
 

@@ -21,6 +21,8 @@ final class SourceFollower {
     private var hasProgressed = false
     /// Whether the last survey found nothing more that this cluster can copy.
     private var isCurrent = false
+    /// When `rest` last set the findings (monotonic ms); `nil` if a round has set them since.
+    private var restedMs: Int64?
 
     private static let latest = SpecialTimestamp.latest.rawValue
     /// The pause between rounds while a promotion waits for an operator, in ms.
@@ -34,9 +36,8 @@ final class SourceFollower {
     func startIfDue() {
         let settings = context.settings
         guard !settings.isPaused, context.follows else {
-            findings = []
             unaccepted = []
-            return
+            return rest()
         }
         let now = context.host.now
         let topics = context.topics { $0.awaitsSource }
@@ -54,6 +55,14 @@ final class SourceFollower {
             case .success(let cluster): promote(topics, cluster, omissions: nil)
             }
         }
+    }
+
+    /// Reports the ACLs that an operator may have to correct, also after the last promotion.
+    private func rest() {
+        let nowMs = context.host.now.monotonicMs
+        if let restedMs, nowMs - restedMs < context.settings.syncIntervalMs { return }
+        restedMs = nowMs
+        findings = context.recentRestrictions()
     }
 
     private func survey(promoting topics: [LinkContext.Topic]) {
@@ -85,6 +94,7 @@ final class SourceFollower {
     private func finish(_ more: [LinkFinding] = [], unaccepted: [LinkFinding] = []) {
         findings = more + pending
         self.unaccepted = unaccepted
+        restedMs = nil
         schedule.end(context.host.now)
     }
 
@@ -107,7 +117,7 @@ final class SourceFollower {
     ) {
         let settings = context.settings
         if settings.copiesGroups, context.groupShardCount == 0 { context.host.createGroupTopic() }
-        context.planACLs(client) { [self] acls in
+        context.planACLs(client, cluster) { [self] acls in
             context.planTopics(client, cluster, configs: configs) { [self] plan in
                 var isComplete = plan.isComplete
                 if case .failure(let failure) = acls {
@@ -115,7 +125,9 @@ final class SourceFollower {
                     if failure.kind == .unavailable { isComplete = false }
                 }
                 pending += plan.findings
-                position(plan.steps, cluster) { [self, isComplete] steps in
+                context.position(plan.steps, client, cluster, configs: configs) {
+                    [self, isComplete] steps, failures in
+                    pending = failures + pending
                     submit(((try? acls.get()) ?? []) + steps) { [self] in
                         conclude(isComplete: isComplete, then: then)
                     }
@@ -125,50 +137,12 @@ final class SourceFollower {
     }
 
     private func conclude(isComplete: Bool, then: @escaping (Bool) -> Void) {
+        pending += context.recentRestrictions()
         let isCurrent =
             isComplete && !hasProgressed && !pending.contains { $0.kind == .unavailable }
         context.storeOpenItems(pending, isComplete: isCurrent) { [self] in
             guard isCurrent, !context.settings.isDiscovered else { return then(isCurrent) }
             submit([LinkStep(.discovered)]) { then(false) }
-        }
-    }
-
-    /// Adds the start offsets to the link's first topics. Schemas are always copied whole.
-    private func position(
-        _ steps: [LinkStep], _ cluster: SourceCluster, then: @escaping ([LinkStep]) -> Void
-    ) {
-        guard let timestamp = context.settings.startTimestamp, !context.settings.isDiscovered else {
-            return then(steps)
-        }
-        let names = steps.filter { $0.action == .create && $0.topic != TopicName.schemas }.map(
-            \.topic)
-        // The last stable offset is never within a transaction.
-        client.offsets(ofTopics: names, in: cluster, at: Self.latest, isStable: true) {
-            [self] ends in
-            client.offsets(ofTopics: timestamp < 0 ? [] : names, in: cluster, at: timestamp) {
-                [self] found in
-                then(
-                    steps.compactMap { step in
-                        do throws(LinkFinding) {
-                            guard let ends = try ends[step.topic]?.get() else { return step }
-                            let starts = try found[step.topic]?.get() ?? ends
-                            var step = step
-                            step.state?.startOffsets = zip(starts, ends).map {
-                                max(0, $0 < 0 ? $1 : $0)
-                            }
-                            if step.json(.zero).utf8.count < JSONFields.maxBytes - 1000 {
-                                return step
-                            }
-                            throw LinkFinding(
-                                .unsupported, step.topic,
-                                "It has too many partitions for this start, and is copied whole.")
-                        } catch {
-                            let isLasting = error.kind.isRejection
-                            pending.append(isLasting ? error.about(.topic(step.topic)) : error)
-                            return error.kind == .unsupported ? step : nil
-                        }
-                    })
-            }
         }
     }
 

@@ -7,12 +7,27 @@ import NodeStatus
 /// The steps that give this cluster the source's topics, partitions and topic configs.
 struct TopicPlan {
     private(set) var steps: [LinkStep] = []
-    private(set) var findings: [LinkFinding] = []
+    /// The topics that do not carry over, with their items, and the failed requests.
+    private(set) var obstacles: [LinkFinding] = []
+    /// The differences that hold no promotion back.
+    private(set) var notes: [LinkFinding] = []
     /// Whether every selected topic of the source was examined.
     private(set) var isComplete = true
     private let link: LinkSettings
     private let controller: Controller
     private let cluster: SourceCluster
+
+    /// The number of notes in `findings`. More would displace other findings from a status.
+    static let maxNotes = 50
+
+    /// The obstacles, and the first notes.
+    var findings: [LinkFinding] {
+        guard notes.count > Self.maxNotes else { return obstacles + notes }
+        let message =
+            "\(notes.count - Self.maxNotes) more differences between topics and their copies are "
+            + "listed by martlet link promote --dry-run."
+        return obstacles + notes.prefix(Self.maxNotes) + [LinkFinding(.omitted, "", message)]
+    }
 
     /// Returns the topics of the source that the link selects or has, in order of name.
     static func names(
@@ -20,9 +35,7 @@ struct TopicPlan {
     ) -> [String] {
         cluster.topics.filter { name, topic in
             if linked[name] != nil { return true }
-            if topic.isInternal || TopicName.isInternal(name) { return false }
-            // Two catalogs must not own the same files.
-            if name == TopicName.tables { return false }
+            if cluster.isReserved(name) { return false }
             return name == TopicName.schemas ? link.copiesSchemas : link.selects(topic: name)
         }.keys.sorted()
     }
@@ -35,6 +48,8 @@ struct TopicPlan {
         self.link = link
         self.controller = controller
         self.cluster = cluster
+        obstacles = TopicSelection(link, cluster).overruled
+        let retired = RetiredTopics(link)
         for (name, result) in configs.sorted(by: { $0.key < $1.key }) {
             let own = controller.image.linkState(of: name).flatMap {
                 $0.linkID == link.id ? $0 : nil
@@ -42,20 +57,38 @@ struct TopicPlan {
             if own?.phase.copies == false { continue }
             do throws(LinkFinding) {
                 let source = try cluster.topic(name, copiedAs: own).get()
-                try add(name, source, try result.get(), own: own, occupied)
+                if own == nil, retired.contains(name, sourceID: source.topicID) {
+                    noteRetired(name)
+                } else {
+                    try add(name, source, try result.get(), own: own, occupied)
+                }
             } catch {
-                if error.kind == .unavailable { isComplete = false }
-                // A topic that is gone has nothing to copy, or its partitions report that.
-                let isLoss = error.kind != .unavailable && !error.kind.stops
-                findings.append(
-                    isLoss ? error.about(.topic(name), in: own == nil ? [] : [name]) : error)
+                fail(name, error, isLinked: own != nil)
             }
         }
     }
 
+    private mutating func fail(_ name: String, _ failure: LinkFinding, isLinked: Bool) {
+        if failure.kind == .unavailable { isComplete = false }
+        // A topic that is gone has nothing to copy, or its partitions report that.
+        guard failure.kind != .unavailable, !failure.kind.stops else {
+            return obstacles.append(failure)
+        }
+        let finding = LinkFinding(failure.kind, name, failure.message)
+        obstacles.append(finding.about(.topic(name), in: isLinked ? [name] : []))
+    }
+
+    private mutating func noteRetired(_ name: String) {
+        guard controller.image.topics[name] == nil else { return }
+        let message =
+            "It was promoted and then deleted here, so this link does not copy it again. If you "
+            + "need the source's records, create another link."
+        notes.append(LinkFinding(.omitted, name, message))
+    }
+
     /// Removes the item of a topic that is not copied, but has no records at the source.
     fileprivate mutating func excuse(_ name: String) {
-        findings = findings.map {
+        obstacles = obstacles.map {
             $0.item == .topic(name) ? LinkFinding($0.kind, $0.subject, $0.message) : $0
         }
     }
@@ -64,86 +97,126 @@ struct TopicPlan {
         _ name: String, _ source: SourceCluster.Topic, _ configs: SourceConfigs, own: LinkedTopic?,
         _ occupied: Set<KafkaUUID>
     ) throws(LinkFinding) {
-        let local = controller.image.topics[name]
         let upstream = configs.linkState
         let isFromHere = upstream?.sourceClusterID == controller.settings.clusterID
         if own == nil, isFromHere, upstream?.phase != .promoted {
             throw LinkFinding(.conflict, name, "The source's topic is a copy of this cluster's.")
         }
+        switch (controller.image.topics[name], own) {
+        case (let local?, let own?): update(local, own, source, configs)
+        case (let local?, nil): try adopt(local, source, configs, occupied)
+        case (nil, _): create(name, source, configs, keepsID: !isFromHere)
+        }
         if let upstream, !isFromHere, upstream.phase.isCopy {
             let message =
                 "The source's topic is itself a copy from cluster \(upstream.sourceClusterID), "
                 + "and may lack its records. Promote link \(upstream.link) at the source first."
-            findings.append(LinkFinding(.omitted, name, message).about(.topic(name), in: [name]))
+            obstacles.append(LinkFinding(.omitted, name, message).about(.topic(name), in: [name]))
+        }
+    }
+
+    /// - Parameter keepsID: `false` if the topic's deleted original had its ID in this cluster.
+    private mutating func create(
+        _ name: String, _ source: SourceCluster.Topic, _ configs: SourceConfigs, keepsID: Bool
+    ) {
+        var step = LinkStep(.create)
+        step.topic = name
+        step.topicID = keepsID ? source.topicID : .zero
+        step.number = Int64(source.replicationFactor)
+        follow(source, configs, in: &step)
+        start(source, configs, in: &step)
+        steps.append(step)
+        let replicas = controller.replicationFactor(of: link, source: source.replicationFactor)
+        compare(replicas: Int(replicas), of: name, with: source, "Set replication.factor")
+    }
+
+    private mutating func update(
+        _ local: TopicImage, _ state: LinkedTopic, _ source: SourceCluster.Topic,
+        _ configs: SourceConfigs
+    ) {
+        var step = LinkStep(.update, local, state)
+        follow(source, configs, in: &step)
+        if !link.followsRetention {
+            let changes = configs.laterRetention(of: local.name, state, link, in: controller)
+            step.configs.merge(changes.configs) { $1 }
+            notes += changes.findings
+        }
+        if !step.configs.isEmpty || step.partitions > local.partitions.count { steps.append(step) }
+        let replicas = local.partitions.map(\.replicas.count).max() ?? 0
+        compare(replicas: replicas, of: local.name, with: source, "Reassign its partitions")
+    }
+
+    private mutating func adopt(
+        _ local: TopicImage, _ source: SourceCluster.Topic, _ configs: SourceConfigs,
+        _ occupied: Set<KafkaUUID>
+    ) throws(LinkFinding) {
+        let clash = NameClash(local, source, upstream: configs.linkState, cluster, controller)
+        let promoted = try clash.resolve(for: link, isOccupied: occupied.contains(local.id))
+        var step = LinkStep(.adopt, local, controller.image.linkState(of: local.name))
+        step.firstEpoch = source.firstEpoch
+        start(source, configs, in: &step)
+        step.state?.alignment = promoted == nil ? .requireEmpty : .truncate
+        if let promoted {
+            step.state?.syncedMs = promoted.syncedMs
+            step.state?.startOffsets = promoted.startOffsets
+            step.state?.sharedPartitions = promoted.sharedPartitions
+        } else {
+            // A topic that turns out to have records is released unchanged.
+            step.configs = [:]
+        }
+        steps.append(step)
+    }
+
+    /// Gives a step the source's partitions and configs.
+    private mutating func follow(
+        _ source: SourceCluster.Topic, _ configs: SourceConfigs, in step: inout LinkStep
+    ) {
+        let changes = configs.changes(
+            of: step.topic, in: controller, followsRetention: link.followsRetention)
+        notes += changes.findings
+        step.configs = changes.configs
+        step.partitions = Int32(source.partitions.count)
+        step.firstEpoch = source.firstEpoch
+    }
+
+    /// Gives a step the state and the retention with which its topic starts to follow.
+    private func start(
+        _ source: SourceCluster.Topic, _ configs: SourceConfigs, in step: inout LinkStep
+    ) {
+        if !link.followsRetention {
+            step.configs.merge(configs.initialRetention(of: step.topic, in: controller)) { $1 }
         }
         var state = LinkedTopic(
             link: link.name, linkID: link.id, phase: .copying, sourceClusterID: cluster.id,
             sourceTopicID: source.topicID)
-        state.generation = min(upstream?.generation ?? 0, .max - 1) + 1
-        if let local, own == nil {
-            return try adopt(local, source, state, isFromHere ? upstream : nil, occupied)
-        }
-        let changes = configs.changes(
-            of: name, in: controller, followsRetention: link.followsRetention)
-        findings += changes.findings
-        var step = local.map { LinkStep(.update, $0, own) } ?? LinkStep(.create)
-        step.partitions = Int32(source.partitions.count)
-        step.configs = changes.configs
-        step.firstEpoch = Self.firstEpoch(after: source)
-        if let local {
-            if step.configs.isEmpty, step.partitions <= local.partitions.count { return }
-        } else {
-            // The deleted original of that topic had the same ID in this cluster.
-            step.topic = name
-            step.topicID = isFromHere ? .zero : source.topicID
-            step.state = state
-        }
-        steps.append(step)
-    }
-
-    /// Returns the leader epoch for new copies of a source that is far ahead. A failover may start
-    /// before their leaders reach the source, and its gap covers only a small lead.
-    private static func firstEpoch(after source: SourceCluster.Topic) -> Int32? {
-        let highest = source.partitions.map(\.leaderEpoch).max() ?? 0
-        return highest > TakeoverGaps.epoch / 10 ? highest : nil
-    }
-
-    /// - Parameter promoted: the state of the source's topic, if it was copied from this cluster.
-    private mutating func adopt(
-        _ local: TopicImage, _ source: SourceCluster.Topic, _ state: LinkedTopic,
-        _ promoted: LinkedTopic?, _ occupied: Set<KafkaUUID>
-    ) throws(LinkFinding) {
-        func conflict(_ text: String) -> LinkFinding { LinkFinding(.conflict, local.name, text) }
-        let old = controller.image.linkState(of: local.name)
-        if controller.image.isLinked(local.name) {
-            throw conflict("Link \(old?.link ?? "") already copies a topic with this name.")
-        }
-        guard local.partitions.count <= source.partitions.count else {
-            throw conflict("A local topic has this name, and more partitions than the source's.")
-        }
-        var step = LinkStep(.adopt, local, old)
+        state.generation = min(configs.linkState?.generation ?? 0, .max - 1) + 1
+        state.absentConfigs = configs.absentKeys
         step.state = state
-        step.firstEpoch = Self.firstEpoch(after: source)
-        if let promoted, promoted.sourceTopicID == local.id,
-            promoted.generation > old?.generation ?? 0
-        {
-            guard link.isReverse else {
-                throw conflict("The source's topic was promoted from this one. Use reverse.")
-            }
-            step.state?.alignment = .truncate
-            step.state?.syncedMs = promoted.syncedMs
-            step.state?.startOffsets = promoted.startOffsets
-            step.state?.sharedPartitions = promoted.sharedPartitions
-        } else if local.name == TopicName.schemas, old == nil, !occupied.contains(local.id) {
-            step.state?.alignment = .requireEmpty
-        } else if local.name == TopicName.schemas {
-            throw conflict(
-                "This cluster has its own schemas, whose IDs would clash with the source's. "
-                    + "Delete the topic, or set schemas=false.")
-        } else {
-            throw conflict("A local topic has this name. Delete it, or add it to topics.exclude.")
-        }
-        steps.append(step)
+    }
+
+    private mutating func compare(
+        replicas: Int, of name: String, with source: SourceCluster.Topic, _ remedy: String
+    ) {
+        let wanted = source.replicationFactor
+        guard replicas < wanted else { return }
+        let brokers = controller.image.brokers.count
+        let message =
+            "The replication factor is \(replicas) here and \(wanted) at the source, so the copy "
+            + "survives fewer failures. "
+            + (brokers < wanted ? "It needs \(wanted) brokers." : "\(remedy) to add replicas.")
+        notes.append(LinkFinding(.omitted, name, message))
+    }
+}
+
+extension SourceCluster.Topic {
+    /// The highest number of replicas of a partition.
+    fileprivate var replicationFactor: Int { partitions.map(\.replicaNodes.count).max() ?? 0 }
+
+    /// The leader epoch for new copies of a source that is far ahead. A failover may start before
+    /// their leaders reach the source, and its gap covers only a small lead.
+    fileprivate var firstEpoch: Int32? {
+        let highest = partitions.map(\.leaderEpoch).max() ?? 0
+        return highest > TakeoverGaps.epoch / 10 ? highest : nil
     }
 }
 
@@ -156,7 +229,7 @@ extension LinkContext {
         let plan = TopicPlan(
             settings, host.controller, cluster, configs: configs, occupied: occupiedTopics)
         let schemas = TopicName.schemas
-        guard plan.findings.contains(where: { $0.item == .topic(schemas) && $0.topics.isEmpty })
+        guard plan.obstacles.contains(where: { $0.item == .topic(schemas) && $0.topics.isEmpty })
         else { return then(plan) }
         client.offsets(ofTopics: [schemas], in: cluster, at: SpecialTimestamp.latest.rawValue) {
             var plan = plan

@@ -28,13 +28,18 @@ package enum LinkConfigs {
         key(
             "start", .string, "earliest", .any,
             "Position at which the copies of existing topics start: `earliest`, `latest`, or a "
-                + "time in milliseconds since 1970."),
+                + "time in milliseconds since 1970. Compacted topics are copied whole, except by "
+                + "links from Martlet 0.2.0."),
         key(
             "retention", .string, "source", .oneOf(["source", "own"]),
-            "Whether copies follow the source's retention configs and log start offsets."),
+            "With `source`, the source's purges and retention configs also delete the copies' "
+                + "records. With `own`, a copy starts with the source's retention, or this "
+                + "cluster's default if that is longer, and follows no change that frees records."),
         key(
             "replication.factor", .short, "-1", .atLeast(-1),
-            "Replication factor of the copies; -1 for `default.replication.factor`."),
+            "Replication factor of new copies. -1 takes the source's, as far as this cluster has "
+                + "brokers, and at least `default.replication.factor`. For links from Martlet "
+                + "0.2.0, it takes that default."),
         key(
             "reverse", .boolean, "false", .any,
             "Makes the local topics from which the source's were promoted follow those. Records "
@@ -74,6 +79,8 @@ package enum LinkConfigs {
             "End of the producer IDs that this cluster allocated before the link existed."),
         key("version", .int, nil, .any, "2, unless the link has the defaults of Martlet 0.2.0."),
         key("verdict", .string, nil, .any, "Items that have not carried over, as JSON."),
+        key("retired.topics", .string, nil, .any, "Promoted topics that were deleted here."),
+        key("acl.restrictions", .string, nil, .any, "The last restrictions copied, as JSON."),
     ]
 
     /// The keys of Kafka's clients with which brokers connect to the source.

@@ -116,6 +116,11 @@ package struct LinkSettings: Sendable {
         matches("topics", topic) && !matches("topics.exclude", topic)
     }
 
+    /// Returns whether a topic matches `topics`, and `topics.exclude` omits it.
+    package func excludes(topic: String) -> Bool {
+        matches("topics.exclude", topic) && matches("topics", topic)
+    }
+
     /// Returns whether `groups` selects a group.
     package func selects(group: String) -> Bool { copiesGroups && matches("groups", group) }
 

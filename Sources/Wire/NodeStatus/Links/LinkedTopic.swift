@@ -66,6 +66,10 @@ package struct LinkedTopic: Equatable, Sendable {
     /// In `finishing`, the state of lower producer IDs is cleared, because this cluster has
     /// allocated them too.
     package var producerIDLimit: Int64 = 0
+    /// The overrides of retention and compaction that the link has set. Others are a user's.
+    package var copiedRetention: [String: String] = [:]
+    /// The configs that the link would copy if the source had them.
+    package var absentConfigs: [String] = []
 
     package init(
         link: String, linkID: KafkaUUID, phase: Phase, sourceClusterID: String,
@@ -87,7 +91,10 @@ package struct LinkedTopic: Equatable, Sendable {
 
     /// The state as a JSON object whose members are named like the properties.
     package var json: String {
-        JSONValue.members([
+        let retention = copiedRetention.sorted { $0.key < $1.key }.map {
+            ($0, JSONValue.string($1))
+        }
+        return JSONValue.members([
             "link": .string(link), "linkID": .string("\(linkID)"), "phase": .string(phase.rawValue),
             "revision": .integer(revision), "sourceClusterID": .string(sourceClusterID),
             "sourceTopicID": .string("\(sourceTopicID)"), "generation": .integer(generation),
@@ -97,6 +104,9 @@ package struct LinkedTopic: Equatable, Sendable {
             "sharedPartitions": sharedPartitions.map { .integer($0) },
             "drainedEnds": drainedEnds.map { .integer($0) }, "isForced": .boolean(isForced),
             "producerIDLimit": .integer(producerIDLimit),
+            "copiedRetention": retention.isEmpty ? nil : .object(JSONObject(retention)),
+            "absentConfigs": absentConfigs.isEmpty
+                ? nil : .array(absentConfigs.map(JSONValue.string)),
         ]).description
     }
 
@@ -119,5 +129,9 @@ package struct LinkedTopic: Equatable, Sendable {
         drainedEnds = fields.number("drainedEnds")
         isForced = fields.flag("isForced")
         producerIDLimit = fields.number("producerIDLimit") ?? 0
+        for member in fields["copiedRetention"]?.object?.members ?? [] {
+            copiedRetention[member.name] = member.value.string
+        }
+        absentConfigs = fields.texts("absentConfigs")
     }
 }
