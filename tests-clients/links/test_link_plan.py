@@ -314,7 +314,7 @@ def test_a_moved_application_keeps_its_acls(source, destination):
         acl(source, "add", "allow", *rule)
     link = Link(destination)
     link.create(source.bootstrap)
-    link.run("promote", "--topics", "orders")
+    assert "omits these ACLs" not in link.run("promote", "--topics", "orders")
     for rule in moved + staying + shared:
         acl(source, "remove", "allow", *rule)
     acl(source, "add", "deny", CLIENT, "Write", "topic", "o*")

@@ -25,7 +25,7 @@ package final class DryRun {
         _ settings: LinkSettings, _ host: any LinkHost, _ then: @escaping ([LinkFinding]) -> Void
     ) {
         requested = settings
-        context = LinkContext(settings, host: host)
+        context = LinkContext(settings, host: host, tracksSettings: true)
         client = SourceClient(context)
         self.then = then
     }
@@ -68,6 +68,11 @@ package final class DryRun {
                     [self] steps, failures in
                     let preview = TopicPreview(context, cluster, configs: configs, steps: steps)
                     findings += plan.obstacles + failures + preview.findings + plan.notes
+                    if names.isEmpty, findings.isEmpty {
+                        add(
+                            .conflict,
+                            "No topic that the link's principal may describe matches topics.")
+                    }
                     client.probe(preview.readable, in: cluster) { [self] failures in
                         findings += failures.map(preview.omission)
                         checkGroups(cluster, preview)
