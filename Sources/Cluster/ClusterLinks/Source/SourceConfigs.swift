@@ -8,14 +8,15 @@ struct SourceConfigs {
     private let entries: [DescribeConfigsResponse.DescribeConfigsResourceResult]
 
     /// The configs that determine which records a topic accepts and keeps.
-    private static let copied: Set<String> = [
+    static let copied: Set<String> = [
         "cleanup.policy", "compression.gzip.level", "compression.lz4.level", "compression.type",
         "compression.zstd.level", "delete.retention.ms", "errors.deadletterqueue.group.enable",
         "max.compaction.lag.ms", "max.message.bytes", "message.timestamp.after.max.ms",
         "message.timestamp.before.max.ms", "message.timestamp.type", "min.cleanable.dirty.ratio",
         "min.compaction.lag.ms", "segment.bytes", "segment.ms",
     ]
-    private static let retention: Set<String> = ["retention.bytes", "retention.ms"]
+    /// The configs that `retention=own` leaves to this cluster.
+    static let retention: Set<String> = ["retention.bytes", "retention.ms"]
 
     init(_ entries: [DescribeConfigsResponse.DescribeConfigsResourceResult]) {
         self.entries = entries.sorted { $0.name < $1.name }

@@ -31,19 +31,7 @@ struct ACLPlan {
     }
 
     private static func selects(_ acl: ACL, _ link: LinkSettings, _ image: MetadataImage) -> Bool {
-        guard link.acls == .selected else { return link.acls == .all }
-        let isSingle = acl.pattern == .literal && acl.name != ACL.wildcard
-        func isCopied(_ name: String) -> Bool { image.linkState(of: name)?.linkID == link.id }
-        switch acl.resource {
-        case .topic where isSingle: return link.selects(topic: acl.name) || isCopied(acl.name)
-        case .topic:
-            return acl.name == ACL.wildcard || link.selects(topic: acl.name)
-                || image.topics.names.contains { acl.covers($0) && isCopied($0) }
-        case .group: return isSingle ? link.selects(group: acl.name) : link.copiesGroups
-        case .transactionalID: return true
-        case .cluster: return acl.operation == .idempotentWrite
-        case .delegationToken, .user: return false
-        }
+        link.copies(acl, topics: image.topics.names) { image.linkState(of: $0)?.linkID == link.id }
     }
 
     private static func addition(_ acl: ACL) -> LinkStep {

@@ -19,11 +19,7 @@ struct TopicPlan {
         in cluster: SourceCluster, _ link: LinkSettings, linked: [String: LinkedTopic]
     ) -> [String] {
         cluster.topics.filter { name, topic in
-            if linked[name] != nil { return true }
-            if topic.isInternal || TopicName.isInternal(name) { return false }
-            // Two catalogs must not own the same files.
-            if name == TopicName.tables { return false }
-            return name == TopicName.schemas ? link.copiesSchemas : link.selects(topic: name)
+            linked[name] != nil || !topic.isInternal && link.copies(topic: name)
         }.keys.sorted()
     }
 
