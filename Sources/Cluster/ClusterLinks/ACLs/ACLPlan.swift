@@ -21,7 +21,8 @@ struct ACLPlan {
     var moved: MovedApplications
 
     init(_ link: LinkSettings, _ image: MetadataImage, source: [ACL], _ moved: MovedApplications) {
-        let wanted = source.filter { Self.selects($0, link, moved) }
+        let names = moved.topics.keys.sorted()
+        let wanted = source.filter { link.copies($0, topics: names) { moved.topics[$0] != nil } }
         let local = image.acls(ownedBy: link)
         let existing = Set(local.map(\.acl))
         let kept = Set(wanted)
@@ -90,22 +91,6 @@ struct ACLPlan {
 
     private func additions(_ acls: [ACL]) -> [LinkStep] {
         acls.filter { !existing.contains($0) }.map(Self.addition)
-    }
-
-    private static func selects(_ acl: ACL, _ link: LinkSettings, _ moved: MovedApplications)
-        -> Bool
-    {
-        guard link.acls == .selected else { return link.acls == .all }
-        let isSingle = acl.pattern == .literal && acl.name != ACL.wildcard
-        switch acl.resource {
-        case .topic:
-            return acl.name == ACL.wildcard || link.selects(topic: acl.name)
-                || !moved.covered(by: acl).isEmpty
-        case .group: return isSingle ? link.selects(group: acl.name) : link.copiesGroups
-        case .transactionalID: return true
-        case .cluster: return acl.operation == .idempotentWrite
-        case .delegationToken, .user: return false
-        }
     }
 
     private static func removal(_ entry: Removal) -> LinkStep {

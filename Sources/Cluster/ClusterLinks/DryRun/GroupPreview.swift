@@ -1,5 +1,4 @@
 import ClusterController
-import KafkaConfig
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaText
@@ -35,9 +34,8 @@ struct GroupPreview {
             found in
             let earliest = found.compactMapValues { try? $0.get() }
             client.groups(in: cluster) { listed, failures in
-                let groups = listed.filter {
-                    link.selects(group: $0.id) && $0.id != TableConfigs.group
-                }.sorted { UTF8Key($0.id) < UTF8Key($1.id) }
+                let groups = listed.filter { link.copies(group: $0.id) }
+                    .sorted { UTF8Key($0.id) < UTF8Key($1.id) }
                 client.offsets(of: groups, in: Set(topics.keys)) { results in
                     let stateTopics = cluster.stateTopicsByGroup()
                     let own = zip(groups, results).flatMap { group, result in

@@ -34,9 +34,7 @@ struct TopicPlan {
         in cluster: SourceCluster, _ link: LinkSettings, linked: [String: LinkedTopic]
     ) -> [String] {
         cluster.topics.filter { name, topic in
-            if linked[name] != nil { return true }
-            if cluster.isReserved(name) { return false }
-            return name == TopicName.schemas ? link.copiesSchemas : link.selects(topic: name)
+            linked[name] != nil || !topic.isInternal && link.copies(topic: name)
         }.keys.sorted()
     }
 
