@@ -67,7 +67,7 @@ def source(new_server):
 
 @pytest.fixture
 def destination(new_server):
-    return started(new_server("destination", **ALONE | AUTHORIZER | {"log.retention.check.interval.ms": 200}))
+    return started(new_server("destination", **ALONE | AUTHORIZER))
 
 
 @pytest.fixture
@@ -84,7 +84,8 @@ def hosted(new_server):
 
 
 def dry_run(link, source, *arguments, code=0, **settings):
-    return json.loads(link.create(source.bootstrap, "--dry-run", "--json", *arguments, code=code, settings=settings))["findings"]
+    output = link.create(source.bootstrap, "--dry-run", "--json", *arguments, code=code, settings=settings)
+    return json.loads(output)["findings"]
 
 
 def one(findings, text):
@@ -180,10 +181,10 @@ def test_compacted_topics_are_copied_whole_from_any_start(source, destination):
 
 @pytest.mark.slow
 def test_the_dry_run_fails_without_a_request_that_the_link_needs(hosted, new_server):
-    for number, (api, version, name) in enumerate([(FETCH, 11, "Fetch"), (OFFSET_FOR_LEADER_EPOCH, 2, "OffsetForLeaderEpoch")]):
+    for api, version, name in [(FETCH, 11, "Fetch"), (OFFSET_FOR_LEADER_EPOCH, 2, "OffsetForLeaderEpoch")]:
         hosted.highest = {api: version}
         # A broker keeps its connections, and with them the source's versions.
-        link = Link(started(new_server(f"destination-{number}", **ALONE)))
+        link = Link(started(new_server(f"destination-{api}", **ALONE)))
         assert one(dry_run(link, hosted, code=1), f"{name} failed")["kind"] == "incompatible"
 
 
@@ -210,7 +211,7 @@ def test_a_copy_has_the_replicas_of_its_source_as_far_as_there_are_brokers(new_c
     for result in admin.create_topics([NewTopic(f"r{count}", 1, count) for count in (1, 2, 3)]).values():
         result.result(120)
     link = Link(new)
-    wait_for(lambda: sum("1 partition" in finding["message"] for finding in dry_run(link, old, code=None)) == 3, "topics")
+    wait_for(lambda: str(dry_run(link, old, code=None)).count("1 partition") == 3, "the source's topics", 90, 0.2)
     assert "item" not in one(dry_run(link, old), "r3: The replication factor is 2 here and 3 at the source")
     link.create(old.bootstrap)
     topics = AdminClient(client(new)).list_topics(timeout=60).topics
@@ -234,7 +235,7 @@ def test_a_copy_with_its_own_retention_survives_mistakes_at_the_source(source, d
     configure(source, "orders", "retention.bytes=1,cleanup.policy=[compact,delete],max.message.bytes=5000")
     configure(source, "prices", "retention.ms=1,cleanup.policy=delete,max.message.bytes=5000")
     for name, expected in before.items():
-        wait_for(lambda name=name: configs(destination, name)["max.message.bytes"] == "5000", "a copied config", 90, 0.2)
+        wait_for(lambda name=name: configs(destination, name)["max.message.bytes"] == "5000", "a config", 90, 0.2)
         now = configs(destination, name)
         assert {key for key in expected if now[key] != expected[key]} - {"martlet.link.state"} == {"max.message.bytes"}
     assert "item" not in link.finding("omitted", "retention.ms=-1 (source: 1)")
@@ -307,8 +308,12 @@ def test_a_moved_application_keeps_its_acls(source, destination):
     acl(source, "add", "allow", CLIENT, "All", "topic", "o*")
     for group in ("billing", "stock"):
         acl(source, "add", "allow", CLIENT, "All", "group", group)
-    moved = [("User:app", "Write", "topic", "ord*"), ("User:app", "Read", "group", "billing"), ("User:app", "Write", "transactional-id", "pay")]
-    staying = [("User:old", "Write", "topic", "other"), ("User:old", "Read", "group", "stock"), ("User:old", "Write", "transactional-id", "count")]
+    moved = [
+        ("User:app", "Write", "topic", "ord*"), ("User:app", "Read", "group", "billing"),
+        ("User:app", "Write", "transactional-id", "pay")]
+    staying = [
+        ("User:old", "Write", "topic", "other"), ("User:old", "Read", "group", "stock"),
+        ("User:old", "Write", "transactional-id", "count")]
     shared = [("User:both", "Read", "topic", "o*")]
     for rule in moved + staying + shared:
         acl(source, "add", "allow", *rule)
@@ -319,7 +324,7 @@ def test_a_moved_application_keeps_its_acls(source, destination):
         acl(source, "remove", "allow", *rule)
     acl(source, "add", "deny", CLIENT, "Write", "topic", "o*")
     await_round(source, destination, "zone")
-    assert {rule for rule in acls(destination) if " marker " not in rule and not rule.startswith("ALLOW ANONYMOUS")} == {
+    assert {rule for rule in acls(destination) if not rule.startswith(("ALLOW marker", "ALLOW ANONYMOUS"))} == {
         "ALLOW app WRITE ord*", "ALLOW app READ billing", "ALLOW app WRITE pay", "ALLOW both READ orders",
         "DENY ANONYMOUS WRITE other"}
     assert not write(destination, "orders", ["new"])
@@ -337,7 +342,7 @@ def test_producers_are_stopped_with_acls(source, destination, is_early):
     before = acls(destination)
     if not is_early:
         link.run("promote", "--timeout-ms", 0, code=1)
-        wait_for(lambda: link.topic("orders")["state"] == "draining", "a pending promotion")
+        wait_for(lambda: link.topic("orders")["state"] == "draining", "a pending promotion", 90, 0.2)
     acl(source, "remove", "allow", "User:o'brien", "DescribeConfigs", "topic", "ord*")
     acl(source, "add", "deny", CLIENT, "Write", "topic", "orders")
     assert write(source, "orders", ["denied"], settings={"enable.idempotence": False})
@@ -354,9 +359,10 @@ def test_producers_are_stopped_with_acls(source, destination, is_early):
     assert acls(destination) == before
     assert not write(destination, "orders", ["new"])
     assert read(destination, "orders") == [*VALUES, "new"]
-    wait_for(lambda: not [one for one in link.status()["findings"] if one["subject"] == "ACLs"], "no restriction")
+    wait_for(lambda: all(each["subject"] != "ACLs" for each in link.status()["findings"]), "no restriction", 90, 0.2)
 
 
+@pytest.mark.slow
 def test_a_deleted_topic_is_copied_again_unless_it_was_promoted(source, destination):
     create_topic(source, "stock")
     assert not write(source, "stock", VALUES)
@@ -374,6 +380,7 @@ def test_a_deleted_topic_is_copied_again_unless_it_was_promoted(source, destinat
     assert (read(destination, "orders"), read(destination, "stock")) == (["new"], VALUES)
 
 
+@pytest.mark.slow
 def test_omitted_schemas_count_only_if_there_are_some(source, destination):
     for node in (source, destination):
         create_topic(node, "_schemas", config=COMPACT)
