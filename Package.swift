@@ -72,7 +72,7 @@ let swiftTargets: [Target] = [
         "Network/KafkaCredentials",
         [
             "Crypto", "CryptoExtras", "KafkaSecurity", "KafkaTLS", "KafkaText", "KafkaWire",
-            "MartletHTTPClient", "NIOCore", "NIOSSL",
+            "MartletHTTPClient", "MartletObjectStore", "NIOCore", "NIOSSL",
         ]),
     core("Network/KafkaSASL", ["KafkaText"]),
     core("Network/KafkaSecurity", ["Crypto", "CryptoExtras", "KafkaSASL", "KafkaText"]),
@@ -262,7 +262,8 @@ let swiftTargets: [Target] = [
             "CJavaHost", "ClientCore", "CommandBasics", "ConnectCore", "ConnectWorkerCore",
             "Hummingbird", "KafkaConfig", "KafkaProtocol", "KafkaSecurity", "KafkaTLS", "KafkaText",
             "KafkaWire", "Logging", "MartletClient", "MartletHTTPClient", "MartletHTTPServer",
-            "MartletRegistryClient", "MartletSignals", "NIOCore", "NIOSSL", "ServerTLS",
+            "MartletRegistryClient", "MartletSignals", "NIOCore", "NIOSSL", "NodeStatus",
+            "ServerTLS",
         ]),
     core("Connectors/MessagingWire", []),
     shell(
@@ -375,10 +376,10 @@ let swiftTargets: [Target] = [
     shell(
         "Gateway/RegistryService",
         [
-            "Hummingbird", "KafkaText", "KafkaWire", "Logging", "MartletClient", "MartletRegistry",
-            "NIOCore", "SchemaLanguages",
+            "Hummingbird", "KafkaConfig", "KafkaProtocol", "KafkaText", "KafkaWire", "Logging",
+            "MartletClient", "MartletRegistry", "NIOCore", "NodeStatus", "SchemaLanguages",
         ]),
-    core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "SchemaLanguages"]),
+    core("Gateway/MartletRegistry", ["Crypto", "KafkaText", "NodeStatus", "SchemaLanguages"]),
     core(
         "Simulation/ClusterSimulator",
         [
