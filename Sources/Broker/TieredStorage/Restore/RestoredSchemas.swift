@@ -1,6 +1,7 @@
 import ClusterController
 import KafkaRecords
 import KafkaText
+import NodeStatus
 import RemoteLog
 
 /// The schema IDs in the restored topic of a schema registry.
@@ -8,12 +9,6 @@ import RemoteLog
 /// The lost registry may have issued further IDs, which clients have cached. The restore reserves
 /// them with a soft-deleted schema, above whose ID any registry continues.
 struct RestoredSchemas {
-    /// The subject of the reservations.
-    static let subject = "_martlet-reserved-ids"
-    /// The number of IDs that are reserved for each generation. An earlier restore's reservation
-    /// may not have been uploaded.
-    static let idGap = 10_000
-
     private let generation: Int32
     private var ids: Set<Int> = []
     /// The highest ID of each context, by the context's prefix in a subject.
@@ -22,7 +17,7 @@ struct RestoredSchemas {
     /// - Parameter generation: That of the restored cluster.
     init(generation: Int32) { self.generation = generation }
 
-    private var gap: Int { Self.idGap * Int(generation) }
+    private var gap: Int { ReservedSchemaIDs.gap(generation: generation) }
 
     /// Applies a record of the topic. Like the registry, it skips a malformed one.
     mutating func replay(_ record: Record) {
@@ -46,7 +41,7 @@ struct RestoredSchemas {
     var reservations: [ClusterBackup.AppendedRecord] {
         highest.filter { $0.value + gap < Int32.max }.sorted { $0.key < $1.key }.map {
             context, id in
-            let subject = JSONValue.string(context.string + Self.subject)
+            let subject = JSONValue.string(context.string + ReservedSchemaIDs.subject)
             let key: JSONValue = [
                 "keytype": .string("SCHEMA"), "subject": subject, "version": .integer(generation),
                 "magic": .integer(1),
