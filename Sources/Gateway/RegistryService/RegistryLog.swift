@@ -126,6 +126,8 @@ final class RegistryLog: Sendable {
                 try await follow()
             } catch {
                 guard !Task.isCancelled else { break }
+                // Lookups keep the old state, but a writer must wait for the new one.
+                contents.withLock { $0.position = 0 }
                 log.warning("Cannot read \(settings.topic); reloading it from the start: \(error)")
                 resumeWaits()
                 // Back off: the failure is remote, so there is no event to wait for.
@@ -138,7 +140,9 @@ final class RegistryLog: Sendable {
 
     private func follow() async throws {
         var reading = ConsumerSettings(network: settings.network)
-        reading.offsetReset = .earliest
+        // A truncation, as by the reversal of a link, must fail the poll: the state has records
+        // that the topic has lost.
+        reading.offsetReset = .none
         reading.isolation = .readCommitted
         let consumer = try Consumer(reading, logger: log)
         do {
@@ -154,6 +158,7 @@ final class RegistryLog: Sendable {
         let partition = settings.partition
         let end = try await consumer.endOffsets([partition])[partition]?.rawValue ?? 0
         try consumer.assign([partition])
+        try consumer.seekToBeginning([partition])
         var fresh = Contents(state: RegistryState(defaultLevel: settings.defaultLevel))
         while !Task.isCancelled, fresh.position < end {
             if let batch = try await consumer.poll(timeout: .milliseconds(200)) {
@@ -176,10 +181,6 @@ final class RegistryLog: Sendable {
         resumeWaits()
         while !Task.isCancelled {
             if let batch = try await consumer.poll(timeout: .milliseconds(500)) {
-                // The reversal of a link has truncated the topic, so the state has lost records.
-                guard batch.nextOffset.rawValue >= position else {
-                    throw DataError("it was truncated")
-                }
                 contents.withLock { take(batch, into: &$0) }
             }
             resumeWaits()

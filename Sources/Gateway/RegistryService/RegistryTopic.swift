@@ -29,6 +29,7 @@ struct RegistryTopic {
     private func create(_ admin: Admin, brokers: Int) async throws {
         if let topic = try await admin.listTopics().first(where: { $0.name == settings.topic }) {
             try await check(topic.name, admin)
+            try await checkReplicas(admin, expected: min(brokers, settings.replicationFactor))
             return
         }
         do throws(ClientError) {
@@ -42,6 +43,19 @@ struct RegistryTopic {
             // Another registry may have created it first.
             guard error.kafkaError == .topicAlreadyExists else { throw error }
         }
+    }
+
+    /// Logs a warning if the topic was created while fewer brokers were running, or by a link
+    /// with a lower replication factor.
+    private func checkReplicas(_ admin: Admin, expected: Int) async throws {
+        let name = settings.topic
+        let partitions = try await admin.describeTopics([name])[name]?.get().partitions
+        guard let count = partitions?.first?.replicas.count, count < expected else { return }
+        log.warning(
+            """
+            Topic \(name) has replication factor \(count), so the loss of as many brokers loses \
+            all schemas. Raise it to \(expected) with a partition reassignment
+            """)
     }
 
     /// Logs an error unless the topic is compacted, since time-based retention would delete

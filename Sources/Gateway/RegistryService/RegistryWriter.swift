@@ -12,10 +12,27 @@ import Synchronization
 /// request and writes the result in a transaction. If another writer had committed between step 2
 /// and the end of step 3, this transaction would be fenced. The decision therefore still holds, and
 /// no ID is assigned twice. A fenced registry restarts at step 1.
+///
+/// A failover replaces the topic's history without fencing anyone. So step 2 also reserves the IDs
+/// that the other cluster may have issued, and a change of the topic's origin leads back to step 1.
 final class RegistryWriter: Sendable {
     private struct Job: Sendable {
         let request: RegistryRequest
         let continuation: CheckedContinuation<Result<RegistryDecision, RegistryError>, Never>
+    }
+
+    /// The clients of one initialization of the transactional ID.
+    private struct Session {
+        let producer: Producer
+        let admin: Admin
+        /// The topic's origin at step 2; nil before it.
+        var origin: TopicOrigin?
+
+        func close() async {
+            // The next `initTransactions` ends a transaction that is left open.
+            try? await producer.close()
+            await admin.close()
+        }
     }
 
     private let settings: RegistrySettings
@@ -56,26 +73,25 @@ final class RegistryWriter: Sendable {
 
     /// Processes queued changes until the queue is closed or the task is cancelled.
     func run() async {
-        var producer: Producer?
+        var session: Session?
         for await job in jobs {
-            job.continuation.resume(returning: await perform(job.request, &producer))
+            job.continuation.resume(returning: await perform(job.request, &session))
         }
-        try? await producer?.close()
+        await session?.close()
     }
 
     /// Rejects new changes and lets the queued ones finish.
     func close() { queue.finish() }
 
     private func perform(
-        _ request: RegistryRequest, _ producer: inout Producer?
+        _ request: RegistryRequest, _ session: inout Session?
     ) async -> Result<RegistryDecision, RegistryError> {
         let deadline = ContinuousClock.now + settings.writeTimeout
         var attempt = 0
         while true {
             let failure: ClientError
             do throws(RegistryFailure) {
-                let current = if let producer { producer } else { try await begin() }
-                producer = current
+                let current = try await prepare(&session)
                 return .success(try await write(request, with: current))
             } catch {
                 switch error {
@@ -85,7 +101,7 @@ final class RegistryWriter: Sendable {
             }
             // Discard the producer, because its transaction's outcome is unknown. The next
             // producer's `initTransactions` completes or aborts that transaction.
-            if let old = producer.take() { Task { try? await old.close() } }
+            if let old = session.take() { Task { await old.close() } }
             attempt += 1
             guard Self.isTransient(failure), .now < deadline else {
                 return .failure(Self.registryError(failure))
@@ -133,8 +149,29 @@ final class RegistryWriter: Sendable {
 
     // MARK: Write steps
 
-    private func begin() async throws(RegistryFailure) -> Producer {
-        var writing = ProducerSettings(network: settings.network.ignoringCancellation)
+    /// Returns a session that has completed step 2. After an error, the caller closes `session`.
+    private func prepare(_ session: inout Session?) async throws(RegistryFailure) -> Session {
+        do throws(ClientError) {
+            if let session {
+                try await checkOrigin(session)
+                return session
+            }
+            var new = try open()
+            session = new
+            try await new.producer.initTransactions()
+            try await append([.noop], with: new)
+            let origin = try await new.admin.origin(of: settings.topic)
+            guard !origin.isReadOnly else { throw originChanged }
+            new.origin = origin
+            session = new
+            if let takeover = origin.takeover { try await reserveIDs(after: takeover, with: new) }
+            return new
+        } catch { throw .failed(error) }
+    }
+
+    private func open() throws(ClientError) -> Session {
+        let network = settings.network.ignoringCancellation
+        var writing = ProducerSettings(network: network)
         writing.transactionalID = settings.transactionalID
         writing.linger = .zero
         // `max.message.bytes` applies after compression, so schemas above 1 MiB fit the topic too.
@@ -142,23 +179,40 @@ final class RegistryWriter: Sendable {
         writing.maxRequestSize = RegistryResponder.bodyLimit
         writing.maxBlock = settings.writeTimeout
         writing.deliveryTimeout = max(settings.writeTimeout, settings.network.requestTimeout)
-        do throws(ClientError) {
-            let producer = try Producer(writing, logger: log)
-            try await producer.initTransactions()
-            try await append([.noop], with: producer)
-            return producer
-        } catch { throw .failed(error) }
+        var administering = AdminSettings(network: network)
+        administering.apiTimeout = writing.deliveryTimeout
+        return Session(
+            producer: try Producer(writing, logger: log),
+            admin: try Admin(administering, logger: log))
+    }
+
+    private func reserveIDs(
+        after takeover: TopicTakeover, with session: Session
+    ) async throws(ClientError) {
+        let records = contents.state.reservations(after: takeover)
+        guard !records.isEmpty else { return }
+        try await append(records, with: session)
+        log.info("Skipped the schema IDs that the former source of \(settings.topic) may have used")
+    }
+
+    private var originChanged: ClientError {
+        .fenced("a link has changed the state of \(settings.topic)")
+    }
+
+    private func checkOrigin(_ session: Session) async throws(ClientError) {
+        guard let origin = session.origin else { return }
+        if try await session.admin.origin(of: settings.topic) != origin { throw originChanged }
     }
 
     private func write(
-        _ request: RegistryRequest, with producer: Producer
+        _ request: RegistryRequest, with session: Session
     ) async throws(RegistryFailure) -> RegistryDecision {
         let decision: RegistryDecision
         do throws(RegistryError) { decision = try contents.decide(request) } catch {
             throw .rejected(error)
         }
         if decision.records.isEmpty { return decision }
-        do throws(ClientError) { try await append(decision.records, with: producer) } catch {
+        do throws(ClientError) { try await append(decision.records, with: session) } catch {
             throw .failed(error)
         }
         return decision
@@ -166,9 +220,10 @@ final class RegistryWriter: Sendable {
 
     /// Commits records in one transaction, and waits until they have been read back.
     private func append(
-        _ records: [RegistryRecord], with producer: Producer
+        _ records: [RegistryRecord], with session: Session
     ) async throws(ClientError) {
-        let transaction = try await producer.beginTransaction()
+        let position = contents.position
+        let transaction = try await session.producer.beginTransaction()
         var last: Offset?
         for (index, record) in records.enumerated() {
             let record = ProducerRecord(
@@ -179,7 +234,11 @@ final class RegistryWriter: Sendable {
                 last = try await transaction.send(record).offset
             }
         }
-        try await producer.commitTransaction()
+        // The reader has yet to find that the topic was truncated, so its state is wrong.
+        if let last, last.rawValue < position { throw originChanged }
+        // The producer retries while a failover is in progress, so one may have completed.
+        try await checkOrigin(session)
+        try await session.producer.commitTransaction()
         guard await contents.wait(for: last, timeout: settings.writeTimeout) else {
             throw .timedOut("reading the change back from \(settings.topic)")
         }

@@ -137,7 +137,7 @@ extension RegistryState {
 
     private func freeID(in context: String) throws(RegistryError) -> Int {
         // IDs are limited to `Int32`, because the wire format stores them in four bytes.
-        let highest = highestID(in: context)
+        let highest = highestIssuedID(in: context)
         guard highest < Int32.max else {
             throw RegistryError(50001, "Context \(context) has run out of schema IDs")
         }
