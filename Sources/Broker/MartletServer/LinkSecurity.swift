@@ -19,13 +19,21 @@ final class LinkSecurity: Sendable {
         let credentials: CredentialSource?
     }
 
+    private struct Entry {
+        let profile: Profile
+        /// The settings with their secrets.
+        let values: [String: String]
+        let loadedAt = ContinuousClock.now
+    }
+
     private let file: BrokerConfig?
     private let pool: IOThreads
     private let log: EventLog
-    private let loaded = Mutex<[LinkConnection: (profile: Profile, at: ContinuousClock.Instant)]>(
-        [:])
+    private let loaded = Mutex<[LinkConnection: Entry]>([:])
 
     private static let maxAge = Duration.seconds(60)
+    /// How long an unused entry keeps its AWS credentials, which outlast an outage of STS.
+    private static let retention = Duration.seconds(3600)
 
     /// - Parameter file: the node's configuration, whose providers resolve the secrets.
     init(_ file: BrokerConfig?, _ pool: IOThreads, _ log: EventLog) {
@@ -42,22 +50,42 @@ final class LinkSecurity: Sendable {
             return then(.success(Profile(tls: nil, credentials: nil)))
         }
         let known = loaded.withLock { loaded in
-            loaded = loaded.filter { $0.value.at + Self.maxAge > .now }
-            return loaded[link]?.profile
+            loaded = loaded.filter { $0.value.loadedAt + Self.retention > .now }
+            return loaded[link]
         }
-        if let known { return then(.success(known)) }
+        if let known, known.loadedAt + Self.maxAge > .now { return then(.success(known.profile)) }
         pool.submit { [self] state in
             guard case .active = state else { return then(.failure(NodeError("the node stops"))) }
             do {
-                let values = try file?.resolve(link: link.values) ?? Self.unresolved(link)
-                let profile = Profile(
-                    tls: link.usesTLS ? try Self.tls(values) : nil,
-                    credentials: link.usesSASL ? try credentials(values, of: link.link) : nil)
-                loaded.withLock { $0[link] = (profile, .now) }
-                then(.success(profile))
+                let entry = try load(link, replacing: known)
+                loaded.withLock { $0[link] = entry }
+                then(.success(entry.profile))
             } catch {
                 then(.failure(NodeError("the link's security settings are unusable: \(error)")))
             }
+        }
+    }
+
+    private func load(_ link: LinkConnection, replacing old: Entry?) throws -> Entry {
+        let values = try file?.resolve(link: link.values) ?? Self.unresolved(link)
+        let isIAM = link.usesSASL && IAMSettings.isSelected(by: SaslValues { values[$0] })
+        if isIAM { try Self.checkIAM(link) }
+        let kept = isIAM && old?.values == values ? old?.profile.credentials : nil
+        let profile = Profile(
+            tls: link.usesTLS ? try Self.tls(values) : nil,
+            credentials: try kept ?? (link.usesSASL ? credentials(values, of: link.link) : nil))
+        return Entry(profile: profile, values: values)
+    }
+
+    /// Checks that the link's creator cannot have the signatures sent to an unverified host.
+    private static func checkIAM(_ link: LinkConnection) throws {
+        guard link.usesTLS else { throw NodeError("IAM requires security.protocol=SASL_SSL") }
+        guard link.values["ssl.endpoint.identification.algorithm"] != "" else {
+            throw NodeError("IAM requires ssl.endpoint.identification.algorithm=https")
+        }
+        guard link.values["ssl.truststore.certificates"] == nil else {
+            throw NodeError(
+                "IAM does not allow ssl.truststore.certificates: use ssl.truststore.location")
         }
     }
 
@@ -112,7 +140,7 @@ final class LinkSecurity: Sendable {
     private func credentials(_ values: [String: String], of link: String) throws -> CredentialSource
     {
         let name = values["sasl.mechanism"] ?? SaslMechanism.gssapi.rawValue
-        guard let mechanism = SaslMechanism(rawValue: name.uppercased()) else {
+        guard let mechanism = SaslMechanism(clientProperty: name) else {
             throw NodeError("sasl.mechanism \(name) is not supported")
         }
         let modules = try values["sasl.jaas.config"].map { text in
@@ -123,6 +151,13 @@ final class LinkSecurity: Sendable {
             return [module]
         }
         let settings = try CredentialSettings(mechanism, modules ?? [], SaslValues { values[$0] })
+        if case .iam(let iam) = settings {
+            // The operator's line for OAUTHBEARER may be meant for an identity provider, so it does
+            // not prove that links may use this node's AWS identity.
+            return IAMSigner(iam, .ofProcess, allowsAnyMSKHost: !iam.isBearer) { [log] reason in
+                log.report(.link(.problem(link: link, reason)))
+            }.source
+        }
         return try CredentialSource(settings, .ofProcess) { [log] reason in
             log.report(.link(.problem(link: link, "cannot refresh the OAuth token: \(reason)")))
         }

@@ -181,10 +181,13 @@ final class PeerShell: @unchecked Sendable {
                 channel.eventLoop.makeCompletedFuture { try adopt(channel, id, endpoint, tls) }
             }
         // Any fixed size turns the kernel's tuning off, which is better on most long paths.
-        if let size = endpoint.link?.values["receive.buffer.bytes"].flatMap({
-            SocketOptionValue($0)
-        }), size > 0 {
-            bootstrap = bootstrap.channelOption(.socketOption(.so_rcvbuf), value: size)
+        let buffers: [(String, NIOBSDSocket.Option)] = [
+            ("receive.buffer.bytes", .so_rcvbuf), ("send.buffer.bytes", .so_sndbuf),
+        ]
+        for (key, option) in buffers {
+            guard let size = endpoint.link?.values[key].flatMap({ SocketOptionValue($0) }), size > 0
+            else { continue }
+            bootstrap = bootstrap.channelOption(.socketOption(option), value: size)
         }
         let port = Int(endpoint.port)
         // Resolving a host starts a thread, even if it is an IP address.

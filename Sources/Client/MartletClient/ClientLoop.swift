@@ -60,6 +60,10 @@ package final class ClientLoop<Machine: ClientMachine>: @unchecked Sendable {
         emit: @escaping @Sendable ([Machine.Output]) -> Void
     ) throws(ClientError) {
         tls = if let settings = network.tls { try settings.makeContext() } else { nil }
+        if network.sasl?.isIAM == true, network.tls == nil {
+            throw .invalidSetting(
+                key: "security.protocol", value: "SASL_PLAINTEXT", reason: "IAM requires SASL_SSL")
+        }
         credentials =
             if let sasl = network.sasl { try ClientCredentials(sasl, log: log) } else { nil }
         self.machine = machine

@@ -63,7 +63,7 @@ struct PeerConnectionCore {
         self.settings = settings
         self.random = random
         reader = PeerResponseReader(limit: settings.frameBytes)
-        dialogue = OutgoingConnection(clientID: settings.clientID)
+        dialogue = OutgoingConnection(clientID: endpoint.link?.clientID ?? settings.clientID)
         nonces = Nonces(secret: settings.secret + Array("\(slot)".utf8))
     }
 
@@ -402,7 +402,7 @@ struct PeerConnectionCore {
         attempt += 1
         let lost = dialogue.inFlight
         let unsent = waiting.map(\.request)
-        dialogue = OutgoingConnection(clientID: settings.clientID)
+        dialogue = OutgoingConnection(clientID: endpoint.link?.clientID ?? settings.clientID)
         waiting = []
         sometimes(.peerLostWithRequests, when: lost.contains { $0.purpose != nil })
         let text = "\(endpoint): \(reason)"

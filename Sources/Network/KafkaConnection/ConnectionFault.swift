@@ -9,7 +9,7 @@ package enum ConnectionFault: Error, Equatable {
     case notServed(APIKey)
     /// The peer returned an error code for ApiVersions, SaslHandshake or SaslAuthenticate.
     case refused(APIKey, code: Int16, message: String?)
-    case mechanismRefused(SaslMechanism, offered: [String])
+    case mechanismRefused(String, offered: [String])
     case login(SaslError)
 }
 
@@ -21,7 +21,7 @@ extension ConnectionFault: CustomStringConvertible {
         case .refused(let key, let code, let message):
             "the \(key.name) request was rejected: \(message ?? KafkaError(code: code).name)"
         case .mechanismRefused(let mechanism, let offered):
-            "the peer does not enable the SASL mechanism \(mechanism.rawValue); it enables "
+            "the peer does not enable the SASL mechanism \(mechanism); it enables "
                 + "\(offered.joined(separator: ", "))"
         case .login(let error): "\(error)"
         }

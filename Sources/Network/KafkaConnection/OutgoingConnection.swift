@@ -107,7 +107,7 @@ package struct OutgoingConnection<Purpose> {
         // Require version 1: after a version 0 handshake, tokens are not wrapped in
         // SaslAuthenticate.
         return try question(
-            SaslHandshakeRequest(mechanism: client.mechanism.rawValue), of: .saslHandshake, from: 1)
+            SaslHandshakeRequest(mechanism: client.mechanismName), of: .saslHandshake, from: 1)
     }
 
     private func question(
@@ -125,7 +125,7 @@ package struct OutgoingConnection<Purpose> {
         case .agreeing(let client):
             let response = try decode(SaslHandshakeResponse.self, body, version)
             if response.errorCode == KafkaError.unsupportedSaslMechanism.rawValue {
-                throw .mechanismRefused(client.mechanism, offered: response.mechanisms.sorted())
+                throw .mechanismRefused(client.mechanismName, offered: response.mechanisms.sorted())
             }
             guard response.errorCode == 0 else {
                 throw .refused(.saslHandshake, code: response.errorCode, message: nil)

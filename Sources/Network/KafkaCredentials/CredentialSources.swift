@@ -87,8 +87,8 @@ package enum CredentialFile {
 extension CredentialSource {
     /// Creates the source for `settings`. It contacts no server before it is first used.
     ///
-    /// - Parameter reportFailure: called with the reason when an OAuth token that is still valid
-    ///   cannot be refreshed.
+    /// - Parameter reportFailure: called with the reason when an OAuth token or AWS credentials
+    ///   that are still valid cannot be refreshed.
     /// - Throws: `SaslSettingError` for an unusable URL or store, or a missing Kerberos library.
     package init(
         _ settings: CredentialSettings, _ properties: JavaSystemProperties,
@@ -108,6 +108,7 @@ extension CredentialSource {
         case .kerberos(let settings):
             let initiator = try KerberosInitiator(settings, properties)
             self = CredentialSource { host, completion in initiator.start(for: host, completion) }
+        case .iam(let settings): self = IAMSigner(settings, properties, warn: reportFailure).source
         case .oauth(let settings):
             let retriever = try TokenRetriever(settings, properties)
             let cache = TokenCache(settings.refresh, reportFailure: reportFailure) {

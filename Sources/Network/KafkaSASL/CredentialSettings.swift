@@ -8,6 +8,7 @@ package enum CredentialSettings: Sendable {
     case delegationToken(ScramHash, id: String, hmac: Secret)
     case kerberos(KerberosClientSettings)
     case oauth(OAuthClientSettings)
+    case iam(IAMSettings)
 
     /// Reads the credentials for `mechanism` from the login modules of a JAAS entry.
     ///
@@ -15,6 +16,10 @@ package enum CredentialSettings: Sendable {
     package init(
         _ mechanism: SaslMechanism, _ modules: [JAASFile.Module], _ values: SaslValues
     ) throws(SaslSettingError) {
+        if IAMSettings.isSelected(by: values) {
+            self = .iam(try IAMSettings(modules, values))
+            return
+        }
         try Self.checkClasses(mechanism, values)
         if let name = modules.customClass {
             throw .jaas("the login module \(name) is not supported: use \(mechanism.loginModule)")

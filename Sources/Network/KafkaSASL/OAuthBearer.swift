@@ -4,6 +4,8 @@ public struct OAuthToken: Sendable, Equatable {
     public var token: Secret
     /// SASL extensions that brokers may require (KIP-342), by name.
     public var extensions: [String: String]
+    /// Whether `token` is the whole message of the mechanism AWS_MSK_IAM.
+    package var isIAMMessage = false
 
     public init(_ token: String, extensions: [String: String] = [:]) {
         self.token = Secret(token)

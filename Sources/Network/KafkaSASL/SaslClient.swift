@@ -75,6 +75,7 @@ public struct SaslClient: Sendable {
         case scram(ScramClient)
         case oauthBearer(OAuthBearerClient)
         case kerberos(KerberosClient)
+        case iam(message: Secret)
     }
 
     /// The maximum size of a server message in bytes.
@@ -82,6 +83,11 @@ public struct SaslClient: Sendable {
 
     public let mechanism: SaslMechanism
     private var exchange: Exchange
+
+    /// The mechanism's name in SaslHandshake.
+    package var mechanismName: String {
+        if case .iam = exchange { IAMSettings.mechanism } else { mechanism.rawValue }
+    }
 
     public init(_ credentials: SaslCredentials) {
         mechanism = credentials.mechanism
@@ -94,6 +100,7 @@ public struct SaslClient: Sendable {
         case .delegationToken(let prover, let id, let hmac, let nonce):
             exchange = .scram(
                 ScramClient(prover, username: id, password: hmac, nonce: nonce, isToken: true))
+        case .oauthBearer(let token) where token.isIAMMessage: exchange = .iam(message: token.token)
         case .oauthBearer(let token): exchange = .oauthBearer(OAuthBearerClient(token))
         case .kerberos(let context): exchange = .kerberos(KerberosClient(context))
         }
@@ -114,6 +121,7 @@ public struct SaslClient: Sendable {
         case .scram(let client): return try client.first()
         case .oauthBearer(let client): return try client.first()
         case .kerberos(let client): return client.context.request
+        case .iam(let message): return Array(message.text.utf8)
         }
     }
 
@@ -128,6 +136,10 @@ public struct SaslClient: Sendable {
         switch exchange {
         case .plain:
             // The server's message should be empty; any content is ignored.
+            return .done
+        case .iam:
+            // The content only names the request for AWS's support.
+            guard !challenge.isEmpty else { throw .unacceptableChallenge("it is empty") }
             return .done
         case .scram(var client):
             let step = try client.take(challenge)

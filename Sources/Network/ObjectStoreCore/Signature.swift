@@ -51,7 +51,6 @@ package struct Signature: Sendable {
     /// - Parameter now: milliseconds since 1970-01-01 UTC.
     package func headers(_ request: AWSRequest, now: Int64) -> [(String, String)] {
         let time = Self.time(now)
-        let day = time.prefix(8)
         let payload =
             request.signsBody ? Hex.encode(SHA256.hash(data: request.body)) : "UNSIGNED-PAYLOAD"
         var headers = request.headers
@@ -61,29 +60,64 @@ package struct Signature: Sendable {
         if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
         headers.sort { $0.name < $1.name }
         let names = headers.map(\.name).joined(separator: ";")
-        let canonical =
-            [
-                request.method, PercentEncoding.encode(request.path, keeping: "/"),
-                request.encodedQuery,
-            ]
-            + headers.map { "\($0.name):\($0.value)" } + ["", names, payload]
-        let scope = "\(day)/\(region)/\(service)/aws4_request"
-        let text = [
-            "AWS4-HMAC-SHA256", time, scope,
-            Hex.encode(SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8))),
-        ].joined(separator: "\n")
-        var key = SymmetricKey(data: Array("AWS4\(credentials.secretKey)".utf8))
-        for part in [String(day), region, service, "aws4_request"] {
-            key = SymmetricKey(data: Self.code(part, key))
-        }
-        let signature = Hex.encode(Self.code(text, key))
+        let signature = signature(of: request, headers: headers, payload: payload, time: time)
         headers.append(
             (
                 "authorization",
-                "AWS4-HMAC-SHA256 Credential=\(credentials.accessKey)/\(scope), "
+                "\(Self.algorithm) Credential=\(credentials.accessKey)/\(scope(time)), "
                     + "SignedHeaders=\(names), Signature=\(signature)"
             ))
         return headers
+    }
+
+    /// Returns the request with its signature in the query, as in a presigned URL. The signature
+    /// covers the body, and no header but `host`.
+    ///
+    /// - Parameter now: milliseconds since 1970-01-01 UTC.
+    package func presigned(_ request: AWSRequest, validSeconds: Int, now: Int64) -> AWSRequest {
+        let time = Self.time(now)
+        var signed = request
+        signed.query += [
+            ("X-Amz-Algorithm", Self.algorithm),
+            ("X-Amz-Credential", "\(credentials.accessKey)/\(scope(time))"), ("X-Amz-Date", time),
+            ("X-Amz-Expires", "\(validSeconds)"), ("X-Amz-SignedHeaders", "host"),
+        ]
+        if let token = credentials.sessionToken {
+            signed.query.append(("X-Amz-Security-Token", token))
+        }
+        let payload = Hex.encode(SHA256.hash(data: request.body))
+        let signature = signature(
+            of: signed, headers: [("host", request.host)], payload: payload, time: time)
+        signed.query.append(("X-Amz-Signature", signature))
+        return signed
+    }
+
+    private static let algorithm = "AWS4-HMAC-SHA256"
+
+    private func scope(_ time: String) -> String {
+        "\(time.prefix(8))/\(region)/\(service)/aws4_request"
+    }
+
+    /// - Parameter headers: the signed headers, in order of name.
+    private func signature(
+        of request: AWSRequest, headers: [(name: String, value: String)], payload: String,
+        time: String
+    ) -> String {
+        var canonical = [
+            request.method, PercentEncoding.encode(request.path, keeping: "/"),
+            request.encodedQuery,
+        ]
+        canonical += headers.map { "\($0.name):\($0.value)" }
+        canonical += ["", headers.map(\.name).joined(separator: ";"), payload]
+        let text = [
+            Self.algorithm, time, scope(time),
+            Hex.encode(SHA256.hash(data: Array(canonical.joined(separator: "\n").utf8))),
+        ].joined(separator: "\n")
+        var key = SymmetricKey(data: Array("AWS4\(credentials.secretKey)".utf8))
+        for part in [String(time.prefix(8)), region, service, "aws4_request"] {
+            key = SymmetricKey(data: Self.code(part, key))
+        }
+        return Hex.encode(Self.code(text, key))
     }
 
     private static func code(_ text: String, _ key: SymmetricKey) -> HMAC<SHA256>.MAC {

@@ -91,7 +91,7 @@ import Testing
     @Test mutating func reportsAuthenticationFailures() throws {
         try negotiate()
         var handshake = try connection.logIn(as: user)
-        #expect(throws: ConnectionFault.mechanismRefused(.plain, offered: ["A", "B"])) {
+        #expect(throws: ConnectionFault.mechanismRefused("PLAIN", offered: ["A", "B"])) {
             try settle(handshake, SaslHandshakeResponse(errorCode: 33, mechanisms: ["B", "A"]))
         }
         handshake = try connection.logIn(as: user)

@@ -140,7 +140,7 @@ extension PeerCredentials {
             self = .plain(username: username, password: password)
         case .scram(let hash, let username, let password):
             self = .scram(hash, username: username, password: password)
-        case .delegationToken, .kerberos, .oauth:
+        case .delegationToken, .kerberos, .oauth, .iam:
             let source = try CredentialSource(settings, properties) { reason in
                 Logger(label: "martlet").warning(
                     "cannot refresh this node's OAuth token: \(reason)")

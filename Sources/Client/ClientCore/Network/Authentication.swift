@@ -169,7 +169,7 @@ extension ClientError {
                 .broker(
                     .unsupportedSaslMechanism,
                     message:
-                        "\(key) does not enable the SASL mechanism \(ours.rawValue); it enables "
+                        "\(key) does not enable the SASL mechanism \(ours); it enables "
                         + theirs.joined(separator: ", "))
             case .login(let error): ClientError(error)
             }

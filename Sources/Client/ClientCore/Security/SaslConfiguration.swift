@@ -52,9 +52,19 @@ extension SaslSettings {
             case .plain(let username, let password): .plain(username: username, password: password)
             case .scram(let hash, let username, let password):
                 .scram(hash, username: username, password: password)
-            case .delegationToken, .kerberos, .oauth:
+            case .delegationToken, .kerberos, .oauth, .iam:
                 .configured(SaslConfiguration(mechanism: mechanism, origin: .settings(settings)))
             }
+    }
+
+    /// Whether the settings authenticate to Amazon MSK with IAM.
+    package var isIAM: Bool {
+        guard case .configured(let configuration) = self else { return false }
+        switch configuration.origin {
+        case .settings(.iam): return true
+        case .settings: return false
+        case .jaasFile(let values): return IAMSettings.isSelected(by: values)
+        }
     }
 
     /// Reads the `sasl.*` properties.
@@ -63,16 +73,19 @@ extension SaslSettings {
     ///   credentials.
     init(_ given: ClientProperties, known: SaslSettings?) throws(ClientError) {
         let name = given["sasl.mechanism"] ?? (known?.mechanism ?? .gssapi).rawValue
-        guard let mechanism = SaslMechanism(rawValue: name.uppercased()) else {
-            let all = SaslMechanism.allCases.map(\.rawValue).joined(separator: ", ")
+        guard let mechanism = SaslMechanism(clientProperty: name) else {
+            let all = (SaslMechanism.allCases.map(\.rawValue) + [IAMSettings.mechanism]).joined(
+                separator: ", ")
             throw given.reject(
                 "sasl.mechanism", "this client does not support \(name); it supports \(all)")
         }
+        let values = SaslValues { given[$0] }
+        // Settings for OAuth that were made in code do not apply to IAM.
+        let known = IAMSettings.isSelected(by: values) && known?.isIAM != true ? nil : known
         if mechanism == .oauthBearer, case .oauthBearer(let source) = known {
             self = .oauthBearer(source)
             return
         }
-        let values = SaslValues { given[$0] }
         if let text = given["sasl.jaas.config"] {
             self = try Self.reading(text, mechanism, values)
         } else if let known {

@@ -53,7 +53,8 @@ enum ClientCredentials: Sendable {
                 settings = try properties.clientSettings(sasl.mechanism, values)
             }
             let source = try CredentialSource(settings, properties) { reason in
-                log.warning("cannot refresh the OAuth token", metadata: ["reason": "\(reason)"])
+                let subject = sasl.isIAM ? "AWS credentials" : "OAuth token"
+                log.warning("cannot refresh the \(subject)", metadata: ["reason": "\(reason)"])
             }
             self = .source(source)
         } catch { throw ClientError(error) }

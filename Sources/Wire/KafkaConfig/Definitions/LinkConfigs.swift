@@ -5,7 +5,7 @@ package enum LinkConfigs {
     package static let prefix = "martlet.link."
 
     /// Every key, without the prefix and the link's name.
-    package static let all = copying + maintained + connection
+    package static let all = copying + maintained + connection + otherClientKeys
 
     /// The keys that select and tune the copying.
     package static let copying: [ConfigDefinition] = [
@@ -77,7 +77,10 @@ package enum LinkConfigs {
     ]
 
     /// The keys of Kafka's clients with which brokers connect to the source.
-    package static let connection: [ConfigDefinition] =
+    package static let connection = firstConnectionKeys + laterConnectionKeys
+
+    /// The connection keys of Martlet 0.2.0.
+    static let firstConnectionKeys: [ConfigDefinition] =
         [
             key(
                 "security.protocol", .string, "PLAINTEXT",
@@ -127,7 +130,8 @@ package enum LinkConfigs {
         return (String(rest[..<dot]), String(rest[rest.index(after: dot)...]))
     }
 
-    private static func key(
+    /// Defines a key that takes effect.
+    static func key(
         _ name: String, _ type: ConfigType, _ defaultValue: String?, _ validValues: ValidValues,
         _ documentation: String
     ) -> ConfigDefinition {

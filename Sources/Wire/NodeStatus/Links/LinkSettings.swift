@@ -8,6 +8,8 @@ public struct LinkConnection: Hashable, Sendable {
     public let link: String
     /// The values of `LinkConfigs.connection` that are set.
     public let values: [String: String]
+    /// The `client.id` of requests; `nil` for the node's own, with which 0.2.0 connected.
+    package var clientID: String?
 
     /// Whether connections are encrypted.
     public var usesTLS: Bool { values["security.protocol"]?.hasSuffix("SSL") == true }
@@ -15,6 +17,19 @@ public struct LinkConnection: Hashable, Sendable {
     public var usesSASL: Bool { values["security.protocol"]?.hasPrefix("SASL") == true }
 
     public func hash(into hasher: inout Hasher) { hasher.combine(link) }
+}
+
+extension LinkConnection {
+    /// Selects the connection keys among all settings of a link.
+    fileprivate init(link: String, settings: [String: String]) {
+        let keys = Set(LinkConfigs.connection.map(\.name))
+        let values = settings.filter { keys.contains($0.key) }.mapValues(\.javaTrimmed)
+        let isLegacy = settings["id"] != nil && settings["version"] == nil
+        let given = values["client.id"].flatMap { $0.isEmpty ? nil : $0 }
+        self.init(
+            link: link, values: values, clientID: given ?? (isLegacy ? nil : "martlet-link-\(link)")
+        )
+    }
 }
 
 /// The parsed configs of one link. `LinkConfigs` describes each of them.
@@ -51,6 +66,7 @@ package struct LinkSettings: Sendable {
         for key in values.keys.sorted() where LinkConfigs.definition(key) == nil {
             throw .unknownKey(name: key, resource: "link")
         }
+        try Self.checkSupported(values)
         for definition in LinkConfigs.all {
             guard let text = values[definition.name] ?? definition.defaultValue else { continue }
             parsed[definition.name] = try definition.parse(text)
@@ -67,9 +83,7 @@ package struct LinkSettings: Sendable {
         patterns = try Self.patterns(parsed)
         bootstrapServers = try Self.servers(parsed["bootstrap.servers"]?.list ?? [])
         startTimestamp = try Self.start(parsed["start"]?.text ?? "")
-        let keys = Set(LinkConfigs.connection.map(\.name))
-        connection = LinkConnection(
-            link: name, values: values.filter { keys.contains($0.key) }.mapValues(\.javaTrimmed))
+        connection = LinkConnection(link: name, settings: values)
         for key in ["max.bytes.per.second", "replication.factor"] where number(key) == 0 {
             throw .invalidValue(name: key, value: "0", reason: "Use a positive number or -1")
         }
@@ -126,6 +140,17 @@ package struct LinkSettings: Sendable {
     private func text(_ key: String) -> String { parsed[key]?.text ?? "" }
     private func flag(_ key: String) -> Bool { parsed[key]?.description == "true" }
     private func number(_ key: String) -> Int64 { Int64(parsed[key]?.description ?? "") ?? 0 }
+
+    private static func checkSupported(_ values: [String: String]) throws(ConfigError) {
+        for (key, value) in values.sorted(by: { $0.key < $1.key }) {
+            guard let instead = LinkConfigs.definition(key)?.alternative(to: value) else {
+                continue
+            }
+            let shown = key.hasSuffix(".passphrase") ? "(hidden)" : value
+            throw .invalidValue(
+                name: key, value: shown, reason: "A link does not support it. \(instead)")
+        }
+    }
 
     private static func check(name: String) throws(ConfigError) {
         let isLegal = name.allSatisfy {
