@@ -53,6 +53,7 @@ extension LinkChange {
     private mutating func configure(
         _ name: String, from old: [String: String], _ changes: [String: String?]
     ) throws(DecisionFailure) -> LinkSettings {
+        try controller.checkClientKeys(changes, ofLink: name)
         var values = old
         for (key, value) in changes.sorted(by: { $0.key < $1.key }) {
             values[key] = value
