@@ -66,7 +66,8 @@ package struct GroupCheckpoints: Sendable {
             let found =
                 offset == nil ? nil : translation.downstream(upstream, of: partition, in: log)
             // An offset outside the log would leave the position to `auto.offset.reset`.
-            let downstream = min(max(found ?? 0, floor ?? 0, log.start), log.end)
+            let shared = offset == nil ? 0 : min(upstream, log.sharedEnd)
+            let downstream = min(max(found ?? 0, shared, floor ?? 0, log.start), log.end)
             var new = Checkpoint(
                 group: group, partition, upstream: upstream, downstream: downstream,
                 metadata: offset?.metadata ?? old?.metadata ?? "")

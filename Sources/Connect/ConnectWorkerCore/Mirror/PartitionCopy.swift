@@ -102,6 +102,14 @@ package struct PartitionCopy: Sendable {
     /// Whether a pass can start. Inspect the logs for `start` only after this is true.
     package var canStart: Bool { !isReading && unacknowledged == 0 }
 
+    /// Returns whether an offset in this source log was stored, or a pass has found one.
+    package func hasPosition(in log: PartitionLog) -> Bool {
+        next != nil && !log.topic.replaces(source)
+    }
+
+    /// Whether the pass has read records that are not acknowledged yet.
+    package var hasRecordsInFlight: Bool { unacknowledged > 0 }
+
     /// Starts a pass. Returns its first offset, or nil if `auto.offset.reset` chooses it.
     package mutating func start(
         from sourceLog: PartitionLog, to remoteLog: PartitionLog
@@ -113,6 +121,10 @@ package struct PartitionCopy: Sendable {
         if isRecreated || next == nil {
             lacksIdentities = false
         } else if source != sourceLog.topic || remote != remoteLog.topic {
+            lacksIdentities = true
+        }
+        if next == nil, !isRecreated, remoteLog.sharedEnd > 0 {
+            next = remoteLog.sharedEnd
             lacksIdentities = true
         }
         hasSeenTruncation = false
@@ -131,7 +143,7 @@ package struct PartitionCopy: Sendable {
             source: sourceLog.topic, remote: remoteLog.topic, fields: fields,
             backlog: repeated == 0 ? nil : Backlog(end: sourceLog.end, records: repeated))
         isReading = true
-        return (isRecreated ? sourceLog.start : next, change)
+        return (isRecreated ? max(sourceLog.start, remoteLog.sharedEnd) : next, change)
     }
 
     private func change(_ sourceLog: PartitionLog, _ remoteLog: PartitionLog) -> Change? {

@@ -32,6 +32,9 @@ package struct PartitionLog: Sendable {
     package let start: Int64
     /// The offset after the last readable record.
     package let end: Int64
+    /// In a remote partition, the offset below which the source partition has the same records at
+    /// the same offsets, because a link copied them from here.
+    package var sharedEnd: Int64 = 0
 
     package init(topic: TopicIdentity?, start: Int64, end: Int64) {
         self.topic = topic

@@ -19,6 +19,8 @@ public struct TaskContext: Sendable {
     private let secrets: Secrets
     /// Adds to the worker's count of input records that were deleted before the task read them.
     private let countMissed: @Sendable (Int64) -> Void
+    /// Sets the metric of whether a mirror's task has copied all records.
+    let showCaughtUp: @Sendable (Bool) -> Void
 
     /// Creates a context for testing a connector.
     public init(id: TaskID, log: Logger) {
@@ -30,12 +32,14 @@ public struct TaskContext: Sendable {
     /// - Parameter showTrace: sets the trace of the task's status, or removes it.
     init(
         id: TaskID, log: Logger, secrets: Secrets, showTrace: @escaping @Sendable (String?) -> Void,
-        countMissed: @escaping @Sendable (Int64) -> Void
+        countMissed: @escaping @Sendable (Int64) -> Void,
+        showCaughtUp: @escaping @Sendable (Bool) -> Void = { _ in }
     ) {
         self.id = id
         self.log = log
         self.secrets = secrets
         self.countMissed = countMissed
+        self.showCaughtUp = showCaughtUp
         skipped = SkippedRecords(id, log)
         retries = RetryStatus { trace in showTrace(trace.map { secrets.hide($0) }) }
     }

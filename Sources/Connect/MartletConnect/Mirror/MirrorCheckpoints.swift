@@ -173,10 +173,27 @@ actor MirrorCheckpoints: SourceConnector {
                 offsets.filter { settings.mirrors($0.key.topic) }
                     .map { (settings.remote($0.key), $0.value) }, uniquingKeysWith: { $1 })
         }
-        let logs = await remoteLogs(with: committed.values.flatMap(\.keys))
+        let partitions = Array(Set(committed.values.flatMap(\.keys)))
+        let logs = await addingSharedEnds(to: remoteLogs(with: partitions), of: partitions)
         for group in settings.taskGroups {
             changed += core.update(group, committed: committed[group], logs: logs)
         }
+    }
+
+    /// A partition whose shared records are unknown only gets an earlier checkpoint, and the task
+    /// that copies it reports the reason.
+    private func addingSharedEnds(
+        to logs: [TopicPartition: PartitionLog], of partitions: [TopicPartition]
+    ) async -> [TopicPartition: PartitionLog] {
+        var logs = logs
+        let rollback = MirrorRollback(settings: settings, source: source, target: target)
+        await task.attempt(to: "find them", of: "the promoted topics") {
+            let relations = try await rollback.relations(of: partitions, remotes: logs)
+            for case (let partition, .shared(let end, _)) in relations {
+                logs[partition]?.sharedEnd = end
+            }
+        }
+        return logs
     }
 
     /// Resets the checkpoints of recreated remote topics, which needs only the target cluster.

@@ -20,6 +20,8 @@ actor MirrorReader {
     private let copies: PartitionCopies
     private let consumer: Consumer
     private let isolation: IsolationLevel
+    private let startsAtEnd: Bool
+    private let progress: MirrorProgress
     private let source: Admin
     private let target: Admin
     /// Whether a transform chooses the records' topics. A remote topic may then be unused, so its
@@ -44,8 +46,11 @@ actor MirrorReader {
         ]
         try consuming.apply(settings.client("source", "consumer", defaults))
         isolation = consuming.isolation
+        startsAtEnd = consuming.offsetReset == .latest
         consumer = try Consumer(consuming, logger: task.log)
-        source = try settings.admin("source", task.log)
+        let source = try settings.admin("source", task.log)
+        self.source = source
+        progress = MirrorProgress(task, copies, source: source)
         target = try settings.admin("target", task.log)
         isRouted = settings.config.contains { key, value in
             key.hasPrefix("transforms.") && key.hasSuffix(".type")
@@ -61,7 +66,11 @@ actor MirrorReader {
             copies.update(partition) { $0.resume(after: stored) }
         }
         try assign()
-        job = Task { await self.run() }
+        job = Task { [progress] in
+            async let measured: Void = progress.run()
+            await self.run()
+            await measured
+        }
     }
 
     /// Closes the clients.
@@ -101,7 +110,16 @@ actor MirrorReader {
             return []
         }
         if takeResets() { try assign() }
-        guard let batch else { return [] }
+        guard let batch else {
+            await progress.polled(idleAt: consumer.positions.mapValues(\.offset.rawValue))
+            return []
+        }
+        let records = try copy(batch)
+        await progress.polled(idleAt: nil)
+        return records
+    }
+
+    private func copy(_ batch: ConsumerBatch) throws -> [SourceRecord] {
         let partition = batch.partition
         let topicID = consumer.topicIDs(of: [partition])[partition]
         // The ID is that of the batch only if the partition was not reset before it was read.
@@ -232,11 +250,15 @@ actor MirrorReader {
             guard isRouted else { return log }
             return .success(PartitionLog(topic: nil, start: 0, end: (try? log.get().end) ?? 0))
         }
+        let rollback = MirrorRollback(settings: settings, source: source, target: target)
+        let relations = try await rollback.relations(
+            of: isRouted ? [] : partitions, remotes: remotes.compactMapValues { try? $0.get() })
         // A pass that an acknowledgement has ended may still have its partition assigned.
         try assign()
         var offsets: [TopicPartition: Int64] = [:]
         for partition in partitions {
-            guard let (from, to) = both(of: partition, sources, remotes),
+            guard let (from, remote) = both(of: partition, sources, remotes),
+                let to = log(remote, of: partition, from, relations[partition], rollback),
                 let start = copies.update(partition, { $0.start(from: from, to: to) })
             else { continue }
             offsets[partition] = start.offset
@@ -245,6 +267,35 @@ actor MirrorReader {
         }
         try assign()
         for (partition, offset) in offsets { try consumer.seek(partition, to: Offset(offset)) }
+    }
+
+    /// Returns a remote log with the records that it shares with the source's. Returns nil and
+    /// stops the partition if adding the later ones would give a wrong result.
+    private func log(
+        _ remote: PartitionLog, of partition: TopicPartition, _ sourceLog: PartitionLog,
+        _ relation: MirrorRollback.Relation?, _ rollback: MirrorRollback
+    ) -> PartitionLog? {
+        let needsStart =
+            !startsAtEnd && copies.update(partition, { $0.hasPosition(in: sourceLog) }) == false
+        let problem: String
+        switch relation {
+        case .circle(let link)?:
+            problem =
+                "link \(link) copies it from cluster \(settings.target), so its records would "
+                + "circle. Promote it, or add it to topics.exclude"
+        case .unknown(let reason)? where needsStart: problem = reason
+        case .shared(let end, true)? where needsStart && end > 0 && sourceLog.end > end:
+            problem =
+                "it was promoted more than delete.retention.ms ago, so deleted keys could stay in "
+                + "the target. \(rollback.wholeCopy)"
+        case .shared(let end, _)? where needsStart:
+            var remote = remote
+            remote.sharedEnd = end
+            return remote
+        default: return remote
+        }
+        fail(partition, problem)
+        return nil
     }
 
     private func checkTopics() async throws {

@@ -268,9 +268,11 @@ extension MirrorSettings {
     }
 
     /// Returns whether a topic config is replicated. Those of tables are not, nor are their topic
-    /// and group, because two clusters must not write the same files (ADR 68).
+    /// and group, because two clusters must not write the same files (ADR 68). The state of a link
+    /// and the read-only switch describe only their own cluster's topic.
     func copies(config name: String) -> Bool {
-        !name.hasPrefix(TableConfigs.prefix) && !name.matchesAny(configsExclude)
+        !name.hasPrefix(TableConfigs.prefix) && !name.hasPrefix(LinkConfigs.prefix)
+            && name != ConfigKey.martletReadOnly.name && !name.matchesAny(configsExclude)
     }
 
     /// Returns whether a topic is replicated.

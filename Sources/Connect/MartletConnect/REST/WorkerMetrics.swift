@@ -47,7 +47,11 @@ extension ConnectAPI {
                         let id = TaskID(name, number)
                         let exits = worker.taskExits.count(of: id)
                         let missed = worker.missedRecords.withLock { $0[id] ?? 0 }
-                        return [
+                        var progress: [Sample] = []
+                        if let isDone = worker.caughtUp.withLock({ $0[id] }) {
+                            progress = [("martlet_mirror_caught_up", labels + own, isDone ? 1 : 0)]
+                        }
+                        return progress + [
                             ("kafka_connect_connector_task_status", shown(task) + own, 1),
                             (
                                 "martlet_connect_task_retrying", labels + own,

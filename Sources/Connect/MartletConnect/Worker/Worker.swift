@@ -37,6 +37,8 @@ final class Worker: Sendable {
     let taskExits = TaskExits()
     /// The input records that each task has missed since the worker started.
     let missedRecords = Mutex<[TaskID: Int64]>([:])
+    /// Whether each task of a mirror has copied all records of its partitions.
+    let caughtUp = Mutex<[TaskID: Bool]>([:])
     private let state: Mutex<State>
     private let runs = Mutex<[UInt64: Run]>([:])
     /// The connection to the group, or nil in standalone mode.
@@ -282,7 +284,8 @@ final class Worker: Sendable {
         let context = TaskContext(
             id: id, log: log, secrets: secrets,
             showTrace: { trace in self.update { $0.taskIsRetrying(run: run, trace) } },
-            countMissed: { count in self.missedRecords.withLock { $0[id, default: 0] += count } })
+            countMissed: { count in self.missedRecords.withLock { $0[id, default: 0] += count } },
+            showCaughtUp: { value in self.caughtUp.withLock { $0[id] = value } })
         var offsets = environment.offsets
         var takeover: TaskTakeover?
         if kind == .source {
