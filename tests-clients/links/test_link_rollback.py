@@ -77,6 +77,10 @@ def produce(cluster, topic, pairs, partition=0, outcome=None):
     assert producer.flush(120) == 0 and not any(errors), errors
     if outcome:
         getattr(producer, f"{outcome}_transaction")(120)
+    if outcome == "commit":
+        # The marker is written after the response.
+        last = pairs[-1][0].encode()
+        wait_for(lambda: any(one.key == last for one in records(cluster, topic)), "commit marker", 120, 0.1)
 
 
 def named(prefix, count):

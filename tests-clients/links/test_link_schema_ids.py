@@ -9,6 +9,7 @@ import pytest
 
 from linking import ALONE, OTHER_CLUSTER_ID, Link
 from martlet_server import free_port, wait_for
+from mirror_process import AUTHORIZER
 
 GAP = 10_000
 
@@ -114,6 +115,21 @@ def test_a_failback_skips_the_ids_that_it_set_aside(regions):
     link.run("delete")
     reverse(east, west, "west").run("promote")
     assert first.register("users") > lost + GAP
+
+
+@pytest.mark.slow
+def test_a_registry_that_may_not_describe_configs_skips_ids_too(new_cluster):
+    east, first = start(new_cluster, "east")
+    west, second = start(new_cluster, "west", cluster_id=OTHER_CLUSTER_ID, **AUTHORIZER)
+    first.register("stock")
+    link = Link(west)
+    link.create(east.bootstrap, "--topics", "_schemas", settings={"acls": "none"})
+    second.reach(["stock"])
+    link.run("failover")
+    west.node(1).acls("--add --allow-principal User:* --operation All --topic _schemas")
+    west.node(1).acls("--add --deny-principal User:* --operation DescribeConfigs --topic _schemas")
+    assert [second.register("one"), second.register("two")] == [GAP + 2, GAP + 3]
+    assert "epoch/1" in second.call(f"/schemas/ids/{GAP + 1}")["schema"]
 
 
 @pytest.mark.slow
