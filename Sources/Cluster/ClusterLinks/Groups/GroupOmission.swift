@@ -48,9 +48,9 @@ enum GroupOmission: Hashable {
         switch self {
         case .rejected(_, let message): message
         case .committedInBoth:
-            "The group has committed offsets for \(topics) in this cluster, and those at the source "
-                + "are ahead, so it would repeat records. Let it catch up here, or delete its "
-                + "offsets here so that the link copies them again."
+            "The group has committed offsets for \(topics) in this cluster, and those at the "
+                + "source are ahead, so it would repeat records. Let it catch up here, or delete "
+                + "its offsets here so that the link copies them again."
         case .membersHere:
             "The group's offsets are not copied: it has members in this cluster. Its offsets for "
                 + "\(topics) differ at the source. Stop those members until they are copied."

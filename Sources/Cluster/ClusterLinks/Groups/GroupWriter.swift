@@ -37,7 +37,7 @@ struct GroupWriter {
 
     // MARK: Comparing
 
-    /// Returns the positions that differ here, and all that a promotion must check against the logs.
+    /// Returns the positions that differ here, and all those of the `syncing` topics.
     private func differences(of group: SourceGroup, _ found: SourceOffsets) -> [OffsetDifference] {
         var known = (group.isShareGroup ? memory.shareOffsets : round.stored)[group.id] ?? [:]
         var differences: [OffsetDifference] = []
@@ -88,7 +88,7 @@ struct GroupWriter {
         }
     }
 
-    /// Omits the groups whose offsets are before the start of the copy, and within the source's log.
+    /// Omits the groups whose offsets are in the source's log, but before the start of the copy.
     private func reportSkippedRecords(_ all: [SharedHistory.Confirmed], then: @escaping () -> Void)
     {
         let moved = all.filter { difference, log, _ in
