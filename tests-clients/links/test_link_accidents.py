@@ -141,7 +141,8 @@ def test_a_link_that_starts_at_the_end_moves_groups_into_the_copy(source, destin
     assert not write(source, "orders", ["a"])
     martlet(source, "share-groups", "--group", "queue", "--to-latest", *reset)
     assert not write(source, "orders", ["b"])
-    link.run("promote")
+    assert "group:behind: The group would skip records" in link.run("promote", code=1)
+    link.run("promote", "--accept", "group:behind")
     assert read(destination, "orders") == ["a", "b"]
     for tool, group, values in [("console-consumer", "behind", "ab"), ("console-share-consumer", "queue", "b")]:
         done = martlet(destination, tool, "--topic", "orders", "--group", group, "--max-messages", len(values))
@@ -156,7 +157,7 @@ def test_a_local_topic_of_the_same_name_is_kept(source, destination):
     assert "A local topic has this name" in link.create(source.bootstrap, "--topics", "orders", verb="reverse", code=1)
     assert "orders: A local topic has this name" in link.create(source.bootstrap)
     assert "link-failing" in doctor(destination)
-    assert "orders: A local topic has this name" in link.run("promote")
+    assert "orders: A local topic has this name" in link.run("promote", code=1)
     assert read(destination, "orders") == ["own"]
 
 

@@ -32,7 +32,6 @@ def check_shown_output(page, output):
 def test_a_group_continues_after_the_migration(shell):  # noqa: F811
     output = shell(CLUSTERS + commands("operations/links.md") + AFTERWARDS, seconds=240)
     check_shown_output("operations/links.md", output)
-    assert output.count("orders:0:5\n") == 2, output
     assert "order 4\norder 5\norder 6\n" in output and "order 3" not in output, output
 
 

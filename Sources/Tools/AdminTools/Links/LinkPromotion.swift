@@ -70,7 +70,7 @@ struct LinkPromotion {
         let kinds: [LinkFinding.Kind] = [.conflict, .unsupported, .omitted, .user]
         let relevant = findings.filter { $0.item == nil && kinds.contains($0.kind) }
         var seen: Set<String> = []
-        return relevant.filter { seen.insert($0.message).inserted }
+        return relevant.filter { seen.insert($0.description).inserted }
     }
 
     // MARK: Before any change
