@@ -186,7 +186,7 @@ import Testing
     }
 
     @Test func rejectsUnsupportedMechanisms() throws {
-        let refused = refusal(["security.protocol": "SASL_SSL", "sasl.mechanism": "AWS_MSK_IAM"])
+        let refused = refusal(["security.protocol": "SASL_SSL", "sasl.mechanism": "DIGEST-MD5"])
         #expect(refused?.key == "sasl.mechanism")
         #expect(refused?.text.contains("SCRAM-SHA-512") == true)
         let oauth = ["security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"]
