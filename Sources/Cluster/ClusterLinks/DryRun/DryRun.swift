@@ -36,27 +36,11 @@ package final class DryRun {
         client.metadata(of: isProbe ? [] : nil, withRights: true) { [self] result in
             switch result {
             case .success where isProbe: then([])
-            case .success(let cluster) where context.follows: checkNames(cluster)
+            case .success(let cluster) where context.follows: checkTopics(cluster)
             case .success: checkUsers()
             case .failure(let failure):
                 attempts > 1 ? connect(attempts: attempts - 1) : then([failure])
             }
-        }
-    }
-
-    /// The source lists no topic that the principal may not describe, but denies it by name.
-    private func checkNames(_ cluster: SourceCluster) {
-        let names = TopicSelection(context.settings, cluster).unlisted
-        guard !names.isEmpty else { return checkTopics(cluster) }
-        client.metadata(of: names) { [self] result in
-            if case .failure(let failure) = result { findings.append(failure) }
-            for name in names {
-                guard case .failure(let failure)? = try? result.get().topic(name, copiedAs: nil),
-                    failure.kind == .denied
-                else { continue }
-                findings.append(failure.about(.topic(name)))
-            }
-            checkTopics(cluster)
         }
     }
 

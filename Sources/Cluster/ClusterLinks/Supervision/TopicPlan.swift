@@ -66,7 +66,7 @@ struct TopicPlan {
         }
     }
 
-    private mutating func fail(_ name: String, _ failure: LinkFinding, isLinked: Bool) {
+    fileprivate mutating func fail(_ name: String, _ failure: LinkFinding, isLinked: Bool) {
         if failure.kind == .unavailable { isComplete = false }
         // A topic that is gone has nothing to copy, or its partitions report that.
         guard failure.kind != .unavailable, !failure.kind.stops else {
@@ -224,14 +224,32 @@ extension LinkContext {
         _ client: SourceClient, _ cluster: SourceCluster,
         configs: [String: Result<SourceConfigs, LinkFinding>], then: @escaping (TopicPlan) -> Void
     ) {
-        let plan = TopicPlan(
+        var plan = TopicPlan(
             settings, host.controller, cluster, configs: configs, occupied: occupiedTopics)
         let schemas = TopicName.schemas
-        guard plan.obstacles.contains(where: { $0.item == .topic(schemas) && $0.topics.isEmpty })
-        else { return then(plan) }
-        client.offsets(ofTopics: [schemas], in: cluster, at: SpecialTimestamp.latest.rawValue) {
-            var plan = plan
+        let isOmitted = plan.obstacles.contains { $0.item == .topic(schemas) && $0.topics.isEmpty }
+        let latest = SpecialTimestamp.latest.rawValue
+        client.offsets(ofTopics: isOmitted ? [schemas] : [], in: cluster, at: latest) { [self] in
             if (try? $0[schemas]?.get())?.allSatisfy({ $0 == 0 }) == true { plan.excuse(schemas) }
+            addHiddenTopics(to: plan, client, cluster, then: then)
+        }
+    }
+
+    /// The source lists no topic that the principal may not describe, but denies it by name.
+    private func addHiddenTopics(
+        to plan: TopicPlan, _ client: SourceClient, _ cluster: SourceCluster,
+        then: @escaping (TopicPlan) -> Void
+    ) {
+        let linked = states
+        let names = TopicSelection(settings, cluster).unlisted.filter { linked[$0] == nil }
+        guard !names.isEmpty else { return then(plan) }
+        client.metadata(of: names) { result in
+            var plan = plan
+            for name in names {
+                let topic = result.flatMap { $0.topic(name, copiedAs: nil) }
+                guard case .failure(let failure) = topic, failure.kind != .deleted else { continue }
+                plan.fail(name, failure, isLinked: false)
+            }
             then(plan)
         }
     }
