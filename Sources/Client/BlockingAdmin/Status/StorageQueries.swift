@@ -23,10 +23,13 @@ extension Admin {
     }
 
     /// Returns the state of the cluster's recovery points, or `nil` if none of `brokers` reports
-    /// it. `status(.recoveryPoint, of:)` also returns the brokers that could not be queried.
-    package func recoveryPoint(of brokers: [BrokerID]) async -> RecoveryPointStatus? {
+    /// it, and the errors of the brokers that could not be queried.
+    package func recoveryPoint(
+        of brokers: [BrokerID]
+    ) async -> (status: RecoveryPointStatus?, errors: [BrokerID: ClientError]) {
+        let (statuses, errors) = await status(.recoveryPoint, of: brokers)
         // Two brokers may report it while one takes over from the other.
-        await status(.recoveryPoint, of: brokers).statuses.values.min { $0.ageMs < $1.ageMs }
+        return (statuses.values.min { $0.ageMs < $1.ageMs }, errors)
     }
 
     /// Returns the scrubbers and repairs of `brokers`. The findings of topics that the user may not

@@ -172,7 +172,10 @@ struct SnapshotQueries {
         snapshot.tiers = found.statuses
         let responsive = ids.filter { found.errors[$0] == nil }
         let point = session.call(.settings) { await $0.recoveryPoint(of: responsive) }
-        snapshot.recoveryPoint = point ?? nil
+        for (broker, error) in (point?.errors ?? [:]).sorted(by: { $0.key < $1.key }) {
+            session.recordGap(.settings, "the recovery point at broker \(broker)", error)
+        }
+        snapshot.recoveryPoint = point?.status
     }
 
     /// Returns the links. A cluster without any receives no request for them.

@@ -44,6 +44,11 @@ function recoveryPointTile({ age, interval, isOverdue }) {
     return tile('Recovery point age', value, at('topics'), note, isOverdue);
 }
 
+/** @param {string} reason */
+function unknownPointTile(reason) {
+    return tile('Recovery point age', 'unknown', at('brokers'), reason, true);
+}
+
 /** @param {AbortSignal} signal */
 async function connectorTile(signal) {
     const href = at('connectors');
@@ -111,6 +116,7 @@ async function health(signal, report) {
             tile('Partitions', count(cluster.partitions), at('topics'), sync, isBehind),
             tile('Storage', bytes(cluster.bytes), at('brokers'), 'in all replicas'),
             cluster.recoveryPoint && recoveryPointTile(cluster.recoveryPoint),
+            cluster.recoveryPointError && unknownPointTile(cluster.recoveryPointError),
             cluster.connect && (await connectorTile(signal)),
         ),
         cluster.topics === 0 && h('div', { class: 'result state' }, first),

@@ -71,6 +71,7 @@ struct ConsoleAPI: Sendable {
             "underReplicated": .integer(snapshot.topics.reduce(0) { $0 + $1.underReplicated }),
             "withoutLeader": .integer(snapshot.topics.reduce(0) { $0 + $1.withoutLeader }),
             "recoveryPoint": point ?? .null,
+            "recoveryPointError": .stringOrNull(snapshot.recoveryPointError),
         ])
     }
 }

@@ -92,6 +92,8 @@ struct ClusterSnapshot: Sendable {
     private(set) var bytes: [BrokerID: Int64] = [:]
     /// The state of the recovery points; nil if no broker reports it.
     private(set) var recoveryPoint: RecoveryPointStatus?
+    /// The reason why a broker that may take the recovery points could not be queried.
+    private(set) var recoveryPointError: String?
     /// When the end offsets were requested; nil if the snapshot has no figures.
     private(set) var measuredAt: ContinuousClock.Instant?
 
@@ -143,7 +145,11 @@ extension ClusterSnapshot {
         snapshot.disks = sizes.disks
         snapshot.bytes = sizes.brokers
         snapshot.measuredAt = time
-        snapshot.recoveryPoint = await point
+        let (status, errors) = await point
+        snapshot.recoveryPoint = status
+        // Without a tiered partition, the cluster may have no store.
+        let failed = status == nil && !tiers.isEmpty ? errors.min { $0.key < $1.key } : nil
+        snapshot.recoveryPointError = failed.map { "broker \($0.key): \($0.value)" }
         for (position, topic) in topics.enumerated() {
             let before = mark?.partitions(of: topic) ?? []
             snapshot.topics[position].setFigures { part, index in
@@ -175,6 +181,7 @@ extension ClusterSnapshot {
         snapshot.bytes = other.bytes
         snapshot.measuredAt = other.measuredAt
         snapshot.recoveryPoint = other.recoveryPoint
+        snapshot.recoveryPointError = other.recoveryPointError
         for (position, topic) in topics.enumerated() {
             guard let known = other.topic(topic.name), known.id == topic.id else { continue }
             snapshot.topics[position].setFigures { part, index in
