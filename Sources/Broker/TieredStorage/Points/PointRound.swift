@@ -23,6 +23,8 @@ final class PointRound {
     private(set) var progress = PointProgress()
     /// Whether the round has got far enough to delay commits or roll segments.
     private(set) var isPrepared = false
+    /// `PointScope.omissions`, if the round was requested.
+    let omissions: [String]
     /// Called when `progress` has changed.
     var onProgress: () -> Void = {}
 
@@ -50,6 +52,7 @@ final class PointRound {
         startMs = context.scheduler.monotonicMs
         takenMs = context.scheduler.wallMs
         scope = PointScope(context.host, includesDelayed: isRequested)
+        omissions = isRequested ? scope.omissions(context.host) : []
         brokers = context.host.image.sortedBrokers.filter { !$0.isFenced }.map(\.id)
     }
 

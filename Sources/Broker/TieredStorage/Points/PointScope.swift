@@ -72,6 +72,20 @@ struct PointScope {
         if let image = host.image.topics[TopicName.transactionState] { addLeaders(of: image) }
     }
 
+    /// Describes the applications' topics whose records the point lacks, in order of name.
+    /// Read-only topics have no records of their own.
+    func omissions(_ host: any TierHost) -> [String] {
+        let covered = Set(topics.map(\.image.id))
+        return host.image.topics.sorted.compactMap { topic in
+            guard !covered.contains(topic.id), !TopicName.isInternal(topic.name) else { return nil }
+            switch host.controller.tieringMode(of: topic.name) {
+            case nil: return "\(topic.name): it is not tiered"
+            case .readOnly?: return nil
+            case .tiered?, .backup?: return "\(topic.name): its uploads are disabled"
+            }
+        }
+    }
+
     /// Returns whether a topic's records are deleted as soon as no position needs them.
     static func isPurged(_ topic: String) -> Bool {
         topic == TopicName.shareGroupState || purgedSuffixes.contains(where: topic.hasSuffix)

@@ -39,6 +39,8 @@ package final class RecoveryPoints {
         var retryMs = Int64.min
         /// The backup requests by id, and when each was last repeated.
         var requests: [String: (isDone: Bool, seenMs: Int64)] = [:]
+        /// The topics that the last requested point omits.
+        var omissions: [String] = []
 
         init(nowMs: Int64) { report = Report(sinceMs: nowMs) }
 
@@ -128,6 +130,10 @@ package final class RecoveryPoints {
         schedule()
         var status = term.report.at(nowMs)
         status.isBackedUp = term.requests[id]?.isDone == true
+        if status.isBackedUp {
+            status.omittedCount = Int64(term.omissions.count)
+            status.omitted = Array(term.omissions.prefix(RecoveryPointStatus.maxOmitted))
+        }
         return .success(status)
     }
 
@@ -218,6 +224,7 @@ package final class RecoveryPoints {
                 term.isOverdue = false
                 term.report.sinceMs = round.startMs
                 term.report.status.hasPoint = true
+                if !served.isEmpty { term.omissions = round.omissions }
                 for id in served { term.requests[id]?.isDone = true }
             }
             finish(term, outcome, wasCostly: round.isPrepared)

@@ -79,6 +79,29 @@ enum BackupCommand {
                 ?? waiting(because: "no broker takes recovery points")
         }
         console.print("Backed up: a recovery point covers all topics that are uploaded.")
+        console.flush()
+        for line in warning(response.status) { console.error(line) }
+    }
+
+    /// Returns the lines that name the omitted topics. They are not a failure, because a cluster
+    /// may tier only some topics on purpose.
+    static func warning(_ status: RecoveryPointStatus) -> [String] {
+        let lister = "martlet remote-storage restore --dry-run lists"
+        guard let count = status.omittedCount else {
+            return [
+                "Warning: this broker's release does not report omitted topics; \(lister) them."
+            ]
+        }
+        guard count > 0 else { return [] }
+        let more = Int(count) - status.omitted.count
+        return [
+            "Warning: the backup omits the records of \(Formatting.count(Int(count), "topic")):"
+        ]
+            + status.omitted.map { "- \($0)" }
+            + (more > 0 ? ["- \(more) more; \(lister) those that are not tiered"] : [])
+            + [
+                "A topic needs remote.storage.enable=true and remote.log.copy.disable=false."
+            ]
     }
 
     private static func progress(_ status: RecoveryPointStatus) -> String {

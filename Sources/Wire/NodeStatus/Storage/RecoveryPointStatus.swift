@@ -19,6 +19,14 @@ package struct RecoveryPointStatus: Equatable, Sendable {
     package var problem: String?
     /// Whether a point covers all that was acknowledged before the first request with this id.
     package var isBackedUp = false
+    /// The number of applications' topics that this point omits; `nil` before `isBackedUp`, and
+    /// from a broker of a release before 0.3.0.
+    package var omittedCount: Int64?
+    /// The first `maxOmitted` of them, each as its name, a colon and the reason.
+    package var omitted: [String] = []
+
+    /// The maximum number of omitted topics that a status names. They must fit into a config value.
+    package static let maxOmitted = 100
 
     /// Creates the status of a cluster without a point.
     package init() {}
@@ -31,7 +39,10 @@ package struct RecoveryPointStatus: Equatable, Sendable {
             "pendingBytes": .integer(pendingBytes), "isBackedUp": .boolean(isBackedUp),
             "problem": problem.map(JSONValue.string) ?? .null,
         ]
-        return value.description
+        guard let omittedCount, var object = value.object else { return value.description }
+        object["omittedCount"] = .integer(omittedCount)
+        object["omitted"] = .array(omitted.map(JSONValue.string))
+        return JSONValue.object(object).description
     }
 
     /// The status as an entry of a DescribeConfigs response.
@@ -51,6 +62,9 @@ package struct RecoveryPointStatus: Equatable, Sendable {
         hasPoint = object["hasPoint"]?.boolean == true
         isBackedUp = object["isBackedUp"]?.boolean == true
         problem = object["problem"]?.string
+        guard object["omittedCount"]?.int64 != nil else { return }
+        omittedCount = number("omittedCount")
+        omitted = (object["omitted"]?.array ?? []).prefix(Self.maxOmitted).compactMap(\.string)
     }
 }
 
