@@ -8,6 +8,8 @@ import RemoteLog
 struct RestorePlanner {
     /// The maximum number of partitions of a topic.
     static let maxPartitions: Int32 = 200_000
+    /// The maximum number of topics that a note names.
+    private static let maxNames = 10
     private static let tieringKey = "remote.storage.enable"
 
     let survey: StoreSurvey
@@ -42,6 +44,7 @@ struct RestorePlanner {
             throw RestoreError("The store does not name any broker.", remedy: "Pass --brokers.")
         }
         let deleted = try selectTopics(&plan)
+        plan.omitted += Self.lostReplicas(in: plan) + Self.pausedLinks(in: plan)
         var assignment = RestoredAssignment(from: old, to: plan.brokers)
         for index in plan.topics.indices {
             var topic = plan.topics[index]
@@ -167,6 +170,36 @@ struct RestorePlanner {
         let isInBackup = stored?.state ?? .inBackup == .inBackup
         return notes(&topic, isInBackup: isInBackup, hasRecords) + Self.abandoned(in: stored)
             + Self.stopTable(of: &topic)
+    }
+
+    /// Returns a note if topics had more replicas than the restored cluster has brokers.
+    private static func lostReplicas(in plan: ClusterBackup) -> [String] {
+        let count = plan.brokers.count
+        let names = plan.topics.filter { $0.partitions.contains { $0.replicas.count > count } }
+            .map(\.name)
+        guard !names.isEmpty else { return [] }
+        let more = names.count > maxNames ? " and \(names.count - maxNames) more" : ""
+        return [
+            "the replication factor of \(names.prefix(maxNames).joined(separator: ", "))\(more): "
+                + "it is lowered to \(count), the number of brokers, and writes with acks=all "
+                + "need at most that many replicas; raise it after adding brokers"
+        ]
+    }
+
+    /// Returns a note for each link, all of which a backup has paused.
+    private static func pausedLinks(in plan: ClusterBackup) -> [String] {
+        var links = Set<String>()
+        for case .configRecord(let config) in plan.records
+        where config.resourceType == ConfigResourceType.broker.rawValue {
+            guard let (link, key) = LinkConfigs.split(config.name), key == "paused" else {
+                continue
+            }
+            links.insert(String(link))
+        }
+        return links.sorted().map {
+            "the copying of link \($0): it is paused; check its source, set its secrets again "
+                + "with martlet link alter, and run martlet link resume --name \($0)"
+        }
     }
 
     /// Removes a topic's table mode, because the cluster that was backed up may still write the
