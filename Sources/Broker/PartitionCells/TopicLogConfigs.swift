@@ -9,7 +9,8 @@ extension Controller {
         let configs = topicConfigs(of: topic)
         var config = LogConfig(
             configs, producerIDExpirationMs: brokerConfigs.number(.producerIDExpirationMs))
-        config.access = access(to: topic, isFrozen: configs.flag(.martletReadOnly))
+        let isFrozen = configs.flag(.martletReadOnly) || configs.flag(.martletRemoteDeleting)
+        config.access = access(to: topic, isFrozen: isFrozen)
         guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
         let store = if case .readOnly = mode { stores.source } else { stores.own }
         if store != nil { config.tiering = TieringConfig(mode, configs) }

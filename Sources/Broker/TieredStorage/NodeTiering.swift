@@ -34,6 +34,7 @@ package final class NodeTiering {
     package let points: RecoveryPoints
     private let resumes: ReplicaResumes
     private let backups: MetadataBackups
+    private let deletions: DeferredDeletions
 
     /// Creates the core. The shell calls `published` next.
     package init(host: any TierHost, seed: UInt64, now: ClockReading) {
@@ -45,6 +46,7 @@ package final class NodeTiering {
         rebuilds = RebuildDownloads(context)
         resumes = ReplicaResumes(context, ownership: ownership)
         backups = MetadataBackups(context, ownership: ownership)
+        deletions = DeferredDeletions(context, uploads: uploads, backups: backups)
         points = RecoveryPoints(context, ownership: ownership, uploads: uploads)
         ownership.onChange = { [unowned self] in
             uploads.viewChanged()
@@ -62,6 +64,7 @@ package final class NodeTiering {
         resumes.viewChanged()
         sources.viewChanged()
         backups.viewChanged()
+        deletions.viewChanged()
         points.viewChanged()
     }
 

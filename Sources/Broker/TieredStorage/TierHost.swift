@@ -1,6 +1,7 @@
 import BrokerMetrics
 import ClusterController
 import ClusterPeers
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
@@ -47,6 +48,9 @@ package protocol TierHost: Sendable {
     /// Returns the number of commits that a local transaction coordinator has decided, or `nil`
     /// while it is loading or a commit lacks markers.
     func completeCommitCount(ofCoordinator partition: Int32) -> Int?
+    /// Returns the positions in a topic that a local group or share coordinator has, or `nil` while
+    /// it is loading.
+    func positions(in topic: TopicImage, ofCoordinator name: TopicPartition) -> [TopicPosition]?
     /// Returns the time by which a partition's data expires, in ms since 1970.
     func expiryTime(of cell: PartitionCell, _ now: ClockReading) -> Int64
     /// Applies local retention at the time of `expiryTime`. Blocks.
@@ -95,6 +99,8 @@ package protocol TierController: AnyObject {
     func resumeAdvanced(_ cell: PartitionCell)
     /// Binds a read-only topic to its source, if this node is still the active controller.
     func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int)
+    /// Deletes a marked topic, if this node is still the active controller.
+    func completeDeletion(of id: KafkaUUID)
     /// Stops the node after a fatal error.
     func failNode(_ reason: String)
 }

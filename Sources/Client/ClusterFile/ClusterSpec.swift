@@ -103,7 +103,7 @@ package struct ClusterSpec: Sendable {
     static func isManaged(_ key: String) -> Bool {
         key.hasPrefix("martlet.link.")
             || key.hasPrefix("martlet.") && BrokerConfigs.dynamicOnly.contains(key)
-            || key == "martlet.remote.restore"
+            || key == "martlet.remote.restore" || key == "martlet.remote.deleting"
             || [.pointStep, .scrub].contains(StatusKey(rawValue: key))
     }
 

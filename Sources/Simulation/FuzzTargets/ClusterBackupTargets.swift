@@ -5,8 +5,8 @@ import RemoteLog
 /// Fuzz targets for the objects that describe a cluster in its remote store.
 let clusterBackupTargets = [FuzzTarget("cluster-backup", fuzzClusterBackup)]
 
-/// Parses the input as a key, and as the members of a backup, a recovery point and an owner object.
-/// The checksum is added here, because random inputs would not pass it.
+/// Parses the input as a key, and as the members of a backup, a recovery point, a deletion report
+/// and an owner object. The checksum is added here, because random inputs would not pass it.
 private func fuzzClusterBackup(_ input: RawSpan) {
     let text = String(decoding: input.toArray(), as: UTF8.self)
     let objects = ClusterObjects([ListedObject(key: ClusterObjects.prefix + text, size: 0)])
@@ -35,6 +35,12 @@ private func fuzzClusterBackup(_ input: RawSpan) {
     {
         let again = try? RecoveryPoint(decoding: encoded, key: "k")
         require(again?.topics == point.topics, "a recovery point changed in a round trip")
+    }
+    if let report = try? DeletionReport(decoding: bytes, key: "k"),
+        let encoded = try? report.encoded()
+    {
+        let again = try? DeletionReport(decoding: encoded, key: "k")
+        require(again == report, "a deletion report changed in a round trip")
     }
     guard let backup = try? ClusterBackup(decoding: bytes, key: "k"),
         let encoded = try? backup.encoded()

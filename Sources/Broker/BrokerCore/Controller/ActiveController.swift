@@ -48,6 +48,10 @@ final class ActiveController {
     private var random: SplitMix64
     private var changes = Deque<Change>()
     private var held = Deque<Held>()
+    /// The DeleteTopics responses that wait for their topics, until a monotonic ms (ADR 84).
+    private var deletions: [(held: Held, response: DeleteTopicsResponse, untilMs: Int64)] = []
+    /// Whether this node has a remote store of its own.
+    let hasStore: Bool
     /// The error that stopped writes to the metadata log. It is fatal for the node.
     private(set) var fault: QuorumError?
     let report: @Sendable (NodeEvent) -> Void
@@ -80,6 +84,7 @@ final class ActiveController {
         self.quorum = quorum
         self.random = random
         report = environment.report
+        hasStore = environment.stores.own != nil
         refreshKRaftVersion()
         elections.schedule(decider, now: now)
     }
@@ -222,7 +227,29 @@ final class ActiveController {
         _ request: any ControllerRequest, _ context: DecisionContext, for sink: ResponseSink
     ) {
         let message = request.response(by: self, context)
-        held.append(Held(required: endOffset, request: request, message: message, sink: sink))
+        let next = Held(required: endOffset, request: request, message: message, sink: sink)
+        guard let request = request as? DeleteTopicsRequest,
+            let response = message as? DeleteTopicsResponse, decider.awaitsDeletions(in: response)
+        else { return held.append(next) }
+        let delayMs = Controller.responseDelayMs(of: request)
+        deletions.append((next, response, clock().monotonicMs + delayMs))
+    }
+
+    /// When the first waiting DeleteTopics response times out, in monotonic ms.
+    var nextDeletionTimeout: Int64 { deletions.map(\.untilMs).min() ?? .max }
+
+    /// Queues the DeleteTopics responses whose topics are gone, or that have timed out.
+    private func releaseDeletions() {
+        for waiting in exchange(&deletions, with: []) {
+            let (next, response, untilMs) = waiting
+            if clock().monotonicMs < untilMs, decider.awaitsDeletions(in: response) {
+                deletions.append(waiting)
+                continue
+            }
+            let message = decider.timingOutDeletions(in: response)
+            held.append(
+                Held(required: endOffset, request: next.request, message: message, sink: next.sink))
+        }
     }
 
     /// Removes and returns the committed change whose last record is at `offset`, or `nil` if an
@@ -236,6 +263,7 @@ final class ActiveController {
     func nextResponse(
         at highWatermark: Offset
     ) -> (sink: ResponseSink, message: any KafkaMessage)? {
+        releaseDeletions()
         guard let first = held.first, first.required <= highWatermark else { return nil }
         held.removeFirst()
         return (first.sink, first.message)
@@ -245,6 +273,7 @@ final class ActiveController {
     /// changes on which a rejection was based.
     func resign(_ error: KafkaError) -> [(sink: ResponseSink, message: any KafkaMessage)] {
         inbox.setLease(until: .min)
+        held += exchange(&deletions, with: []).map(\.held)
         var rejected: [(sink: ResponseSink, message: any KafkaMessage)] = []
         while let next = held.first {
             sometimes(.answerLostWithLeadership)

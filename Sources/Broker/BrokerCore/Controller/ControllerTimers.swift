@@ -102,7 +102,9 @@ extension ActiveController {
     /// The active controller's next timer deadline, including broker session expiry, in monotonic
     /// ms.
     var nextDeadline: Int64 {
-        min(timers.next, elections.nextPass, nextNoOp, fencingDue, suspects.nextProbe)
+        min(
+            timers.next, elections.nextPass, nextNoOp, fencingDue, suspects.nextProbe,
+            nextDeletionTimeout)
     }
 
     /// When the next no-op record is due, in monotonic ms. These records serve only other nodes, so

@@ -298,6 +298,13 @@ public final class NodeController {
         if topic.bind(to: id, partitions: partitions, on: active, channel) { runUntilIdle() }
     }
 
+    /// Deletes a marked topic, if this node is still the active controller.
+    package func completeDeletion(of id: KafkaUUID) {
+        guard let active = role.writable else { return }
+        active.write(active.decider.completeDeletion(of: id))
+        runUntilIdle()
+    }
+
     // MARK: Timers
 
     /// Runs the timers that are due.

@@ -1,6 +1,7 @@
 import BrokerMetrics
 import ClusterController
 import ClusterPeers
+import KafkaCoordinators
 import KafkaProtocol
 import KafkaReplication
 import KafkaWire
@@ -41,6 +42,15 @@ package struct NodeTierHost: TierHost {
 
     package func completeCommitCount(ofCoordinator partition: Int32) -> Int? {
         view.coordinators.transactions[partition]?.read(\.completeCommitCount) ?? nil
+    }
+
+    package func positions(in topic: TopicImage, ofCoordinator name: TopicPartition)
+        -> [TopicPosition]?
+    {
+        let cells = view.coordinators
+        return name.topic == TopicName.shareGroupState
+            ? cells.shares[name.partition]?.read { $0.positions(in: topic.id) }
+            : cells.groups[name.partition]?.read { $0.positions(in: topic.name, topic.id) }
     }
 
     package func expiryTime(of cell: PartitionCell, _ now: ClockReading) -> Int64 {

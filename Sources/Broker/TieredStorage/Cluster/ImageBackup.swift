@@ -37,7 +37,9 @@ extension ClusterBackup {
             Topic(
                 name: topic.name, id: topic.id,
                 configs: image.configs[.topic(topic.name)].texts.filter {
+                    // A restored cluster does not continue a deletion.
                     Self.isPublic($0.key, of: .topic)
+                        && $0.key != ConfigKey.martletRemoteDeleting.name
                 },
                 partitions: topic.partitions.map { partition in
                     // A reassignment in progress is restored as if it had finished.

@@ -26,6 +26,8 @@ final class MetadataBackups {
     private var isRunning = false
     private var idleIntervals: Int64 = 1
     private var failures = 0
+    /// The metadata offset that must be backed up without a delay.
+    private var urgentOffset = Offset.zero
 
     init(_ context: TieringContext, ownership: StoreOwnership) {
         self.context = context
@@ -45,10 +47,21 @@ final class MetadataBackups {
         schedule(afterMs: delay)
     }
 
+    /// Backs up the metadata through `offset` without the usual delay.
+    func hasten(through offset: Offset) {
+        guard urgentOffset < offset else { return }
+        urgentOffset = offset
+        viewChanged()
+    }
+
+    /// Returns whether the store is known to have the metadata through `offset`.
+    func covers(_ offset: Offset) -> Bool { writer?.coveredOffset ?? -1 >= offset.rawValue }
+
     /// The time until the metadata must be backed up; `nil` if it has not changed.
     private var backupDelayMs: Int64? {
         guard let last else { return 0 }
         guard last.host.imageOffset != context.host.imageOffset else { return nil }
+        if last.host.imageOffset < urgentOffset { return 0 }
         var interval = context.number(.martletRemoteBackupIntervalMs)
         if isUrgent(since: last.host.image) { interval = min(interval, Self.promptMs) }
         return max(0, interval - (context.scheduler.monotonicMs - lastStartMs))

@@ -37,17 +37,14 @@ package enum ExpiredRecords: String, CaseIterable {
         var affected: [String] = []
         for (index, topic) in plan.topics.enumerated() {
             let catalogs = survey.topics[topic.id]?.partitions.values.compactMap(\.catalog) ?? []
-            let configs = controller.topicConfigs(of: topic.name)
-            var config = LogConfig()
-            config.delete = configs.list(.cleanupPolicy).contains("delete")
-            config.retentionMs = configs.number(.retentionMs)
-            config.retentionBytes = Int(configs.number(.retentionBytes))
+            let config = retention(of: controller.topicConfigs(of: topic.name))
             var expired = Int64(0)
             var total = Int64(0)
             for catalog in catalogs {
                 let start = catalog.logStartOffset
-                let end = try expiredEnd(of: catalog, config, nowMs: nowMs) ?? start
-                expired = expired.saturatingSum(end - start)
+                let count = try expiredCount(
+                    catalog.segments, from: start, catalog.epochs, config, nowMs: nowMs)
+                expired = expired.saturatingSum(count)
                 total = total.saturatingSum(catalog.endOffset - start)
             }
             guard expired > 0 else { continue }
@@ -72,14 +69,37 @@ package enum ExpiredRecords: String, CaseIterable {
                 + "\(option) delete.")
     }
 
-    private static func expiredEnd(
-        of catalog: Catalog, _ config: LogConfig, nowMs: Int64
-    ) throws -> Offset? {
-        let end = catalog.endOffset
+    /// Returns the number of offsets that a restored topic with these configs would delete at once.
+    ///
+    /// - Parameter nowMs: Milliseconds since 1970.
+    package static func count(
+        in partitions: [PartitionSelection], _ configs: EffectiveTopicConfigs, nowMs: Int64
+    ) throws -> Int64 {
+        let config = retention(of: configs)
+        return try partitions.reduce(Int64(0)) { sum, one in
+            sum.saturatingSum(
+                try expiredCount(
+                    one.segments, from: one.startOffset, one.epochs, config, nowMs: nowMs))
+        }
+    }
+
+    private static func retention(of configs: EffectiveTopicConfigs) -> LogConfig {
+        var config = LogConfig()
+        config.delete = configs.list(.cleanupPolicy).contains("delete")
+        config.retentionMs = configs.number(.retentionMs)
+        config.retentionBytes = Int(configs.number(.retentionBytes))
+        return config
+    }
+
+    private static func expiredCount(
+        _ segments: [RemoteSegment], from start: Offset, _ epochs: [EpochStart],
+        _ config: LogConfig, nowMs: Int64
+    ) throws -> Int64 {
+        let end = segments.last?.used.upperBound ?? start
         let lineage = Lineage(
-            logStartOffset: catalog.logStartOffset, localStartOffset: end, endOffset: end,
-            epochs: catalog.epochs)
-        return try TotalRetention(lineage, remote: catalog.segments, closed: [], localBytes: 0)
+            logStartOffset: start, localStartOffset: end, endOffset: end, epochs: epochs)
+        let expiredEnd = try TotalRetention(lineage, remote: segments, closed: [], localBytes: 0)
             .expiredEnd(config, highWatermark: end, nowMs: nowMs) { _ throws(LogError) in .max }
+        return (expiredEnd ?? start) - start
     }
 }

@@ -71,7 +71,7 @@ struct ReplicaSurvey: Sendable {
     let rolls: Bool
     /// Whether to apply local retention, because more segments are known to be uploaded.
     let trims: Bool
-    /// The offset through which a recovery point needs the log uploaded now, if any.
+    /// The offset through which a recovery point or a deletion needs the log uploaded now, if any.
     let pointEnd: Offset?
 
     /// Performs the survey. Blocks.

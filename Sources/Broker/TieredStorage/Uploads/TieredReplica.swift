@@ -42,6 +42,9 @@ final class TieredReplica {
     private var trimmedEnd: Offset?
     /// The offset through which a recovery point is waiting for the uploads.
     private var pointEnd: Offset?
+    /// The offset through which the topic's deletion is waiting for them.
+    private var deletionEnd: Offset?
+    private var awaitedEnd: Offset? { [pointEnd, deletionEnd].compactMap { $0 }.max() }
 
     private var isRefreshing = false
     private var refreshDelayMs: Int64 = 0
@@ -115,7 +118,7 @@ final class TieredReplica {
             cell: cell, host: context.host, nowMs: context.scheduler.wallMs,
             expiryMs: context.expiryMs(of: cell), expires: expires,
             rolls: uploader?.needsRoll == true,
-            trims: mode == .tiered && uploadedEnd != trimmedEnd, pointEnd: pointEnd)
+            trims: mode == .tiered && uploadedEnd != trimmedEnd, pointEnd: awaitedEnd)
         trimmedEnd = uploadedEnd
         context.scheduler.inBackground({ survey.run() }, then: { [self] in surveyed($0) })
     }
@@ -143,7 +146,7 @@ final class TieredReplica {
                 lastOffsets = offsets
                 delayMs = quick
             }
-            if let pointEnd, survey.dueEnd < pointEnd { delayMs = quick }
+            if let awaitedEnd, survey.dueEnd < awaitedEnd { delayMs = quick }
             wasStartSettled = survey.isStartSettled
             deadlines = lead(survey)
             if known.isWithheld, services.ownership.token != nil { deadlines.append(follow()) }
@@ -211,13 +214,18 @@ final class TieredReplica {
     }
 }
 
-/// The uploads for a recovery point.
+/// The uploads for a recovery point or a deletion.
 extension TieredReplica {
     /// Rolls and uploads the records below `end`, despite open transactions and the copy lag.
     func upload(through end: Offset, afterMs delay: Int64) {
         guard pointEnd != end else { return }
         pointEnd = end
         wake(afterMs: delay)
+    }
+
+    /// Like `upload(through:afterMs:)`, until the topic is deleted.
+    func uploadBeforeDeletion(through end: Offset) {
+        if exchange(&deletionEnd, with: end) != end { wake(afterMs: 0) }
     }
 
     /// Ends the effect of `upload(through:afterMs:)`.

@@ -8,12 +8,14 @@ extension Controller {
     private static let enableKey = ConfigKey.remoteStorageEnable
     private static let sourceKey = ConfigKey.martletRemoteSourceTopic
     private static let stateKeys = ["martlet.remote.owner", "martlet.remote.history"]
+    private static let deletingKey = ConfigKey.martletRemoteDeleting
     private static let newTopicsKey = ConfigKey.martletRemoteNewTopics
 
     /// Returns whether the legacy AlterConfigs keeps a key that the request omits. Operators cannot
     /// change these keys.
     static func isPreserved(_ key: String) -> Bool {
-        key == sourceKey.name || stateKeys.contains(key) || isLinkKey(key)
+        key == sourceKey.name || key == deletingKey.name || stateKeys.contains(key)
+            || isLinkKey(key)
     }
 
     /// The reason why no topic can enable tiered storage, with the remedy; `nil` if there is none.
@@ -32,6 +34,11 @@ extension Controller {
     /// Checks a topic's configs against its name and its current configs.
     func checkTiering(_ configs: ConfigSet, ofTopic name: String) throws(DecisionFailure) {
         let existing = image.configs[.topic(name)]
+        guard configs[Self.deletingKey] == existing[Self.deletingKey] else {
+            throw .init(
+                .invalidConfig,
+                "\(Self.deletingKey) is maintained by the controller and cannot be altered.")
+        }
         let isTiered = configs.flagIfSet(Self.enableKey) == true
         if isTiered, configs[Self.enableKey] != existing[Self.enableKey],
             TopicName.neverTiered.contains(name)

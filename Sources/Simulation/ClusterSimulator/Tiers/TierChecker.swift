@@ -34,6 +34,9 @@ final class TierChecker {
     /// request can be committed together with a later one, so that no view shows its effect.
     var unconfirmedDisables = 0
 
+    /// When a view first showed each topic as being deleted, in ns.
+    private var markedNs: [KafkaUUID: Int64] = [:]
+
     /// The interval between checks of the replicas, in ns.
     private static let intervalNs: Int64 = 200_000_000
 
@@ -68,9 +71,13 @@ final class TierChecker {
         for partition in partitions where view.image.topics[partition.topicID] == nil {
             partition.isDeleted = true
             world.tierCounts.count(.deletedTopic)
+            checkTail(of: partition)
         }
         for topic in view.image.topics.sorted where topic.name != "__transaction_state" {
             for image in topic.partitions { update(image, of: topic) }
+            if view.image.isDeleting(topic.name), markedNs[topic.id] == nil {
+                markedNs[topic.id] = world.scheduler.now
+            }
         }
         let name = TierPlan.Topic.switched.rawValue
         if view.image.configs[.topic(name)].flagIfSet(.remoteStorageEnable) == false {
@@ -81,6 +88,23 @@ final class TierChecker {
             isDisabled = false
             if untieredUntil == .max { untieredUntil = imageOffset }
         }
+    }
+
+    /// Checks that the store has the committed records of a topic whose deletion has completed
+    /// well within its grace period.
+    private func checkTail(of partition: StoredPartition) {
+        guard let marked = markedNs[partition.topicID],
+            world.scheduler.now - marked < Int64(plan.graceMs) * 900_000
+        else { return }
+        let ends = previous.filter {
+            $0.key.topicID == partition.topicID && $0.key.partition == partition.key.partition
+        }.map(\.value.highWatermark)
+        let committed = ends.max() ?? 0
+        let stored = partition.catalog?.endOffset.rawValue ?? 0
+        world.trace.log(world.scheduler.now, "\(partition.key): deleted with its tail, \(stored)")
+        guard stored < committed, !world.history.mayBeDeleted(before: committed, of: partition.key)
+        else { return }
+        world.violation("\(partition.key): its deletion lost the offsets \(stored)..<\(committed)")
     }
 
     private func update(_ image: PartitionImage, of topic: TopicImage) {

@@ -3,7 +3,7 @@ import KafkaProtocol
 /// The restriction on a leader's own appends (ADR 66).
 package enum LogAccess: Sendable, Equatable {
     case writable
-    /// `martlet.read.only`: only transaction markers are accepted.
+    /// `martlet.read.only`, or a deletion in progress: only transaction markers are accepted.
     case frozen
     /// A link copies batches with the source's leader epochs. The local epoch is not recorded.
     case copy(link: String, isPromoting: Bool)
@@ -22,7 +22,9 @@ package enum LogAccess: Sendable, Equatable {
         case .writable: nil
         case .frozen:
             origin == .client
-                ? .kafka(.notEnoughReplicas, "the topic \(topic) has martlet.read.only=true") : nil
+                ? .kafka(
+                    .notEnoughReplicas,
+                    "the topic \(topic) has martlet.read.only=true, or is being deleted") : nil
         case .copy(let link, isPromoting: false):
             .kafka(
                 .policyViolation,

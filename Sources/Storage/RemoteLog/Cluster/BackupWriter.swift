@@ -22,6 +22,8 @@ package final class BackupWriter {
     package let owner: OwnerToken
     /// Delays the removal of deleted topics.
     package let retention: TopicRetention
+    /// The last metadata offset whose content this writer has found in the store, or written.
+    package private(set) var coveredOffset: Int64?
     private let client: StoreClient
     /// The newest backup of this owner that the store is known to have.
     private var stored: (entry: ClusterObjects.Backup, backup: ClusterBackup)?
@@ -59,6 +61,7 @@ package final class BackupWriter {
                     result.continuing(then) { deleted in
                         write(current) { [self] result in
                             result.continuing(then) {
+                                coveredOffset = current.metadataOffset
                                 expire(deleted, current, topics, objects, then: then)
                             }
                         }

@@ -273,6 +273,26 @@ private final class SurveyLoad {
                 done(.success(()))
             }
         } then: { [self] result in
+            result.continuing(then) { nameEmptyTopics() }
+        }
+    }
+
+    /// Only its definition names a deleted topic that had no records.
+    private func nameEmptyTopics() {
+        let unnamed = survey.sortedTopics.filter { $0.name == nil }.map(\.id)
+        inParallel(unnamed, limit: Self.parallelRequests) { [self] id, done in
+            guard let key = survey.objects.retained[id]?.definition?.key(of: id) else {
+                return done(.success(()))
+            }
+            client.get(key) { [self] result in
+                let parsed = result.tryMap { bytes throws(StoreError) in
+                    try ClusterBackup(decoding: bytes, key: key)
+                }
+                // The controller may have removed the topic since the listing.
+                if case .failure(let error) = parsed, error.isDamage { return done(.success(())) }
+                done(parsed.map { survey.topics[id]?.name = $0.topics.first?.name })
+            }
+        } then: { [self] result in
             then(result.map { survey })
         }
     }

@@ -183,6 +183,7 @@ package final class StoreVerification {
         for key in keys where !referenced.contains(key) {
             let parsed = BucketLayout.parse(key)
             if topic.isLive, case .claim? = parsed?.entry { continue }
+            if topic.isLive, key.hasPrefix(DeletionReport.prefix(of: topic.id)) { continue }
             let index = parsed?.layout.partition ?? StoreSurvey.partition(ofSegment: key)
             let partition = index.flatMap { topic.partitions[$0] }
             if topic.isLive, partition?.damage != nil { continue }

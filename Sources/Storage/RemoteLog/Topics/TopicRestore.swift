@@ -22,6 +22,8 @@ package final class TopicRestore {
     package let id: KafkaUUID
     /// The source's configs and replicas; `nil` if no backup has them. `plan` sets it.
     package private(set) var definition: ClusterBackup.Topic?
+    /// The log ends and positions that the source's deletion stored. `plan` sets them.
+    package private(set) var report = DeletionReport()
     /// The records to restore, by partition. `plan` sets them.
     package private(set) var partitions: [PartitionSelection] = []
     private let client: StoreClient
@@ -65,9 +67,13 @@ package final class TopicRestore {
     ) {
         let retained = objects.retained[source.id]?.definition?.key(of: source.id)
         let keys = [retained].compactMap { $0 } + objects.backups.reversed().map(\.key)
-        inParallel(keys, limit: 1, loadDefinition) { [self] result in
+        let steps: [(@escaping StoreClient.Then<Void>) -> Void] = [
+            { [self] in inParallel(keys, limit: 1, loadDefinition, then: $0) },
+            { [self] in isAbandoned ? $0(.success(())) : loadReport(then: $0) },
+        ]
+        inSequence(steps) { [self] result in
             result.continuing(then) {
-                let stored = Int(source.partitions.keys.max() ?? 0) + 1
+                let stored = Int((Array(source.partitions.keys) + report.logs.keys).max() ?? 0) + 1
                 let count = max(definition?.partitions.count ?? 0, stored)
                 guard count <= Self.maxPartitions else {
                     let reason = "the topic has more than \(Self.maxPartitions) partitions"
@@ -75,10 +81,19 @@ package final class TopicRestore {
                 }
                 partitions = (0..<Int32(count)).map {
                     PartitionSelection(
-                        partition: $0, of: source.partitions[$0]?.catalog, isAbandoned: isAbandoned)
+                        partition: $0, of: source.partitions[$0]?.catalog, isAbandoned: isAbandoned,
+                        deleted: report.logs[$0]?.offsets)
                 }
                 eachPartition({ [self] in select($0, untilMs: untilMs, then: $1) }, then: then)
             }
+        }
+    }
+
+    private func loadReport(then: @escaping StoreClient.Then<Void>) {
+        guard sharesSegments else { return then(.success(())) }
+        let written = source.partitions.values.compactMap { $0.catalog?.version.generation }
+        client.loadDeletionReport(of: source.id, since: written.max() ?? 0) { [self] result in
+            then(result.map { report = $0 })
         }
     }
 
@@ -269,32 +284,6 @@ package final class TopicRestore {
                         throw StoreError(.rejected, "the restore has taken more than 6 days")
                     }
                 })
-        }
-    }
-}
-
-extension StoreSurvey {
-    /// Returns the stored topics with this name, except those whose objects are being removed and
-    /// the results of unfinished restores.
-    package func restorableTopics(named name: String) -> [Topic] {
-        sortedTopics.filter { topic in
-            guard topic.name == name else { return false }
-            let retained = objects.retained[topic.id] ?? RetainedTopic()
-            if topic.state == .deleted { return retained.graceMs ?? 0 > 0 }
-            return topic.isLive || retained.pendings.isEmpty
-        }
-    }
-
-    /// Returns whether a topic with this name was deleted, but the controller has not yet recorded
-    /// whether it is retained. A recovery point can show the deletion before that.
-    ///
-    /// - Parameter live: The IDs of the cluster's topics.
-    package func awaitsDeletion(ofTopic name: String, live: Set<KafkaUUID>) -> Bool {
-        topics.values.contains { topic in
-            guard topic.name == name, !live.contains(topic.id) else { return false }
-            guard topic.state == .deleted else { return topic.isLive }
-            return objects.retained[topic.id]?.graceMs == nil
-                && !objects.deletions.contains { $0.topicID == topic.id }
         }
     }
 }

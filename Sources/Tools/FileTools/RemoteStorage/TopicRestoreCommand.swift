@@ -10,6 +10,7 @@ import LogStorage
 import MartletClient
 import PosixFiles
 import RemoteLog
+import TieredStorage
 import ToolSupport
 
 /// `martlet remote-storage restore-topic`.
@@ -37,11 +38,22 @@ struct TopicRestoreCommand {
                 "--topic-config", label: "key=value",
                 help: "A config that overrides the stored topic's. May be repeated.",
                 isRepeatable: true),
+            .value(
+                ExpiredRecords.option, label: "keep|delete",
+                help: "Required if the topic's retention would delete restored records at once: "
+                    + "keep makes its retention unlimited."),
+            .flag(
+                RestoredOffsets.skipOption,
+                help: "Do not restore the offsets that groups had in the deleted topic."),
             .flag("--dry-run", help: "Print the plan and check it, but change nothing."),
         ]
     /// The number of polls within which a change of the metadata reaches the store and brokers.
     private static let metadataPolls = 60
     private static let pollSeconds = 0.5
+    /// The stored configs under which the topic would not be writable or not be uploaded.
+    private static let droppedConfigs = [
+        ConfigKey.martletReadOnly.name, ConfigKey.remoteLogCopyDisable.name,
+    ]
 
     private let store: NodeStore
     private let options: ParsedOptions
@@ -63,6 +75,7 @@ struct TopicRestoreCommand {
 
     private func run() throws {
         let untilMs = try options.value("--until").map(TimeArguments.dateTime) ?? .max
+        let expiredRecords: ExpiredRecords? = try options.choice(ExpiredRecords.option)
         let survey = try currentSurvey()
         let source = try source(in: survey)
         var random = SystemRandomNumberGenerator()
@@ -74,23 +87,37 @@ struct TopicRestoreCommand {
                 done($0.map { restore })
             }
         }
-        guard restore.partitions.contains(where: { !$0.segments.isEmpty }) else {
+        let isWhole = !restore.report.logs.isEmpty && !options.has("--until")
+        guard isWhole || restore.partitions.contains(where: { !$0.segments.isEmpty }) else {
             throw Failure(
                 "The store has no such records of topic \(sourceName).",
                 remedy: "martlet remote-storage describe lists the stored records.")
         }
-        let topic = try newTopic(restore)
+        var topic = try newTopic(restore)
         try create(topic, id: id, validateOnly: true)
+        var verdict = TopicRestoreVerdict(restore, options, effectiveConfigs(of: topic, survey))
         printPlan(restore)
-        for warning in warnings(restore, topic, survey) { console.error("Warning: \(warning).") }
+        try verdict.apply(expiredRecords, to: &topic)
+        for warning in verdict.warnings { console.error("Warning: \(warning).") }
+        try perform(restore, as: topic, verdict)
+    }
+
+    private func perform(
+        _ restore: TopicRestore, as topic: NewTopic, _ verdict: TopicRestoreVerdict
+    )
+        throws
+    {
+        let offsets = RestoredOffsets(restore, options, cluster, console)
+        try offsets.check()
         guard !options.has("--dry-run") else { return }
         try store.run { _, done in restore.write(makeFile: Self.temporaryFile, then: done) }
-        try create(topic, id: id, validateOnly: false)
+        try create(topic, id: restore.id, validateOnly: false)
+        let unrestoredGroups = offsets.commit()
         console.print(
-            "Created topic \(name). Waiting for its leaders, which continue without this command "
-                + "and log problems as remote-resume-failed.")
+            "Created topic \(topic.name). Waiting for its leaders, which continue without this "
+                + "command and log problems as remote-resume-failed.")
         try awaitLeaders(restore)
-        console.print("Restored topic \(name).")
+        console.print(try verdict.conclusion(unrestoredGroups: unrestoredGroups))
     }
 
     // MARK: The source
@@ -157,6 +184,7 @@ struct TopicRestoreCommand {
             "retention.bytes": "-1",
         ]
         var configs = restore.definition?.configs ?? lossless
+        for key in Self.droppedConfigs { configs[key] = nil }
         configs.merge(ClientOptions.pairs(options.values("--topic-config"))) { $1 }
         configs[RestoredTopic.key] =
             RestoredTopic(source: sourceName, id: restore.id, leaderEpoch: restore.leaderEpoch)
@@ -237,36 +265,6 @@ struct TopicRestoreCommand {
             ["\($0.partition)", "\($0.startOffset)", "\($0.endOffset)", Self.size(of: $0.segments)]
         }
         console.write("\n" + TextColumns.table(["PARTITION", "START", "END", "SIZE"], rows) + "\n")
-    }
-
-    private func warnings(
-        _ restore: TopicRestore, _ topic: NewTopic, _ survey: StoreSurvey
-    ) -> [String] {
-        var warnings = restore.partitions.flatMap { selection in
-            selection.openTransactions.sorted { $0.value < $1.value }.map {
-                "the transaction of producer \($0.key) from offset \($0.value) of partition "
-                    + "\(selection.partition) is open at the end and is aborted, even if it is "
-                    + "committed in other partitions"
-            }
-        }
-        if restore.definition == nil {
-            warnings.append(
-                "no metadata backup has the topic, so its configs and its last partitions, if "
-                    + "they were empty, are not restored; its retention is unlimited by default")
-        }
-        let configs = effectiveConfigs(of: topic, survey)
-        if options.has("--until"), configs.list(.cleanupPolicy).contains("compact") {
-            warnings.append("values that compaction has removed since that time are missing")
-        }
-        let oldest = restore.partitions.compactMap { $0.segments.first?.maxTimestamp }.min()
-        let ageMs = Int64(Date().timeIntervalSince1970 * 1000).saturatingDifference(oldest ?? .max)
-        let retentionMs = configs.number(.retentionMs)
-        if configs.list(.cleanupPolicy).contains("delete"), retentionMs >= 0, ageMs > retentionMs {
-            warnings.append(
-                "records that are older than retention.ms=\(retentionMs) expire at once; to keep "
-                    + "them, restore with --topic-config retention.ms=-1")
-        }
-        return warnings
     }
 
     private func effectiveConfigs(

@@ -152,6 +152,11 @@ public enum TopicConfigs {
                 + "can be set only when the topic is created."
         ).hidden,
         implemented(
+            "martlet.remote.deleting", .boolean, "false", .any, .low, .resource,
+            "Whether the topic is read-only, and is deleted as soon as the remote store has its "
+                + "last records. Only the controller sets it."
+        ).hidden,
+        implemented(
             "martlet.read.only", .boolean, "false", .any, .medium, .resource,
             "Rejects produced records with a retriable error. Open transactions can still end."
         ).hidden,

@@ -19,6 +19,7 @@ extension ConfigKey<Bool> {
     public static var martletConnectEnabled: Self { Self("martlet.connect.enabled") }
     public static var martletGatewayReadOnly: Self { Self("martlet.gateway.read.only") }
     public static var martletReadOnly: Self { Self("martlet.read.only") }
+    public static var martletRemoteDeleting: Self { Self("martlet.remote.deleting") }
     public static var martletRemoteNewTopics: Self { Self("martlet.remote.new.topics") }
     public static var martletRemoteResumeEnable: Self { Self("martlet.remote.resume.enable") }
     public static var martletShareFairnessEnable: Self { Self("martlet.share.fairness.enable") }

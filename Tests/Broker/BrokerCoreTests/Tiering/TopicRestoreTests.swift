@@ -22,14 +22,14 @@ import Testing
 
     @Test func deletedTopicReturnsWithoutADownloadAndOwnsItsSegments() throws {
         let test = try node()
-        let keys = try test.catalog.segments.map(\.logKey)
         try test.delete("t")
+        let keys = try test.catalog.segments.map(\.logKey)
         test.stores.requests = []
         let restore = try test.restore("t")
         #expect(restore.definition?.configs["local.retention.bytes"] == "1")
         #expect(!test.stores.requests.contains { "\($0)".contains(".log") })
-        #expect(try test.numbers() == Array(0..<4) && test.starts == [0, 4])
-        try test.write(4..<7)
+        #expect(try test.numbers() == Array(0..<5) && test.starts == [0, 5])
+        try test.write(5..<7)
         try test.deleteRecords(before: 1)
         test.run(seconds: 150)
         #expect(test.segments(of: test.topicID) == Array(keys[1...]))
@@ -51,7 +51,7 @@ import Testing
         try test.delete("all")
         try test.restore("all", as: "again")
         test.run(seconds: 150)
-        #expect(try test.numbers(of: "again") == Array(0..<4))
+        #expect(try test.numbers(of: "again") == Array(0..<5))
         try test.delete("again")
         test.run(seconds: 150)
         #expect(try test.numbers(of: "early") == [0, 1])
@@ -177,14 +177,19 @@ extension UploadingNode {
         return try bucket.run { StoreVerification($0, isDeep: true).run(survey, then: $1) }.findings
     }
 
-    fileprivate func delete(_ topic: String) throws {
-        let request = DeleteTopicsRequest(topics: [.init(name: topic)], timeoutMs: 1000)
-        try #require(try node.connect().call(request).responses[0].errorCode == 0)
+    /// Deletes a topic, and expects this response within three seconds.
+    func delete(_ topic: String, expecting error: KafkaError = .none) throws {
+        let client = node.connect()
+        let request = DeleteTopicsRequest(topics: [.init(name: topic)], timeoutMs: 3000)
+        _ = try client.send(request, version: 6)
+        node.run(ms: 3000, step: 50)
+        let response = try client.receive(DeleteTopicsResponse.self, version: 6)
+        try #require(response?.message.responses[0].errorCode == error.rawValue)
         run(seconds: 3)
     }
 
     @discardableResult
-    fileprivate func restore(
+    func restore(
         _ name: String, as target: String? = nil, until last: Int = 1000, isAbandoned: Bool = false
     ) throws -> TopicRestore {
         let survey = try bucket.survey()

@@ -48,7 +48,8 @@ extension DeleteTopicsRequest: ControllerRequest {
                 context.requestVersion < 3 ? .invalidRequest : .topicDeletionDisabled)
         }
         return active.decide { controller, _ in
-            controller.deleteTopics(self, context: context)
+            let decision = controller.deleteTopics(self, context: context)
+            return active.hasStore ? controller.deferringDeletions(in: decision) : decision
         }
     }
     var emptyResponse: DeleteTopicsResponse {

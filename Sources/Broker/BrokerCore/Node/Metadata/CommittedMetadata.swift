@@ -132,7 +132,7 @@ final class CommittedMetadata {
         if context.options.durability == .flushed { names.append(SupportedFeatures.flushed) }
         if stores.own != nil {
             names += [SupportedFeatures.tieredStorage, SupportedFeatures.recoveryPoints]
-            names.append(RestoredTopic.feature)
+            names += [RestoredTopic.feature, SupportedFeatures.deferredDeletions]
         }
         if stores.source != nil { names.append(SupportedFeatures.remoteSource) }
         names += [SupportedFeatures.withdrawals, SupportedFeatures.links]

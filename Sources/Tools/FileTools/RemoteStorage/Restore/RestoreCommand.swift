@@ -40,9 +40,9 @@ struct RestoreCommand {
         self.store = store
         self.options = options
         self.console = console
-        expiredRecords = try choice(ExpiredRecords.option)
-        limit = try choice(RestoreLimit.option)
-        incomplete = try choice(IncompleteSegments.option)
+        expiredRecords = try options.choice(ExpiredRecords.option)
+        limit = try options.choice(RestoreLimit.option)
+        incomplete = try options.choice(IncompleteSegments.option)
         if let text = options.value("--brokers") {
             let parts = text.split(separator: ",")
             let ids = Set(parts.compactMap { Int32(String($0).trimmed) }.filter { $0 >= 0 })
@@ -57,17 +57,6 @@ struct RestoreCommand {
         for argument in options.values("--add-scram") {
             credentials.append(.userScramCredentialRecord(try ScramArgument(argument).record))
         }
-    }
-
-    private func choice<Choice: CaseIterable & RawRepresentable<String>>(
-        _ option: String
-    ) throws(Failure) -> Choice? {
-        guard let text = options.value(option) else { return nil }
-        guard let choice = Choice(rawValue: text) else {
-            let names = Choice.allCases.map(\.rawValue).joined(separator: " or ")
-            throw Failure.usage("\(option) expects \(names), not '\(text)'.")
-        }
-        return choice
     }
 
     private var restore: ClusterRestore<NodeStore> {
@@ -282,5 +271,19 @@ struct RestoreCommand {
         console.print(
             "Run this command on \(others)every controller that is not restored yet, and start the "
                 + "nodes.\(changes)")
+    }
+}
+
+extension ParsedOptions {
+    /// Returns the case that an option names; `nil` if the option is absent.
+    func choice<Choice: CaseIterable & RawRepresentable<String>>(
+        _ option: String
+    ) throws(Failure) -> Choice? {
+        guard let text = value(option) else { return nil }
+        guard let choice = Choice(rawValue: text) else {
+            let names = Choice.allCases.map(\.rawValue).joined(separator: " or ")
+            throw Failure.usage("\(option) expects \(names), not '\(text)'.")
+        }
+        return choice
     }
 }

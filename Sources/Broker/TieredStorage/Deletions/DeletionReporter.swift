@@ -1,0 +1,144 @@
+import BrokerMetrics
+import ClusterController
+import KafkaCoordinators
+import KafkaReplication
+import KafkaWire
+import LogStorage
+import PartitionCells
+import RemoteLog
+
+/// Uploads this broker's partitions of a topic that is being deleted, and keeps its
+/// `DeletionReport` in the store up to date (ADR 84).
+final class DeletionReporter {
+    /// How long the open transactions may take to end before a log counts as final, in ms.
+    private static let transactionWaitMs: Int64 = 5000
+
+    private let topicID: KafkaUUID
+    private let context: TieringContext
+    private let uploads: NodeUploads
+    private let startMs: Int64
+    /// All parts that this broker has led since the mark.
+    private var report = DeletionReport()
+    /// The last report that the store is known to have.
+    private var stored: (report: DeletionReport, generation: Int32)?
+    /// The key of that report, which the next one replaces.
+    private var keys: [String] = []
+    private var sequence: Int64 = 0
+    private var isBusy = false
+    private var failures = 0
+
+    init(_ topicID: KafkaUUID, _ context: TieringContext, _ uploads: NodeUploads) {
+        self.topicID = topicID
+        self.context = context
+        self.uploads = uploads
+        startMs = context.scheduler.monotonicMs
+    }
+
+    /// Requests the uploads, and writes the report if it has changed.
+    func advance(_ topic: TopicImage) {
+        let host = context.host
+        guard !isBusy, host.brokerEpoch >= 0 else { return }
+        isBusy = true
+        context.scheduler.inBackground {
+            Self.positions(in: topic, on: host)
+        } then: { [self] positions in
+            report.merge(positions)
+            for case let cell? in context.host.topic(named: topic.name)?.partitions ?? []
+            where cell.topicID == topicID {
+                survey(cell)
+            }
+            write { [self] in finish($0, topic: topic.name) }
+        }
+    }
+
+    private static func positions(in topic: TopicImage, on host: any TierHost) -> DeletionReport {
+        var report = DeletionReport()
+        let coordinators = host.image.positionCoordinators
+        report.coordinatorCount = coordinators.count
+        for (name, partition) in coordinators where partition.leader == host.nodeID.rawValue {
+            report.coordinators[name] = host.positions(in: topic, ofCoordinator: name).map { all in
+                let positions = all.map {
+                    DeletionReport.Position(
+                        group: $0.group, partition: $0.partition, offset: Offset($0.offset),
+                        metadata: $0.metadata)
+                }
+                return .init(leaderEpoch: partition.leaderEpoch, positions: positions)
+            }
+        }
+        return report
+    }
+
+    private func survey(_ cell: PartitionCell) {
+        let (epoch, access, start, logEnd, stableEnd) = cell.locked {
+            (
+                $0.leaderEpoch, $0.log.config.access, $0.log.logStartOffset, $0.log.logEndOffset,
+                $0.visibleEnd(readCommitted: true)
+            )
+        }
+        guard let epoch, access != .writable else { return }
+        let index = cell.topicPartition.partition
+        var end = logEnd
+        // A link continues to copy, and its source has the later records.
+        if access.isCopy, let known = report.logs[index], known.leaderEpoch == epoch.rawValue {
+            end = max(start, min(end, known.offsets.upperBound))
+        }
+        let replica = uploads.partition(of: cell)
+        let isUploaded =
+            start >= end || replica.confirmedCatalog(in: epoch)?.endOffset ?? .zero >= end
+        if !isUploaded { replica.uploadBeforeDeletion(through: end) }
+        let waitedMs = context.scheduler.monotonicMs - startMs
+        let isSettled = stableEnd >= end || waitedMs >= Self.transactionWaitMs
+        report.logs[index] = .init(
+            leaderEpoch: epoch.rawValue, offsets: start..<end, isFinal: isUploaded && isSettled)
+    }
+
+    /// Each version has its own key, because a write that timed out may still take effect.
+    private func write(then: @escaping StoreClient.Then<Void>) {
+        let current = report
+        guard let generation = uploads.services.ownership.generation,
+            context.host.image.topics[topicID] != nil,
+            !current.logs.isEmpty || !current.coordinators.isEmpty,
+            stored?.report != current || stored?.generation != generation
+        else { return then(.success(())) }
+        sequence += 1
+        let key = DeletionReport.key(
+            of: topicID, generation: generation, brokerEpoch: context.host.brokerEpoch,
+            sequence: sequence)
+        let client = context.scheduler.client()
+        let encode: @Sendable () -> Result<[UInt8], StoreError> = {
+            Result { () throws(StoreError) in try current.encoded() }
+        }
+        context.scheduler.inBackground(encode) { [self] result in
+            result.continuing(then) { bytes in
+                client.put(key, [.bytes(bytes)]) { [self] result in
+                    result.continuing(then) {
+                        stored = (current, generation)
+                        client.deleteIfAny(exchange(&keys, with: [key]), then: then)
+                    }
+                }
+            }
+        }
+    }
+
+    private func finish(_ result: Result<Void, StoreError>, topic: String) {
+        isBusy = false
+        guard case .failure(let error) = result else {
+            failures = 0
+            return
+        }
+        failures += 1
+        guard failures.nonzeroBitCount == 1 else { return }
+        let reason = "the report for the deletion of topic \(topic) is not stored: \(error)"
+        context.host.report(.storeOwner(.backupFailed(reason: reason)))
+    }
+}
+
+extension MetadataImage {
+    /// The partitions whose coordinators have the positions of groups.
+    var positionCoordinators: [(name: TopicPartition, image: PartitionImage)] {
+        [TopicName.consumerOffsets, TopicName.shareGroupState].compactMap { topics[$0] }
+            .flatMap { topic in
+                topic.partitions.map { (TopicPartition(topic: topic.name, partition: $0.id), $0) }
+            }
+    }
+}

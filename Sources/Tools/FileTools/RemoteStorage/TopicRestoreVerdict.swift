@@ -1,0 +1,148 @@
+import ClusterController
+import Foundation
+import KafkaConfig
+import KafkaWire
+import MartletClient
+import RemoteLog
+import TieredStorage
+import ToolSupport
+
+/// Names the differences between a restored topic and its source.
+struct TopicRestoreVerdict {
+    /// The maximum number of partitions or groups that one sentence names.
+    private static let maxNames = 10
+
+    private let restore: TopicRestore
+    private let options: ParsedOptions
+    private let configs: EffectiveTopicConfigs
+    /// The warning about records that are past the retention.
+    private var expiry: String?
+
+    /// - Parameter configs: Those of the new topic.
+    init(_ restore: TopicRestore, _ options: ParsedOptions, _ configs: EffectiveTopicConfigs) {
+        self.restore = restore
+        self.options = options
+        self.configs = configs
+    }
+
+    /// Applies `choice` if the retention would delete restored records at once. Throws if it is
+    /// `nil` then, unless the source is live and deletes the same records.
+    mutating func apply(_ choice: ExpiredRecords?, to topic: inout NewTopic) throws {
+        let nowMs = Int64(Date().timeIntervalSince1970 * 1000)
+        let count = try ExpiredRecords.count(in: restore.partitions, configs, nowMs: nowMs)
+        guard count > 0 else { return }
+        let total = restore.partitions.reduce(Int64(0)) { $0 + ($1.endOffset - $1.startOffset) }
+        let records =
+            "\(count) of the \(total) offsets are past "
+            + "retention.ms=\(configs.number(.retentionMs)) or "
+            + "retention.bytes=\(configs.number(.retentionBytes))"
+        guard choice != .keep else {
+            topic.configs.merge(["retention.ms": "-1", "retention.bytes": "-1"]) { $1 }
+            expiry = "\(records), so both are set to -1"
+            return
+        }
+        let option = ExpiredRecords.option
+        expiry = "\(records), and expire at once; to keep them, restore with \(option) keep"
+        let isLikeSource = restore.source.isLive && !options.has("--topic-config")
+        guard choice == nil, !options.has("--dry-run"), !isLikeSource else { return }
+        throw Failure(
+            "Topic \(topic.name) would delete restored records at once: \(records).",
+            remedy: "Pass \(option) keep to make its retention unlimited, or \(option) delete.")
+    }
+
+    /// The warnings to print with the plan.
+    var warnings: [String] {
+        var warnings = restore.partitions.flatMap { transactionWarnings($0) + cutWarnings($0) }
+        warnings += losses.map { "\($0) were not uploaded before the deletion, and are lost" }
+        warnings += doubts
+        if restore.definition == nil {
+            warnings.append(
+                "no metadata backup has the topic, so its configs and its last partitions, if "
+                    + "they were empty, are not restored; its retention is unlimited by default")
+        }
+        if options.has("--until"), configs.list(.cleanupPolicy).contains("compact") {
+            warnings.append("values that compaction has removed since that time are missing")
+        }
+        return warnings + [expiry].compactMap { $0 }
+    }
+
+    /// Returns the last line of a finished restore. Throws if it is known to be incomplete.
+    ///
+    /// - Parameter unrestoredGroups: The groups whose offsets could not be committed.
+    func conclusion(unrestoredGroups: [String]) throws(Failure) -> String {
+        let restored = "Restored topic \(restore.name)"
+        guard losses.isEmpty else {
+            throw Failure(
+                "\(restored), but \(Self.list(losses)) are lost.",
+                remedy: "Produce those records again. New records reuse their offsets.")
+        }
+        // A group may never be meant to read the topic under another name.
+        guard unrestoredGroups.isEmpty || restore.name != restore.source.name else {
+            throw Failure(
+                "\(restored), but not the offsets of \(Self.list(unrestoredGroups)).",
+                remedy: "Stop those groups, and reset them to the offsets in the warnings.")
+        }
+        let isComplete = doubts.isEmpty && unrestoredGroups.isEmpty
+        return isComplete ? "\(restored)." : "\(restored). It may be incomplete; see the warnings."
+    }
+
+    private var losses: [String] {
+        restore.partitions.compactMap { selection in
+            selection.lostOffsets.map {
+                "offsets \($0.lowerBound) to \($0.upperBound - 1) of partition "
+                    + "\(selection.partition)"
+            }
+        }
+    }
+
+    /// Describes the parts that the deletion did not store, as with a release before 0.3.0.
+    private var doubts: [String] {
+        guard restore.sharesSegments, !options.has("--abandoned") else { return [] }
+        let report = restore.report
+        let unknown = restore.partitions.map(\.partition).filter { report.logs[$0] == nil }
+            .map { "partition \($0)" }
+        var doubts: [String] = []
+        if !unknown.isEmpty {
+            doubts.append(
+                "the deletion did not record the end of \(Self.list(unknown)), "
+                    + "so any records from END on are lost")
+        }
+        let hasAllGroups =
+            report != DeletionReport() && report.coordinators.count >= report.coordinatorCount
+        if !hasAllGroups, !options.has(RestoredOffsets.skipOption) {
+            doubts.append("the deletion did not record the offsets of all groups")
+        }
+        return doubts
+    }
+
+    private func transactionWarnings(_ selection: PartitionSelection) -> [String] {
+        selection.openTransactions.sorted { $0.value < $1.value }.map {
+            "the transaction of producer \($0.key) from offset \($0.value) of partition "
+                + "\(selection.partition) is open at the end and is aborted, even if it is "
+                + "committed in other partitions"
+        }
+    }
+
+    private func cutWarnings(_ selection: PartitionSelection) -> [String] {
+        var warnings: [String] = []
+        if selection.earlierRecords > 0 {
+            warnings.append(
+                "partition \(selection.partition) ends before the later timestamp at offset "
+                    + "\(selection.endOffset), which also omits "
+                    + "\(Formatting.count(Int(selection.earlierRecords), "record")) from before "
+                    + "that time; if a producer's clock was ahead, pass a later --until")
+        }
+        if let offset = selection.unsearchedOffset {
+            warnings.append(
+                "partition \(selection.partition) may have records from before that time from "
+                    + "offset \(offset) on, where its segments are unreadable or were not searched")
+        }
+        return warnings
+    }
+
+    /// Joins the first `maxNames` items.
+    static func list(_ items: [String]) -> String {
+        let more = items.count > maxNames ? ", and \(items.count - maxNames) more" : ""
+        return items.prefix(maxNames).joined(separator: ", ") + more
+    }
+}

@@ -1,0 +1,36 @@
+import KafkaWire
+import RemoteLog
+import Testing
+
+/// Tests the stored form of deletion reports, and how they are merged.
+@Suite struct DeletionReportTests {
+    /// An object of format version 1, which every later release must read.
+    private let sample = Array(
+        """
+        {"version":1,"logs":[{"partition":0,"leaderEpoch":3,"start":5,"end":20,"isFinal":true}],\
+        "coordinators":[{"topic":"__consumer_offsets","partition":7,"leaderEpoch":2,\
+        "positions":[{"group":"g","partition":0,"offset":9,"metadata":"m"}]}],\
+        "coordinatorCount":50,"crc32c":184209070}
+        """.utf8)
+
+    @Test func readsAndWritesTheSample() throws {
+        let report = try DeletionReport(decoding: sample, key: "k")
+        #expect(report.logs[0]?.offsets == Offset(5)..<Offset(20))
+        let coordinator = report.coordinators[.init(topic: "__consumer_offsets", partition: 7)]
+        #expect(
+            coordinator?.positions == [
+                .init(group: "g", partition: 0, offset: Offset(9), metadata: "m")
+            ])
+        #expect(try report.encoded(limit: sample.count) == sample)
+        #expect(throws: StoreError.self) { try report.encoded(limit: sample.count - 1) }
+    }
+
+    @Test(arguments: [2, 3, 4] as [Int32])
+    func laterReportCountsUnlessItsLeaderIsEarlier(epoch: Int32) throws {
+        var report = try DeletionReport(decoding: sample, key: "k")
+        var later = DeletionReport()
+        later.logs[0] = .init(leaderEpoch: epoch, offsets: Offset(5)..<Offset(21), isFinal: false)
+        report.merge(later)
+        #expect(report.logs[0]?.offsets.upperBound == Offset(epoch < 3 ? 20 : 21))
+    }
+}
