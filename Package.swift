@@ -403,10 +403,10 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/AdminTools",
         [
-            "BlockingAdmin", "ClusterController", "ClusterFile", "KafkaConfig", "KafkaCoordinators",
-            "KafkaProtocol", "KafkaSecurity", "KafkaText", "KafkaWire", "LogStorage",
-            "MartletClient", "MetadataQuorum", "NodeStatus", "PosixFiles", "Rebalancing",
-            "RemoteLog", "StorageCommand", "ToolSupport",
+            "BlockingAdmin", "ClusterController", "ClusterFile", "ClusterLinks", "KafkaConfig",
+            "KafkaCoordinators", "KafkaProtocol", "KafkaRecords", "KafkaSecurity", "KafkaText",
+            "KafkaWire", "LogStorage", "MartletClient", "MetadataQuorum", "NodeStatus",
+            "PosixFiles", "Rebalancing", "RemoteLog", "StorageCommand", "ToolSupport",
         ]),
     shell("Tools/CommandLineSupport", ["CommandBasics", "KafkaConfig", "KafkaText"]),
     shell(

@@ -31,6 +31,11 @@ enum LinksTool: Tool {
                 + "is stopped.",
             options: [topics, .flag("--partitions", help: "Show each partition.")]),
         Verb(
+            name: "verify",
+            summary: "Compare the records, groups, configs, schemas and ACLs of both clusters. "
+                + "Exits with 1 if they differ, or if something could not be compared.",
+            options: [topics] + LinkVerification.options),
+        Verb(
             name: "alter", summary: "Change a link's settings.",
             options: settings + [
                 .value(
@@ -92,6 +97,7 @@ enum LinksTool: Tool {
         defer { session.cluster.close() }
         switch invocation.verb {
         case "list": try session.list()
+        case "verify": return try LinkVerification.run(session)
         case "describe": return try session.describe()
         case "create", "reverse": try session.create(isReverse: invocation.verb == "reverse")
         case "alter": try session.alter()
