@@ -24,6 +24,7 @@ def has_previous_release() -> bool:
 # The only reasons for which a stage is skipped. A build that fails is a failure.
 PREREQUISITES: dict[str, Callable[[], bool]] = {
     "KAFKA_HOME": lambda: "KAFKA_HOME" in os.environ,
+    "KAFKA_2_8_HOME": lambda: "KAFKA_2_8_HOME" in os.environ,
     "micromamba": lambda: shutil.which("micromamba") is not None,
     "root": lambda: os.geteuid() == 0,
     "the previous release's commit or PREVIOUS_MARTLET": has_previous_release,
@@ -121,7 +122,7 @@ STAGES = [
     *in_parts(8, tests("soak/databases", "databases", variables=MYSQL, conda="mysql")),
     tests("soak/deployments", "deployments"),
     tests("soak/gateway", "gateway"),
-    *in_parts(2, tests("soak/links", "links")),
+    *in_parts(2, tests("soak/links", "links !links/test_link_kafka_2_8.py")),
     tests("soak/manual", "manual", variables="STRICT=1"),
     tests("soak/monitoring", "monitoring"),
     *in_parts(2, tests("soak/replication", "replication !replication/test_chaos.py")),
@@ -149,6 +150,7 @@ STAGES = [
           "security/test_oauth_endpoints.py shares/test_share_state.py storage/test_journal.py "
           "coordinators/test_deposed_coordinator.py",
           marker="not slow", needs=APACHE),
+    tests("apache/2.8", "links/test_link_kafka_2_8.py", needs=("KAFKA_2_8_HOME",)),
 
     Stage("seeds/all-kinds", "make --assume-old=build-tests simulate-seeds SHARE=1 TIMES=10", ("build-simulate",)),
     *seeds("short", "--short", 1_000, 1_000),

@@ -60,6 +60,7 @@ package final class LinkAgent {
             transitions.startIfDue()
             status.findings = transitions.findings + follower.findings
         }
+        if status.isSupervisor { status.findings += context.expiredOffsets }
         status.findings = Array((status.findings + groups.findings).prefix(Self.maxFindings))
         status.groupsCopiedMs = groups.copiedMs
         status.finalCopy = groups.finalPass

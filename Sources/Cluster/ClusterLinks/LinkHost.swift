@@ -15,6 +15,8 @@ package protocol LinkHost: AnyObject {
     var controller: Controller { get }
     /// The links of that metadata.
     var configured: ConfiguredLinks { get }
+    /// The size limit of a response from the source, which is `socket.request.max.bytes`.
+    var maxResponseBytes: Int { get }
 
     /// Runs `body` after a delay.
     func after(ms: Int64, _ body: @escaping () -> Void)
@@ -23,7 +25,8 @@ package protocol LinkHost: AnyObject {
 
     // MARK: Other nodes
 
-    /// Sends a request to the source. `then` also receives the bytes of the response's body.
+    /// Sends a request to the source. `then` also receives the bytes of the response's body. A
+    /// failure is a `conflict` only if the response exceeds `maxResponseBytes`.
     func send<Request: KafkaRequest>(
         _ request: Request, versions: ClosedRange<Int16>, to route: SourceRoute,
         then: @escaping (Result<(Request.Response, [UInt8]), LinkFinding>) -> Void
@@ -50,6 +53,13 @@ package protocol LinkHost: AnyObject {
     func append(
         to leader: LocalLeader, bytes: Int, _ body: (PartitionReplica) throws(AppendError) -> Void
     ) -> String?
+    /// Reads at least one batch from `offset` on, if there is one, and runs `body` with the bytes
+    /// on another thread.
+    func examine<Value: Sendable>(
+        _ leader: LocalLeader, from offset: Offset, maxBytes: Int,
+        _ body: @escaping @Sendable ([UInt8]) throws -> Value,
+        then: @escaping (Result<Value, any Error>) -> Void
+    )
     /// Advances a log's start offset, which must not pass the high watermark.
     func raiseLogStart(of leader: LocalLeader, to offset: Offset)
     /// Removes records from a log, unless its role changes first.

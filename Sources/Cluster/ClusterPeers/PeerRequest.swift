@@ -94,6 +94,12 @@ public enum PeerFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// The request cannot be encoded in the negotiated version, or the response cannot be decoded.
     case malformed(String)
 
+    /// Whether an established connection was closed, because a response exceeded the size limit.
+    package var isOversized: Bool {
+        guard case .closed(let reason) = self else { return false }
+        return reason.contains(PeerResponseReader.sizeFault)
+    }
+
     public var description: String {
         switch self {
         case .refused(let reason), .unreachable(let reason): "node is unreachable: \(reason)"

@@ -5,6 +5,9 @@ struct PeerResponseReader {
     /// A framing error, described for the log.
     struct Fault: Error { let reason: String }
 
+    /// The start of the reason for a response that is too large.
+    static let sizeFault = "invalid response size"
+
     /// The length and correlation id of the incoming response.
     private var prefix: UInt64 = 0
     private var prefixCount = 0
@@ -93,7 +96,7 @@ struct PeerResponseReader {
         let length = Int32(truncatingIfNeeded: prefix >> 32)
         let correlationID = Int32(truncatingIfNeeded: prefix)
         guard length >= 4, Int(length) <= limit else {
-            throw Fault(reason: "invalid response size of \(length) bytes; expected 4 to \(limit)")
+            throw Fault(reason: "\(Self.sizeFault) of \(length) bytes; expected 4 to \(limit)")
         }
         guard let version = header(correlationID) else {
             throw Fault(

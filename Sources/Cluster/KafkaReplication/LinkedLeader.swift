@@ -13,7 +13,11 @@ extension PartitionReplica {
             }
     }
 
-    /// The leader epoch of the last record; `.none` if the log is empty or in a legacy format.
+    /// Whether the log has any offsets.
+    package var hasRecords: Bool { log.logStartOffset < log.logEndOffset }
+
+    /// The leader epoch of the last record that has one; `.none` if the log is empty or entirely in
+    /// the legacy formats.
     package var lastRecordEpoch: LeaderEpoch { log.epoch(of: log.logEndOffset - 1) }
 
     /// Appends the source's complete batches unchanged, up to the first one whose epoch is above

@@ -16,6 +16,7 @@ final class LinkedBroker: LinkHost {
     var controller = Controller(image: .empty, settings: .init(nodeID: 1, clusterID: "here"))
     var configured: ConfiguredLinks { ConfiguredLinks(controller.image) }
     var source = ScriptedSource()
+    let maxResponseBytes = 100 << 20
     var latencyMs: Int64 = 80
     /// Any but the first are absent.
     var replicas = [BrokerID(1)]
@@ -164,6 +165,20 @@ final class LinkedBroker: LinkHost {
         do { try body(replica) } catch { return "\(error)" }
         _ = replica.appended(durability: .replicated)
         return nil
+    }
+
+    func examine<Value: Sendable>(
+        _ leader: LocalLeader, from offset: Offset, maxBytes: Int,
+        _ body: @escaping @Sendable ([UInt8]) throws -> Value,
+        then: @escaping (Result<Value, any Error>) -> Void
+    ) {
+        let result = Result<Value, any Error> {
+            let log = try #require(replica?.log)
+            let read = try log.read(
+                from: offset, maxBytes: maxBytes, upTo: log.logEndOffset, atLeastOneBatch: true)
+            return try body(read.slice?.bytes() ?? [])
+        }
+        after(ms: 1) { then(result) }
     }
 
     func raiseLogStart(of leader: LocalLeader, to offset: Offset) {

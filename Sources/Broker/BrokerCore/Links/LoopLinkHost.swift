@@ -20,6 +20,7 @@ final class LoopLinkHost: LinkHost {
 
     var controller: Controller { loop.view.controller }
     var configured: ConfiguredLinks { loop.view.links }
+    var maxResponseBytes: Int { loop.limits.frameBytes }
 
     func after(ms: Int64, _ body: @escaping () -> Void) {
         loop.after(ms, now: now) { [self] _, now in
@@ -61,7 +62,8 @@ final class LoopLinkHost: LinkHost {
             then(
                 outcome.decoded(Request.Response.self).map { ($0, body) }.mapError { failure in
                     LinkFinding(
-                        failure == .unsupportedVersion ? .incompatible : .unavailable, "",
+                        failure == .unsupportedVersion
+                            ? .incompatible : failure.isOversized ? .conflict : .unavailable, "",
                         "\(Request.apiKey.name) failed at the source's \(route.address): \(failure)."
                     )
                 })
@@ -148,6 +150,19 @@ final class LoopLinkHost: LinkHost {
             loop.requestFlush(replica, cell)
         }
         return failure
+    }
+
+    func examine<Value: Sendable>(
+        _ leader: LocalLeader, from offset: Offset, maxBytes: Int,
+        _ body: @escaping @Sendable ([UInt8]) throws -> Value,
+        then: @escaping (Result<Value, any Error>) -> Void
+    ) {
+        let cell = cell(of: leader)
+        let work: @Sendable () throws -> Value = {
+            guard let cell else { throw LinkFinding(.unavailable, "", "the replica has moved") }
+            return try body(cell.batches(from: offset, maxBytes: maxBytes))
+        }
+        loop.inBackground({ _ in Result(catching: work) }, then: timed(then))
     }
 
     func raiseLogStart(of leader: LocalLeader, to offset: Offset) {

@@ -29,6 +29,8 @@ package struct LinkStep: Equatable, Sendable {
         case synced
         /// Adds the offsets that `report` lists as set aside to the topic's report.
         case setAside
+        /// Adds the offsets that `report` lists as expired to the topic's report.
+        case expired
         /// Enters `phase`. `number` is the sum of the source's end offsets for `syncing`, and the
         /// highest producer ID in the logs for `finishing`.
         case advance

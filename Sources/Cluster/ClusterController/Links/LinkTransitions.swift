@@ -17,7 +17,7 @@ extension LinkChange {
         case .create: try create(step, try newState(step, link), link)
         case .adopt: try adopt(step, try newState(step, link), link)
         case .addACL, .removeACL: try alterACL(step, link)
-        case .update, .raise, .synced, .setAside, .advance, .release:
+        case .update, .raise, .synced, .setAside, .expired, .advance, .release:
             guard let topic = image.topics[step.topicID],
                 let state = image.linkState(of: topic.name), state.linkID == link.id,
                 state.revision == step.revision,
@@ -121,6 +121,9 @@ extension LinkChange {
             next.syncedMs = max(state.syncedMs, step.number ?? 0)
             store(next, of: topic.name)
         case .setAside where state.phase == .aligning: addSetAside(step.report, to: topic.name)
+        case .expired where state.phase.copies:
+            let known = image.linkReport(of: topic.name) ?? LinkReport(setAside: [])
+            store(known.adding(expired: step.report?.expired ?? []), of: topic.name)
         case .release where state.alignment == .requireEmpty:
             store(nil, of: topic.name)
             set(ConfigKey.martletLinkReport.name, to: nil, inTopic: topic.name)

@@ -9,6 +9,8 @@ struct BatchScan {
     private(set) var overlaps = false
     /// Whether compaction has removed records. The legacy formats do not reveal that.
     private(set) var hasGap = false
+    /// Whether a batch has no leader epoch, as in the legacy formats.
+    private(set) var lacksEpoch = false
     private(set) var maxTimestamp: Int64 = 0
 
     init(_ records: RawSpan, after end: Offset) {
@@ -19,6 +21,7 @@ struct BatchScan {
             if bytes == 0 { overlaps = header.baseOffset < end }
             let isSparse = Int64(header.recordCount) <= Int64(header.lastOffsetDelta)
             if header.magic >= 2, header.baseOffset > next || isSparse { hasGap = true }
+            if header.partitionLeaderEpoch == .none { lacksEpoch = true }
             next = header.nextOffset
             maxTimestamp = max(maxTimestamp, header.maxTimestamp)
             bytes += header.sizeInBytes

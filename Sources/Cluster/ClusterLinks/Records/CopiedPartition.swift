@@ -15,6 +15,8 @@ import NodeStatus
 ///
 /// - Records are appended only in `ready(.fetch)`, which a divergence leaves until a comparison
 ///   has matched. Otherwise a source that was truncated would continue another history here.
+/// - Where topic IDs or leader epochs cannot reveal another history, every interruption counts as a
+///   divergence, and the comparison includes the last records (`TailComparison`).
 /// - A cut starts only in `comparing` and is followed by another comparison, so no records are
 ///   removed, or kept, on the evidence of bounds that describe an earlier log.
 /// - Only a new revision or local leader epoch ends `stopped`. Neither new metadata nor a
@@ -46,6 +48,15 @@ final class CopiedPartition {
     private var isNew = false
     private var sourceStart = Offset.zero
     private var backlog = Backlog()
+    private var continuity = FetchContinuity()
+    private var stall = Stall()
+    private var firstCopy = FirstCopy.complete
+    /// Whether the source has shown that it keeps no leader epochs for some of the log.
+    private var sourceLacksEpochs = false
+    /// Whether the last fetch identified the topic only by its name, as before Kafka 3.1.
+    private var isFetchedByName = false
+    /// If the next batch is too large, the time of the next attempt (monotonic ms).
+    private var oversizedUntilMs: Int64?
     /// The timestamp of the last copied batch, and the last time at the source's end (ms).
     private var recordMs = Int64(0)
     private var caughtUpMs = Int64(0)
@@ -55,6 +66,8 @@ final class CopiedPartition {
 
     /// The time without a response after which a complete copy starts to age, in ms.
     private static let silenceMs: Int64 = 2000
+    /// The interval of fetches for a batch that is too large, in ms. The source may delete it.
+    private static let oversizedRetryMs: Int64 = 30_000
 
     init(_ leader: LocalLeader, _ state: LinkedTopic, _ context: LinkContext) {
         self.leader = leader
@@ -62,6 +75,7 @@ final class CopiedPartition {
         self.context = context
         status = PartitionLinkStatus(leader.partition, phase: state.phase)
         restart()
+        if end <= startOffset { firstCopy = .starting }
     }
 
     var name: TopicPartition { leader.partition }
@@ -70,6 +84,7 @@ final class CopiedPartition {
     func update(_ leader: LocalLeader, _ state: LinkedTopic) {
         let isChanged = leader != self.leader || state.revision != self.state.revision
         if state.revision != self.state.revision { status.setAside = nil }
+        if leader != self.leader { continuity.interrupt() }
         self.leader = leader
         self.state = state
         if isChanged { restart() }
@@ -79,7 +94,11 @@ final class CopiedPartition {
         generation += 1
         status.problem = nil
         backlog = Backlog()
+        stall = Stall()
+        oversizedUntilMs = nil
         sourceStart = .zero
+        // The restart ends a pending comparison without a result.
+        if copy.work == .comparison { continuity.interrupt() }
         locate()
         apply(.restarted(firstWork))
     }
@@ -96,7 +115,7 @@ final class CopiedPartition {
             preconditionFailure("\(name) cannot be \(event) while it is \(copy)")
         }
         copy = next
-        if case .ready(.fetch, _) = next { return }
+        if case .ready(.fetch, let source) = next, source.epoch == status.sourceEpoch { return }
         status.sourceEpoch = nil
     }
 
@@ -110,6 +129,18 @@ final class CopiedPartition {
         return index < state.startOffsets.count ? Offset(state.startOffsets[index]) : .zero
     }
 
+    /// Whether a fetch could continue another history at the source without an error.
+    private var lacksEvidence: Bool {
+        end > .zero
+            && (state.sourceTopicID == .zero || isFetchedByName || sourceLacksEpochs
+                || lastEpoch == .none && context.host.read(leader, \.hasRecords) == true)
+    }
+
+    /// Whether the last records must be compared before the next fetch.
+    private var isInDoubt: Bool {
+        !continuity.holds(at: copy.source, context.host.now.monotonicMs) && lacksEvidence
+    }
+
     // MARK: The source's leader
 
     var need: Need {
@@ -119,7 +150,9 @@ final class CopiedPartition {
         case .ready(_, let source) where source.epoch > leader.epoch.rawValue:
             return .epoch(source.epoch)
         case .ready(.comparison, let source): return .comparison(source)
-        case .ready(.fetch, let source): return .records(source)
+        case .ready(.fetch, let source):
+            return context.host.now.monotonicMs < oversizedUntilMs ?? .min
+                ? .nothing : .records(source)
         case .comparing, .cutting, .aligned, .stopped: return .nothing
         }
     }
@@ -146,6 +179,7 @@ final class CopiedPartition {
     /// Waits for new metadata.
     func suspend(_ problem: LinkFinding?) {
         if case .stopped = copy { return }
+        continuity.interrupt()
         apply(.suspended)
         if let problem { report(problem) }
     }
@@ -162,31 +196,71 @@ final class CopiedPartition {
 
     // MARK: Fetching
 
-    /// Returns the partition's part of a fetch; `nil` while too much is uncommitted.
+    /// Returns the partition's part of a fetch; `nil` while too much is uncommitted, or if it now
+    /// needs a comparison.
     func item(from source: SourceCluster.Leader, maxBytes: Int32) -> SourceSession.Item? {
         guard backlog.admits(end: end, { context.host.read(leader) { $0.highWatermark } }) else {
+            note(.uncommitted)
+            return nil
+        }
+        let needsComparison = isInDoubt
+        continuity.requested(at: source, context.host.now.monotonicMs)
+        guard !needsComparison else {
+            apply(.diverged)
             return nil
         }
         requestedMs = context.host.now.wallMs
+        // Such a source would reject every fetch that names an epoch.
+        let epoch = sourceLacksEpochs ? LeaderEpoch.none : lastEpoch
         return .init(
-            partition: name, leader: source, offset: end, lastEpoch: lastEpoch, maxBytes: maxBytes)
+            partition: name, leader: source, offset: end, lastEpoch: epoch, maxBytes: maxBytes)
+    }
+
+    /// Whether the source had later offsets at the last contact.
+    var isBehind: Bool { end.rawValue < status.sourceEndOffset ?? 0 }
+    /// Whether the last fetch failed, because the next batch is too large.
+    var isOversized: Bool { oversizedUntilMs != nil }
+
+    /// Records an attempt that has copied nothing.
+    func note(_ cause: Stall.Cause) { stall.note(cause, context.host.now.monotonicMs) }
+
+    /// Leaves the fetches for some time, because the next batch would fail them all.
+    func postponeOversizedBatch() {
+        if !isOversized { context.log(.warning, "\(oversizedBatch)") }
+        oversizedUntilMs = context.host.now.monotonicMs + Self.oversizedRetryMs
+    }
+
+    private var oversizedBatch: LinkFinding {
+        LinkFinding(
+            .conflict, "\(name)",
+            "The source's batch at offset \(end) exceeds socket.request.max.bytes of this "
+                + "cluster (\(context.host.maxResponseBytes)). Raise that config on all brokers "
+                + "above the topic's max.message.bytes, and restart them.")
     }
 
     /// Returns whether a response for `offset` continues the log.
     func isAt(_ offset: Offset) -> Bool { offset == end }
 
     /// Applies the partition's part of a response.
-    func receive(_ data: FetchResponse.PartitionData, _ records: RawSpan) {
+    func receive(_ data: FetchResponse.PartitionData, _ records: RawSpan, isByName: Bool) {
         guard case .ready(.fetch, _) = copy else {
             preconditionFailure("\(name) cannot take records while it is \(copy)")
         }
         let error = KafkaError(code: data.errorCode)
         if error == .offsetOutOfRange || data.divergingEpoch.endOffset >= 0 {
+            note(.rejected)
             return apply(.diverged)
         }
         guard error == .none else { return suspend(LinkFinding(error, "\(name)", "Fetch")) }
+        let scan = BatchScan(records, after: end)
+        let hadEvidence = !lacksEvidence
+        isFetchedByName = isByName
+        sourceLacksEpochs = sourceLacksEpochs || scan.lacksEpoch
+        // The interruptions so far were not followed by a comparison.
+        if hadEvidence, lacksEvidence { return apply(.diverged) }
         status.sourceEndOffset = max(0, data.highWatermark)
-        if !records.isEmpty { append(records) }
+        if !records.isEmpty { append(records, scan) }
+        firstCopy.advance(to: end, sourceEnd: Offset(data.highWatermark))
         if copy.source != nil { sourceStart = Offset(data.logStartOffset) }
     }
 
@@ -196,14 +270,15 @@ final class CopiedPartition {
         status.sourceEpoch = source.epoch
         status.contactMs = now.wallMs
         status.problem = nil
+        oversizedUntilMs = nil
         if end.rawValue >= sourceEnd {
+            stall = Stall()
             caughtUpMs = now.wallMs
             status.syncedMs = requestedMs
         }
     }
 
-    private func append(_ records: RawSpan) {
-        let scan = BatchScan(records, after: end)
+    private func append(_ records: RawSpan, _ scan: BatchScan) {
         let nowMs = context.host.now.wallMs
         guard
             let (isEmpty, config) = context.host.read(
@@ -240,6 +315,7 @@ final class CopiedPartition {
         locate()
         if end != before {
             isNew = false
+            stall = Stall()
             recordMs = scan.maxTimestamp
             backlog.add(scan.bytes)
             status.copiedBytes += Int64(scan.bytes)
@@ -256,16 +332,43 @@ final class CopiedPartition {
         with source: SourceCluster.Leader, _ client: SourceClient, then: @escaping () -> Void
     ) {
         apply(.comparisonStarted)
+        continuity.requested(at: source, context.host.now.monotonicMs)
         client.bounds(of: name, at: source, after: lastEpoch) { [self, generation] result in
             guard generation == self.generation else { return then() }
             switch result {
             case .failure(let problem): compareLater(problem)
             case .success(let bounds):
-                if let alignment = alignment(bounds) {
-                    perform(alignment, then: then)
-                } else {
+                if lastEpoch != .none, bounds.epoch == .none { sourceLacksEpochs = true }
+                guard let alignment = alignment(bounds) else {
                     compareLater(nil)
+                    break
                 }
+                if lacksEvidence, alignment.action == .proceed {
+                    return compareTail(alignment, with: source, then: then)
+                }
+                perform(alignment, then: then)
+            }
+            then()
+        }
+    }
+
+    /// Completes an alignment, whose offsets and epochs agree, by the last records.
+    private func compareTail(
+        _ alignment: LogAlignment, with source: SourceCluster.Leader, then: @escaping () -> Void
+    ) {
+        let end = alignment.local.upperBound
+        let start = max(alignment.sourceStart, alignment.localStart, alignment.local.lowerBound)
+        let comparison = TailComparison(
+            leader: leader, source: source, shared: min(start, end)..<end,
+            isCompacted: alignment.isCompacted, context: context)
+        comparison.run { [self, generation] result in
+            guard generation == self.generation else { return then() }
+            switch result {
+            case .failure(let problem): compareLater(problem)
+            case .success(let difference):
+                var alignment = alignment
+                alignment.difference = difference
+                perform(alignment, then: then)
             }
             then()
         }
@@ -291,6 +394,8 @@ final class CopiedPartition {
                     ? .truncate : state.alignment(of: name.partition),
                 isPurged: name.topic.hasSuffix("-repartition") && config.retentionMs < 0
                     && config.retentionBytes < 0 && context.settings.followsRetention,
+                followsExpiry: !firstCopy.isComplete && context.settings.followsRetention
+                    && !context.settings.isReverse,
                 isCompacted: config.compact, localStart: log.localStartOffset)
         }
     }
@@ -302,43 +407,64 @@ final class CopiedPartition {
             apply(.matched(isAligning: state.phase == .aligning))
             status.problem = nil
             // A fetch that fails again must back off.
-            if state.phase != .aligning, !isNew { suspend(nil) }
+            if state.phase != .aligning, !isNew { apply(.suspended) }
+        case .skip(let range): skip(range, of: alignment, then: then)
         case .cut(let cut):
             apply(.cutStarted)
-            if let step = announcement(of: cut, in: alignment.local) {
+            if let step = context.announcement(of: cut, in: alignment.local, by: leader, state) {
                 return context.submit([step]) { [self, generation] failures in
                     guard generation == self.generation else { return then() }
                     compareLater(failures.first)
                     then()
                 }
             }
-            context.host.cut(leader, cut) { [self, generation] in
-                if generation == self.generation { finish(cut, of: alignment.local) }
-                then()
-            }
+            perform(cut, in: alignment.local, then: then)
         }
     }
 
-    /// Returns the step that must report a cut first, because no later leader could reconstruct it.
-    private func announcement(of cut: LogCut, in local: Range<Offset>) -> LinkStep? {
-        guard let start = cut.setAsideStart(in: local) else { return nil }
-        let range = LinkReport.Offsets(
-            partition: name.partition, start: start.rawValue, end: local.upperBound.rawValue,
-            broker: context.nodeID)
-        let known = context.image.linkReport(of: name.topic)?.setAside ?? []
-        let isKnown = known.contains {
-            ($0.partition, $0.broker) == (range.partition, range.broker)
-                && $0.start <= range.start && $0.end >= range.end
+    /// Continues a first copy after offsets that the source has deleted, once they are reported.
+    private func skip(
+        _ range: Range<Offset>, of alignment: LogAlignment, then: @escaping () -> Void
+    ) {
+        if let step = context.step(expiring: range, of: leader, state) {
+            apply(.cutStarted)
+            return context.submit([step]) { [self, generation] failures in
+                guard generation == self.generation else { return then() }
+                // The controller of an earlier version cannot store the report.
+                if failures.first?.kind == .conflict { firstCopy = .complete }
+                compareLater(failures.first)
+                then()
+            }
         }
-        guard state.phase == .aligning, range.start < range.end, !isKnown,
-            known.count < LinkReport.maxEntries, let topic = context.image.topics[leader.topicID]
-        else { return nil }
-        var step = LinkStep(.setAside, topic, state)
-        // A reversal ends this cluster's own transactions, whose coordinators may still commit.
-        let producers = context.host.read(leader) { $0.log.activeProducers() } ?? []
-        let open = producers.compactMap { $0.openTransaction(in: name.partition) }
-        step.report = LinkReport(setAside: [range], open: state.sharedPartitions == nil ? [] : open)
-        return step
+        // This follows the source's start as usual, so it keeps records that are still needed here.
+        if let committed = context.host.read(leader, \.highWatermark) {
+            context.host.raiseLogStart(of: leader, to: committed)
+        }
+        guard context.host.read(leader, \.hasRecords) == false else {
+            return compareLater(
+                LinkFinding(
+                    .unavailable, "\(name)",
+                    "The source deleted offsets \(range.lowerBound) to \(range.upperBound - 1). "
+                        + "The copy continues once its earlier records are committed and can be "
+                        + "deleted."))
+        }
+        context.log(
+            .warning,
+            "\(name) skips offsets \(range.lowerBound) to \(range.upperBound - 1), which the "
+                + "source has deleted")
+        apply(.cutStarted)
+        perform(.restart(at: range.upperBound, setsAside: false), in: alignment.local) { [self] in
+            // The next offsets that expire must be reported too.
+            isNew = false
+            then()
+        }
+    }
+
+    private func perform(_ cut: LogCut, in local: Range<Offset>, then: @escaping () -> Void) {
+        context.host.cut(leader, cut) { [self, generation] in
+            if generation == self.generation { finish(cut, of: local) }
+            then()
+        }
     }
 
     private func finish(_ cut: LogCut, of before: Range<Offset>) {
@@ -349,6 +475,7 @@ final class CopiedPartition {
             removed = setsAside ? before : .zero ..< .zero
             isDone = end == offset && context.host.read(leader) { $0.log.logStartOffset } == offset
             isNew = isDone
+            if isDone { firstCopy = .starting }
             if isDone { context.log(.info, "\(name) continues at the source's offset \(offset)") }
         }
         guard isDone else {
@@ -391,6 +518,10 @@ final class CopiedPartition {
         status.logStartOffset = start.rawValue
         status.highWatermark = committed.rawValue
         status.isSettled = isAgreed && isSettled
+        if isInDoubt { status.sourceEpoch = nil }
+        if state.phase.copies, status.problem == nil, !context.settings.isPaused {
+            status.problem = isOversized ? oversizedBatch : stall.finding(name, end: end)
+        }
         let nowMs = host.now.wallMs
         if state.phase.isCopy, status.lag != 0 || nowMs - caughtUpMs > Self.silenceMs {
             let known = max(caughtUpMs, recordMs)
@@ -402,7 +533,10 @@ final class CopiedPartition {
     /// Whether the leader's log needs no comparison before the topic's next phase.
     private var isSettled: Bool {
         if state.phase == .aligning { return copy.work == nil }
-        return copy.work != .comparison || !state.phase.copies
+        guard state.phase.copies else { return true }
+        // A restart drops a pending comparison, until the next fetch finds its cause again.
+        if state.phase != .copying, status.sourceEpoch == nil { return false }
+        return copy.work != .comparison && !isInDoubt
     }
 
     /// Returns the committed offsets, and whether enough replicas have the leader's log.

@@ -16,7 +16,8 @@ enum CopyState: Equatable {
         case routed(SourceCluster.Leader)
         /// The source's leader is no longer trusted.
         case suspended
-        /// A fetch has found that the source's log does not continue the local one.
+        /// The source's log may not continue the local one: it has rejected a fetch, or could have
+        /// been replaced unnoticed.
         case diverged
         case comparisonStarted
         /// The comparison has found a prefix of the source's log.

@@ -8,6 +8,8 @@ struct LogAlignment {
         /// The source continues the copy.
         case proceed
         case cut(LogCut)
+        /// The source has deleted these offsets and all earlier ones, and the copy does the same.
+        case skip(Range<Offset>)
         case stop(LinkFinding)
     }
 
@@ -30,6 +32,10 @@ struct LogAlignment {
     var permission: LinkedTopic.Alignment?
     /// Whether the source deletes records only once they are consumed, and the copy does the same.
     var isPurged = false
+    /// Whether the copy has never been complete, and deletes the records that the source deletes.
+    var followsExpiry = false
+    /// An offset at which the source has another record than the copy.
+    var difference: Offset?
     /// Whether compaction may have removed earlier records in favor of those that a cut removes.
     var isCompacted = false
     /// The records below this offset are only in the remote store, and cannot be set aside.
@@ -53,8 +59,11 @@ struct LogAlignment {
         if permission == .recopy { return local.isEmpty ? .proceed : restart }
         if sourceStart > end {
             if permission == .truncate { return restart }
-            return isPurged ? .cut(.restart(at: sourceStart, setsAside: false)) : .stop(expired)
+            if isPurged { return .cut(.restart(at: sourceStart, setsAside: false)) }
+            return followsExpiry ? .skip(end..<sourceStart) : .stop(expired)
         }
+        // Without epochs, no earlier record is known to be the source's.
+        if let difference { return permission == .truncate ? restart : .stop(replaced(difference)) }
         let hasOtherEpoch = sourceEpoch != .none && sourceEpoch < lastEpoch
         let agreed = min(sourceEnd, sharedEnd, end)
         // The source has no epochs below its start, so they cannot vouch for the local records.
@@ -79,6 +88,14 @@ struct LogAlignment {
             "The source deleted offsets \(local.upperBound) to \(sourceStart - 1) before they "
                 + "were copied. Fail the topic over, or truncate the partition, which sets its "
                 + "records aside and continues at \(sourceStart).")
+    }
+
+    private func replaced(_ offset: Offset) -> LinkFinding {
+        LinkFinding(
+            .diverged, "\(partition)",
+            "The source has another record at offset \(offset) than the copy, as after an unclean "
+                + "election, or after its topic was deleted and created again. Fail the topic "
+                + "over, or truncate the partition, which sets its whole copy aside.")
     }
 
     private func diverged(at offset: Offset) -> LinkFinding {

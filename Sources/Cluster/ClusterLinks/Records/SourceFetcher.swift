@@ -17,8 +17,10 @@ final class SourceFetcher {
     private var session = SourceSession()
     /// The generation in which each partition joined the session.
     private var members: [TopicPartition: (partition: CopiedPartition, generation: Int)] = [:]
+    private var search = OversizeSearch()
 
-    private static let maxWaitMs: Int32 = 500
+    /// The time for which the source may hold a fetch, in ms.
+    static let maxWaitMs: Int32 = 500
     /// The interval at which a partition with a full `Backlog` is checked.
     private static let backlogWaitMs: Int32 = 20
 
@@ -39,17 +41,38 @@ final class SourceFetcher {
         let rate = settings.maxBytesPerSecond
         let pauseMs = throttle.pauseMs(rate: rate, context.host.now)
         guard pauseMs == 0 else { return wait(pauseMs) }
-        let maxBytes = Int32(min(settings.fetchMaxBytes, rate ?? .max))
+        // Only a single batch can then make a response too large.
+        let limit = Int64(max(1, context.host.maxResponseBytes / 2))
+        let maxBytes = Int32(min(settings.fetchMaxBytes, rate ?? .max, limit))
+        let (items, isHeld) = nextItems(maxBytes: maxBytes)
+        guard !items.isEmpty else {
+            session.isInvalid = true
+            if isHeld { wait(Int64(Self.backlogWaitMs)) }
+            return
+        }
+        var (request, versions) = session.request(items)
+        request.maxBytes = maxBytes
+        request.maxWaitMs = isHeld || search.isActive ? Self.backlogWaitMs : Self.maxWaitMs
+        isBusy = true
+        let route = SourceRoute(address: address, connection: settings.connection, isFetch: true)
+        context.host.send(request, versions: versions, to: route) { [self, items] result in
+            isBusy = false
+            if !context.isStopped { handle(result, to: items, maxBytes: Int(maxBytes)) }
+            fetch()
+        }
+    }
+
+    /// Returns the items of the next fetch, and whether a partition has to wait for a later one.
+    private func nextItems(maxBytes: Int32) -> ([SourceSession.Item], isHeld: Bool) {
         var items: [SourceSession.Item] = []
         var isHeld = false
         let before = members
         members.removeAll(keepingCapacity: true)
-        for partition in partitions {
-            guard case .records(let leader) = partition.need, leader.address == address else {
-                continue
-            }
+        for partition in selection() {
+            guard case .records(let leader) = partition.need else { continue }
             guard let item = partition.item(from: leader, maxBytes: maxBytes) else {
                 isHeld = true
+                if partition.need == .route { interrupted() }
                 continue
             }
             // The source would not repeat the offsets of a partition that it has in the session.
@@ -61,21 +84,22 @@ final class SourceFetcher {
             members[item.partition] = (partition, partition.generation)
             items.append(item)
         }
-        guard !items.isEmpty else {
-            session.isInvalid = true
-            if isHeld { wait(Int64(Self.backlogWaitMs)) }
-            return
+        // A suspect that has to wait must not hold back the other partitions.
+        if items.isEmpty { search = OversizeSearch() }
+        return (items, isHeld)
+    }
+
+    /// Returns the partitions that need records, or some of them while a search is in progress.
+    private func selection() -> [CopiedPartition] {
+        let ready = partitions.filter {
+            if case .records(let leader) = $0.need { leader.address == address } else { false }
         }
-        var (request, versions) = session.request(items)
-        request.maxBytes = maxBytes
-        request.maxWaitMs = isHeld ? Self.backlogWaitMs : Self.maxWaitMs
-        isBusy = true
-        let route = SourceRoute(address: address, connection: settings.connection, isFetch: true)
-        context.host.send(request, versions: versions, to: route) { [self, items] result in
-            isBusy = false
-            if !context.isStopped { handle(result, to: items) }
-            fetch()
+        if !search.isActive, let known = ready.first(where: \.isOversized) {
+            search.suspect([known.name])
         }
+        guard search.isActive else { return ready }
+        let selected = search.select(from: ready.map(\.name))
+        return ready.filter { selected.contains($0.name) }
     }
 
     private func wait(_ ms: Int64) {
@@ -96,16 +120,24 @@ final class SourceFetcher {
     }
 
     private func handle(
-        _ result: Result<(FetchResponse, [UInt8]), LinkFinding>, to items: [SourceSession.Item]
+        _ result: Result<(FetchResponse, [UInt8]), LinkFinding>, to items: [SourceSession.Item],
+        maxBytes: Int
     ) {
         let requested = items.compactMap(current)
         var problem: LinkFinding?
         switch result {
+        case .failure(let failure) where failure.kind == .conflict:
+            session.isInvalid = true
+            search.suspect(items.map(\.partition))
+            if items.count == 1 { requested.first?.postponeOversizedBatch() }
+            return
         case .failure(let failure): problem = failure
         case .success(let (response, body)) where response.errorCode == 0:
             session.accepted(response.sessionID)
             throttle.use(body.count, rate: context.settings.maxBytesPerSecond, context.host.now)
-            return apply(response, body, to: requested)
+            apply(response, body, to: requested)
+            let hasRoom = body.count < maxBytes / 2 && response.throttleTimeMs == 0
+            return review(items, hasRoom: hasRoom)
         case .success(let (response, _)):
             let error = KafkaError(code: response.errorCode)
             let isRoutine = error == .fetchSessionIDNotFound || error == .invalidFetchSessionEpoch
@@ -115,6 +147,14 @@ final class SourceFetcher {
         session.isInvalid = true
         for partition in requested { partition.suspend(problem) }
         interrupted()
+    }
+
+    /// Notes the partitions that are behind the source, and have received nothing.
+    private func review(_ items: [SourceSession.Item], hasRoom: Bool) {
+        let waiting = items.compactMap(current).filter(\.isBehind)
+        for partition in waiting where hasRoom { partition.note(.empty) }
+        guard search.isActive else { return }
+        search.received(for: items.map(\.partition), waiting: Set(waiting.map(\.name)))
     }
 
     private func apply(_ response: FetchResponse, _ body: [UInt8], to requested: [CopiedPartition])
@@ -128,11 +168,13 @@ final class SourceFetcher {
                 let key = TopicPartition(topic: name, partition: data.partitionIndex)
                 guard let partition = waiting.removeValue(forKey: key) else { continue }
                 let range = if case .inFrame(let range) = data.records { range } else { 0..<0 }
-                partition.receive(data, bytes.extracting(range))
+                partition.receive(data, bytes.extracting(range), isByName: !topic.topic.isEmpty)
                 if case .records = partition.need { continue }
                 interrupted()
             }
         }
+        // Apache Kafka withholds the whole response, with its errors, from a throttled client.
+        guard response.throttleTimeMs == 0 || !response.responses.isEmpty else { return }
         let now = context.host.now
         for partition in requested { partition.confirm(now) }
     }

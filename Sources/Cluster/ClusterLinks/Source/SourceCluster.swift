@@ -87,7 +87,8 @@ extension LinkFinding {
         ].contains(error)
         let remedy = isDenied ? " Grant the link's principal access at the source." : ""
         self.init(
-            isDenied ? .denied : .unavailable, subject,
+            isDenied ? .denied : error == .unsupportedVersion ? .incompatible : .unavailable,
+            subject,
             "The source rejected \(api) with \(error.name).\(remedy)")
     }
 }

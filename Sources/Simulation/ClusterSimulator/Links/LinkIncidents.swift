@@ -165,6 +165,11 @@ extension LinkSimulation {
     private func expireUncopiedRecords() throws {
         try admin.write([[0]], to: events, at: a)
         try admin.expect("B copies nothing") { b.logs[events]?.batches.isEmpty == false }
+        // A first copy would continue after the expired records.
+        let last = Offset(try admin.write([[0]], to: events, at: a))
+        try admin.expect("B does not complete its first copy") {
+            b.logs[events]?.batches.last.map { $0.header.lastOffset >= last } == true
+        }
         let kept = b.deletable[events]
         try paused {
             // A delayed fetch could still get the records.

@@ -48,6 +48,7 @@ package struct LinkReport: Equatable, Sendable {
 
     /// The maximum length of each list, with which the report fits into a config value.
     package static let maxEntries = 250
+    package static let maxExpired = 50
 
     /// For each partition, from the promotion point to the source's end at the last contact. The
     /// source's records from `start` on were not copied. The largest ranges are first.
@@ -56,6 +57,9 @@ package struct LinkReport: Equatable, Sendable {
     package private(set) var aborted: [OpenLinkTransaction] = []
     /// The offsets that an alignment moved to set-aside directories.
     package private(set) var setAside: [Offsets] = []
+    /// For each partition, a range that spans the offsets which the source deleted before the first
+    /// copy reached them. There are at most `maxExpired`, and the leaders' logs have all of them.
+    package private(set) var expired: [Offsets] = []
     /// The number of entries beyond `maxEntries`. The leaders' logs have all of them.
     package private(set) var omitted = 0
     /// The sum of the source's known end offsets in the partitions that `uncopied` omits. It is
@@ -80,12 +84,26 @@ package struct LinkReport: Equatable, Sendable {
         omitted = setAside.count - self.setAside.count
     }
 
+    /// Returns the report with `expired` extended by some ranges.
+    package func adding(expired ranges: [Offsets]) -> LinkReport {
+        var report = self
+        for range in ranges {
+            if let index = report.expired.firstIndex(where: { $0.partition == range.partition }) {
+                report.expired[index].start = min(report.expired[index].start, range.start)
+                report.expired[index].end = max(report.expired[index].end, range.end)
+            } else if report.expired.count < Self.maxExpired {
+                report.expired.append(range)
+            }
+        }
+        return report
+    }
+
     /// The report as a JSON object. Each entry is an array of its properties in order.
     package var value: JSONValue {
         .members([
             "uncopied": .rows(uncopied.map(\.row)), "aborted": .rows(aborted.map(\.row)),
             "setAside": .rows(setAside.map(\.row)), "omitted": .integer(omitted),
-            "omittedEnds": omittedEnds.map { .integer($0) },
+            "omittedEnds": omittedEnds.map { .integer($0) }, "expired": .rows(expired.map(\.row)),
         ])
     }
 
@@ -94,6 +112,7 @@ package struct LinkReport: Equatable, Sendable {
         uncopied = fields.rows("uncopied", width: 4).map(Offsets.init(row:))
         aborted = fields.rows("aborted", width: 3).map(OpenLinkTransaction.init(row:))
         setAside = fields.rows("setAside", width: 4).map(Offsets.init(row:))
+        expired = fields.rows("expired", width: 4).map(Offsets.init(row:))
         omitted = fields.number("omitted") ?? 0
         omittedEnds = fields.number("omittedEnds")
     }
