@@ -64,6 +64,7 @@ package final class LinkAgent {
             status.findings = transitions.findings + watch.findings + follower.findings
             status.unaccepted = Array(follower.unaccepted.prefix(BrokerLinkStatus.maxItems))
         }
+        if status.isSupervisor { status.findings += context.expiredOffsets }
         status.findings = Array((status.findings + groups.findings).prefix(Self.maxFindings))
         status.groupsCopiedMs = groups.copiedMs
         status.finalCopy = groups.finalPass
