@@ -111,7 +111,7 @@ def unread(cluster, group):
     return found if offset >= 0 else None
 
 
-@pytest.fixture(params=["martlet", pytest.param("kafka-2.8", marks=needs_kafka_2_8)])
+@pytest.fixture(params=["martlet", pytest.param("kafka_2_8", marks=needs_kafka_2_8)])
 def old(request, tmp_path, new_cluster):
     if request.param == "martlet":
         cluster = new_cluster(1, "old", **ALONE)

@@ -10,7 +10,7 @@ import pytest
 
 import wire
 from java_programs import OPTIONS
-from martlet_server import Server, free_port, wait_for
+from martlet_server import Server, wait_for
 
 KAFKA_2_8_HOME = os.environ.get("KAFKA_2_8_HOME")
 needs_kafka_2_8 = pytest.mark.skipif(KAFKA_2_8_HOME is None, reason="KAFKA_2_8_HOME is not set")
