@@ -3,9 +3,6 @@ import KafkaWire
 import LogStorage
 
 extension PartitionCell {
-    /// The number of times that a read loads missing pages before it waits with the lock held.
-    private static let maxPrefetches = 8
-
     /// Returns the batches from `offset` on, at least one if there is any. Blocks, so it must run
     /// on an I/O thread.
     ///
