@@ -232,6 +232,16 @@ package enum PlantedBug: String, CaseIterable, Sendable {
     case linkTrustedSource = "link-trusted-source"
     /// A compacted copy continues after it may have missed tombstones.
     case linkMissedTombstone = "link-missed-tombstone"
+    /// A promotion seals its topics although an item has neither carried over nor been accepted.
+    case linkIgnoredOmission = "link-ignored-omission"
+    /// A copy of a group's offset replaces one that was committed in this cluster.
+    case linkOverwrittenCommit = "link-overwritten-commit"
+    /// A copied offset stays although the source has deleted its group.
+    case linkKeptOffset = "link-kept-offset"
+    /// A single record that the source accepts after a promotion is not reported.
+    case linkMissedLateRecord = "link-missed-late-record"
+    /// The offsets of a topic that the source has recreated are copied to the old one's copy.
+    case linkForeignOffsets = "link-foreign-offsets"
     // Connections
     /// Responses are sent in completion order instead of request order.
     case hurriedAnswers = "hurried-answers"

@@ -66,7 +66,8 @@ final class GroupCopier {
                 round.fail(nil)
                 return then()
             }
-            for offset in stored {
+            for offset in stored
+            where offset.origin >= 0 || !PlantedBug.linkOverwrittenCommit.isPlanted {
                 round.stored[offset.group, default: [:]][offset.partition] = offset
             }
             client.metadata(of: round.isFinal ? nil : []) { [self] result in

@@ -52,6 +52,7 @@ struct GroupWriter {
             guard local != offset || topic.state.phase == .syncing else { continue }
             differences.append(.init(group: group, source: offset, lag: found.lags[name]))
         }
+        if PlantedBug.linkKeptOffset.isPlanted { return differences }
         for name in found.pending { known[name] = nil }
         for var offset in known.values.filter(round.isCopied).sorted(by: {
             $0.partition < $1.partition
@@ -137,7 +138,10 @@ struct GroupWriter {
     private func commit(_ all: [CopiedOffset], inShard shard: Int32, then: @escaping () -> Void) {
         let copies = round.current(all, in: context)
         context.host.withGroups(inShard: shard) { machine, now in
-            machine.copy(copies, now)
+            if PlantedBug.linkOverwrittenCommit.isPlanted {
+                _ = machine.commit(copies.filter { $0.offset >= 0 }, now)
+            }
+            return machine.copy(copies, now)
         } then: { obstacles in
             if obstacles == nil { round.fail(nil) }
             for case (let copy, let obstacle?) in zip(copies, obstacles ?? []) {

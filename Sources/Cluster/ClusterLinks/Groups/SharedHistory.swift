@@ -119,6 +119,11 @@ struct SharedHistory {
         _ difference: OffsetDifference, _ log: PartitionLinkStatus?, _ cluster: SourceCluster
     ) -> Confirmed? {
         let name = difference.source.partition
+        if PlantedBug.linkForeignOffsets.isPlanted, let log, log.problem?.kind == .recreated {
+            return (try? cluster.leader(of: name, copiedAs: nil).get()).map {
+                (difference, log, $0)
+            }
+        }
         var problem = log?.problem
         switch cluster.leader(of: name, copiedAs: round.topics[name.topic]?.state) {
         case .failure(let failure): problem = failure

@@ -72,8 +72,9 @@ struct DrainCheck {
         _ topics: [LinkContext.Topic], leaving findings: [LinkFinding], _ link: LinkSettings
     ) -> Outcome {
         let names = Set(topics.map(\.image.name))
-        let left = findings.filter { $0.concerns(names, isWhole: link.mode == .promote) }
+        var left = findings.filter { $0.concerns(names, isWhole: link.mode == .promote) }
         let verdict = link.verdict
+        if PlantedBug.linkIgnoredOmission.isPlanted { left = left.filter(verdict.accepts) }
         let unaccepted = left.filter { !verdict.accepts($0) }
         guard unaccepted.isEmpty else { return Outcome(unaccepted: unaccepted) }
         // Each step has all items, because any of the others may fail.

@@ -185,6 +185,7 @@ package final class SourceWatch {
             }
             let start = known[index]?.start ?? 0
             guard end > max(start, known[index]?.end ?? 0) else { continue }
+            if PlantedBug.linkMissedLateRecord.isPlanted, end == start + 1 { continue }
             ranges.append("offsets \(start)-\(end - 1) of \(topic)-\(index)")
         }
         if let stored = report?.omittedEnds, unlistedEnds > stored {

@@ -14,7 +14,8 @@ final class LinkAudit {
     /// starts again with its leader's log, from which compaction may have removed more than from
     /// the other replicas and from B.
     var shared: [DecodedBatch] = []
-    /// The end of `LinkPlan.events` after the last promotion, with the abort markers.
+    /// The end of `LinkPlan.events` after the last promotion, with the abort markers and the
+    /// records of moved producers.
     private var promotedEnd: Int64 = 0
     private let admin: LinkOperator
 
@@ -29,10 +30,10 @@ final class LinkAudit {
     /// Waits for `condition`, and explains a failure with the brokers' statuses.
     func expect(
         _ failure: @autoclosure () -> String, at site: LinkSite,
-        unless condition: () throws -> Bool
+        everyMs: Int64 = LinkOperator.sampleMs, unless condition: () throws -> Bool
     ) throws {
         do {
-            try admin.expect("\(site.name): \(failure())", unless: condition)
+            try admin.expect("\(site.name): \(failure())", everyMs: everyMs, unless: condition)
         } catch let error as LinkOperator.Violation where !error.text.isEmpty {
             let status = LinkOperator.describe(try admin.status(at: site))
             throw LinkOperator.Violation(text: "\(error.text): \(status)")
@@ -41,21 +42,28 @@ final class LinkAudit {
 
     // MARK: Promotions
 
-    /// Checks a partition that was just promoted, before any producer writes to it.
+    /// Checks a partition that was just promoted, before any but the moved producers write to it.
     func checkPromotion(
         of key: PartitionKey, at site: LinkSite, from source: LinkSite, isOrderly: Bool
     ) throws {
         let report = site.reports[key.topic]
-        let point = report?.uncopied.first { $0.partition == key.partition }?.start ?? -1
+        let lost = report?.uncopied.first { $0.partition == key.partition }
+        let point = lost?.start ?? -1
         try require(point >= 0, at: site, "\(key): the report has no promotion point")
         try expect("\(key) does not commit the promotion point \(point)", at: site) {
             let end = site.read(key, on: site.leader(of: key)) { $0.log.logEndOffset.rawValue }
             return site.end(of: key) >= max(point, end ?? .max) && source.end(of: key) >= point
         }
+        try expect("\(key): the source never had the lost offsets \(lost as Any)", at: site) {
+            source.end(of: key) >= lost?.end ?? 0
+        }
+        if key == LinkPlan.events { promotedEnd = site.end(of: key) }
         try compare(key, at: site, with: source, upTo: point, isComplete: isOrderly)
         let batches = site.logs[key]?.batches ?? []
         let copied = batches.filter { $0.start < point }
-        let own = batches.filter { $0.start >= point }
+        let own = batches.filter {
+            $0.start >= point && !site.movedProducerIDs.contains($0.header.producerID.rawValue)
+        }
         try require(own.allSatisfy(\.header.isControl), at: site, "\(key) has grown after \(point)")
         try require(Self.open(in: batches).isEmpty, at: site, "\(key) has an open transaction")
         let aborted = report?.aborted.filter { $0.partition == key.partition }.map(\.producerID)
@@ -73,8 +81,10 @@ final class LinkAudit {
         if aborted != [] { site.counts.count(.abortedTransaction) }
         let epochs = [site, source].map { $0.partition(key)?.leaderEpoch ?? 0 }
         try require(epochs[0] > epochs[1], at: site, "\(key) and its source have epochs \(epochs)")
-        for (_, record) in source.acknowledged.filter({ isOrderly && $0.key == key })
-        where source.former[key] == nil {
+        // `VerdictAudit` accounts for the records that the source has accepted later.
+        let syncingNs = site.enteredNs[key.topic]?[.syncing] ?? .max
+        for (_, record, atNs) in source.acknowledged.filter({ isOrderly && $0.key == key })
+        where source.former[key] == nil && atNs < syncingNs {
             try require(
                 record.offset.rawValue < point, at: site,
                 "\(key): offset \(record.offset) is lost in an orderly promotion at \(point)")
@@ -126,58 +136,17 @@ final class LinkAudit {
         }
     }
 
-    /// Checks that no offset is ahead of the log, and that final ones are the source's.
-    func checkOffsets(at site: LinkSite, from source: LinkSite, areFinal: Bool) throws {
-        let key = LinkPlan.events
-        promotedEnd = site.end(of: key)
-        for (group, possible) in source.commits.sorted(by: { $0.key < $1.key }) {
-            let found = try admin.offset(of: group, at: site)
-            let offset = found.committedOffset
-            let end = site.end(of: key)
-            try require(
-                offset <= end
-                    && found.committedLeaderEpoch <= site.partition(key)?.leaderEpoch ?? 0,
-                at: site, "\(group) is at \(found), but the log ends at \(end)")
-            let isCopied = found.metadata == "at \(offset)"
-            if offset >= 0, !isCopied { site.counts.count(.clampedOffset) }
-            guard areFinal else { continue }
-            let isExpected = possible.contains { expected in
-                expected < 0
-                    ? offset < 0
-                    : found.metadata == "at \(expected)"
-                        && copies(of: expected, at: site, from: source) ~= offset
-            }
-            try require(isExpected, at: site, "\(group) is at \(found) instead of \(possible)")
-        }
-    }
-
-    /// Checks that no share group starts beyond the log, and that final offsets are the source's.
-    func checkShareOffsets(at site: LinkSite, from source: LinkSite, areFinal: Bool) throws {
-        for (group, expected) in source.shareOffsets.sorted(by: { $0.key < $1.key }) {
-            let offset = try admin.shareOffset(of: group, at: site)
-            try require(
-                offset <= site.end(of: LinkPlan.events)
-                    && (!areFinal || copies(of: expected, at: site, from: source) ~= offset),
-                at: site, "the share group \(group) is at \(offset) instead of \(expected)")
-        }
-    }
-
-    /// Returns the possible copies of a group's offset. One below the log's start moves up to it.
-    func copies(of offset: Int64, at site: LinkSite, from source: LinkSite) -> ClosedRange<Int64> {
-        let key = LinkPlan.events
-        return offset...max(offset, site.logs[key]?.start ?? 0, source.deletable[key] ?? 0)
-    }
-
     /// Checks that a reversed link kept the shared records, and left no offset ahead of the log.
     ///
     /// - Parameter commits: the offsets of the old source's groups before the reversal.
-    func checkReversal(at site: LinkSite, from source: LinkSite, commits: [String: [Int64]]) throws
-    {
+    func checkReversal(
+        at site: LinkSite, from source: LinkSite, commits: [String: CommitHistory]
+    ) throws {
         let key = LinkPlan.events
         // A transaction or a late retry may still commit an offset.
         for group in commits.keys.sorted() where group.hasPrefix("group-") {
             try admin.expect("\(site.name): \(group) stays beyond the cut", everyMs: 500) {
-                try site.commits[group] != commits[group] || commits[group]?.count != 1
+                try site.commits[group] != commits[group] || commits[group]?.positions().count != 1
                     || admin.offset(of: group, at: site).committedOffset <= promotedEnd
             }
         }

@@ -21,6 +21,7 @@ extension LinkSimulation {
         case .missedTombstone: try missTombstone()
         case .raisedStart: try raiseLogStart()
         case .recreated: try recreateTopic()
+        case .clash: try createClashingTopic()
         case .otherCluster: try replaceSource()
         case .grown: try growTopic()
         case .rejectedWrites: try writeToCopy()
@@ -34,7 +35,7 @@ extension LinkSimulation {
         }
     }
 
-    private func require(_ condition: Bool, _ failure: String) throws {
+    func require(_ condition: Bool, _ failure: String) throws {
         if !condition { throw LinkOperator.Violation(text: failure) }
     }
 
@@ -219,29 +220,6 @@ extension LinkSimulation {
         try awaitPhase(.copying, of: [key.topic], at: b)
     }
 
-    /// Deletes a topic that was created after the link, and often creates it again.
-    private func recreateTopic() throws {
-        let key = PartitionKey(topic: "brief", partition: 0)
-        try admin.create(key.topic, at: a)
-        try admin.write([[1], [2]], to: key, at: a)
-        try admin.expect("B does not copy a new topic") { b.end(of: key) >= 2 }
-        let request = DeleteTopicsRequest(
-            topics: [.init(name: nil, topicID: a.logs[key]?.topicID ?? .zero)], timeoutMs: 1500)
-        try admin.call(request, version: 6, at: a, accepted: [.none, .unknownTopicID]) {
-            $0.responses.first?.errorCode
-        }
-        let isRecreated = draws.chance(60)
-        if isRecreated {
-            try admin.create(key.topic, at: a)
-            for _ in 0..<3 { try admin.write([[3], [3]], to: key, at: a) }
-        }
-        try admin.awaitFinding(isRecreated ? .recreated : .deleted, at: b)
-        try admin.command(.failover, [key.topic], at: b)
-        try awaitPhase(.promoted, of: [key.topic], at: b)
-        let values = b.logs[key]?.batches.flatMap(\.records).map(\.value) ?? []
-        try require(!values.contains([3]), "B has copied records of another topic")
-    }
-
     /// Lets a cluster with the same topic respond at A's addresses for a while.
     private func replaceSource() throws {
         guard !plan.has(.chain) else { return }
@@ -342,21 +320,13 @@ extension LinkSimulation {
         _ = try initialize()
     }
 
-    private func commit(group: String) throws {
-        let request = OffsetCommitRequest(
-            groupID: group,
-            topics: [.init(name: events.topic, partitions: [.init(committedOffset: 0)])])
-        try admin.call(request, version: 8, at: a, to: .group(group)) {
-            $0.topics.first?.partitions.first?.errorCode
-        }
-    }
-
     private func joinCopiedGroup() throws {
         let request = ConsumerGroupHeartbeatRequest(
             groupID: "active", memberID: "member", rebalanceTimeoutMs: 30_000,
             subscribedTopicNames: [events.topic], topicPartitions: [])
         try admin.call(request, version: 1, at: b, to: .group("active")) { $0.errorCode }
-        try commit(group: "active")
+        b.consumers["active"] = LinkSite.Presence(startedNs: admin.scheduler.now)
+        try admin.commit(0, of: "active", at: a)
         try admin.awaitStatus(at: b, "no broker reports the group") { statuses in
             statuses.flatMap(\.findings).contains { $0.subject == "active" && $0.kind == .conflict }
         }
@@ -368,12 +338,13 @@ extension LinkSimulation {
         try admin.startShareGroup("queue", at: a)
         let expected = a.shareOffsets["queue"] ?? 0
         try admin.expect("B does not copy the start offset \(expected)", everyMs: 300) {
-            try audit.copies(of: expected, at: b, from: a) ~= admin.shareOffset(of: "queue", at: b)
+            try GroupAudit(admin: admin, site: b, source: a).copies(of: expected)
+                ~= admin.shareOffset(of: "queue", at: b)
         }
     }
 
     private func outliveOffsetRetention() throws {
-        try commit(group: "idle")
+        try admin.commit(0, of: "idle", at: a)
         try admin.expect("B does not copy an offset", everyMs: 300) {
             try admin.offset(of: "idle", at: b).committedOffset >= 0
         }
@@ -489,6 +460,6 @@ extension LinkSimulation {
         try admin.run(ms: 0...700)
         try admin.command(.cancel, at: b)
         try awaitPhase(.copying, of: topics, at: b)
-        try admin.alter(nil, [("promotion.quiet.ms", "300")], at: b)
+        try admin.alter(nil, [("promotion.quiet.ms", "\(LinkPlan.quietMs)")], at: b)
     }
 }

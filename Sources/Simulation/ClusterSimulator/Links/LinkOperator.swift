@@ -21,7 +21,8 @@ final class LinkOperator {
     private static let timeoutMs: Int64 = 60_000
     /// The time after which a client abandons an attempt, in ns.
     private static let attemptNs: Int64 = 2_000_000_000
-    private static let sampleMs: Int64 = 20
+    /// The interval at which the logs are recorded and conditions are checked.
+    static let sampleMs: Int64 = 20
 
     init(seed: UInt64) { draws = Draws(seed: seed ^ 0x11A4_0905) }
 
@@ -173,10 +174,10 @@ final class LinkOperator {
     }
 
     func command(
-        _ action: LinkCommand.Action, _ topics: [String] = [], at site: LinkSite,
-        isFinal: Bool = false
+        _ action: LinkCommand.Action, _ topics: [String] = [], accepting items: [LinkItem] = [],
+        at site: LinkSite, isFinal: Bool = false
     ) throws {
-        let json = LinkCommand(action, topics: topics).json
+        let json = LinkCommand(action, topics: topics, accepted: items).json
         try alter(nil, [(LinkCommand.key, json)], at: site, isFinal: isFinal)
     }
 
@@ -193,6 +194,28 @@ final class LinkOperator {
             CreateTopicsRequest(topics: [topic], timeoutMs: 1500), version: 7, at: site,
             accepted: [.none, .topicAlreadyExists]
         ) { $0.topics.first?.errorCode }
+    }
+
+    /// Deletes a topic by its ID, so that a late attempt spares a successor.
+    func delete(_ topic: String, at site: LinkSite) throws {
+        note("deletes \(topic)", at: site)
+        try expect("\(site.name) has no topic \(topic)") { site.image.topics[topic] != nil }
+        let request = DeleteTopicsRequest(
+            topics: [.init(name: nil, topicID: site.image.topics[topic]?.id ?? .zero)],
+            timeoutMs: 1500)
+        try call(request, version: 6, at: site, accepted: [.none, .unknownTopicID]) {
+            $0.responses.first?.errorCode
+        }
+    }
+
+    /// Returns the start offset of a partition's leader.
+    func logStart(of key: PartitionKey, at site: LinkSite) throws -> Int64 {
+        var start: Int64?
+        try expect("\(site.name): \(key) has no leader") {
+            start = site.read(key, on: site.leader(of: key)) { $0.log.logStartOffset.rawValue }
+            return start != nil
+        }
+        return start ?? 0
     }
 
     /// Writes one batch, whose values are `nil` for a tombstone, and returns its offset.
@@ -218,12 +241,29 @@ final class LinkOperator {
         }.message.responses[0].partitionResponses[0].baseOffset
     }
 
-    /// Returns a group's offset in `LinkPlan.events`.
-    func offset(of group: String, at site: LinkSite) throws
+    /// Commits an offset for a group without members.
+    func commit(
+        _ offset: Int64, of group: String, in key: PartitionKey = LinkPlan.events, at site: LinkSite
+    ) throws {
+        let entry = OffsetCommitRequest.OffsetCommitRequestPartition(
+            partitionIndex: key.partition, committedOffset: offset,
+            committedMetadata: "at \(offset)")
+        let request = OffsetCommitRequest(
+            groupID: group, topics: [.init(name: key.topic, partitions: [entry])])
+        let isRecorded = key == LinkPlan.events
+        if isRecorded { site.commits[group, default: .init()].begin(offset, atNs: scheduler.now) }
+        try call(request, version: 8, at: site, to: .group(group)) {
+            $0.topics.first?.partitions.first?.errorCode
+        }
+        if isRecorded { site.commits[group]?.end(isAcknowledged: true, atNs: scheduler.now) }
+    }
+
+    /// Returns a group's offset.
+    func offset(of group: String, in key: PartitionKey = LinkPlan.events, at site: LinkSite) throws
         -> OffsetFetchResponse.OffsetFetchResponsePartition
     {
         let request = OffsetFetchRequest(
-            groupID: group, topics: [.init(name: LinkPlan.events.topic, partitionIndexes: [0])])
+            groupID: group, topics: [.init(name: key.topic, partitionIndexes: [key.partition])])
         return try read(request, version: 7, of: group, at: site) {
             $0.errorCode != 0 ? $0.errorCode : $0.topics.first?.partitions.first?.errorCode
         }.message.topics[0].partitions[0]
@@ -280,10 +320,11 @@ final class LinkOperator {
 
     /// Queries all brokers until their statuses meet `condition`.
     func awaitStatus(
-        at site: LinkSite, _ failure: String, unless condition: ([BrokerLinkStatus]) throws -> Bool
+        at site: LinkSite, _ failure: @autoclosure () -> String,
+        unless condition: ([BrokerLinkStatus]) throws -> Bool
     ) throws {
         var statuses: [BrokerLinkStatus] = []
-        try expect("\(site.name): \(failure): \(Self.describe(statuses))", everyMs: 200) {
+        try expect("\(site.name): \(failure()): \(Self.describe(statuses))", everyMs: 200) {
             statuses = try status(at: site)
             return try condition(statuses)
         }
@@ -320,7 +361,7 @@ final class LinkOperator {
     /// Describes statuses, for failure reports.
     static func describe(_ statuses: [BrokerLinkStatus]) -> String {
         statuses.flatMap { status in
-            status.findings.map { "\($0)" }
+            (status.findings + status.unaccepted).map { "\($0)" }
                 + status.partitions.map {
                     "\($0.partition) \($0.phase) \($0.logStartOffset)..<\($0.highWatermark) "
                         + "\($0.isSettled ? "settled" : "unsettled") \($0.problem?.message ?? "")"
@@ -333,10 +374,14 @@ final class LinkOperator {
     /// Creates the producers of a cluster, which have yet to write.
     func addWriters(at site: LinkSite) {
         let kinds = draws.pick(3, of: [LinkWriter.Kind.plain, .idempotent, .version1, .version2])
-        site.writers = (kinds.contains(.plain) ? kinds : [.plain] + kinds.dropLast()).map { kind in
-            nextWriter += 1
-            return LinkWriter(site, kind, number: nextWriter)
+        site.writers = (kinds.contains(.plain) ? kinds : [.plain] + kinds.dropLast()).map {
+            newWriter($0, at: site)
         }
+    }
+
+    func newWriter(_ kind: LinkWriter.Kind, at site: LinkSite) -> LinkWriter {
+        nextWriter += 1
+        return LinkWriter(site, kind, number: nextWriter)
     }
 
     func startWriters(at site: LinkSite) {

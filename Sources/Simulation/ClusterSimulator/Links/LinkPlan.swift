@@ -12,6 +12,7 @@ enum LinkCase: String, CaseIterable, Sendable {
     case tieredCopy = "tiered copies"
     case compaction = "compacted topics"
     case wrongClocks = "wrong clocks"
+    case overtaken = "deletions during a first copy"
     // Incidents while the link copies
     case diverged = "unclean elections at the source"
     case damage = "repaired copies"
@@ -21,6 +22,7 @@ enum LinkCase: String, CaseIterable, Sendable {
     case missedTombstone = "missed tombstones"
     case raisedStart = "raised log starts"
     case recreated = "deleted or recreated topics"
+    case clash = "clashing topics"
     case otherCluster = "other clusters at the address"
     case grown = "new partitions and configs"
     case rejectedWrites = "rejected writes and local markers"
@@ -32,6 +34,7 @@ enum LinkCase: String, CaseIterable, Sendable {
     case cancelled = "cancelled promotions"
     // Endings
     case promotion = "promotions"
+    case moving = "moving applications"
     case frozenSource = "read-only sources"
     case failover = "failovers"
     case reverse = "reversals"
@@ -47,6 +50,12 @@ enum LinkCase: String, CaseIterable, Sendable {
     case sourceWritten = "writes to an old source"
     case setAside = "set-aside ranges"
     case rejectedCut = "rejected cuts of remote records"
+    case skippedRange = "skipped ranges"
+    case earlyConsumer = "consumers that moved first"
+    case deletedGroup = "deleted groups"
+    case cleanVerdict = "clean verdicts"
+    case acceptedItems = "promotions with accepted items"
+    case lateRecords = "promotions with late records"
 
     /// The incidents, in the order in which they happen.
     static let incidents = allCases.drop { $0 != .diverged }.prefix { $0 != .promotion }
@@ -89,6 +98,8 @@ struct LinkPlan: Sendable {
     /// The topics that the producers write.
     static let events = PartitionKey(topic: "events", partition: 0)
     static let keyed = PartitionKey(topic: "keyed", partition: 0)
+    /// The links' `promotion.quiet.ms`.
+    static let quietMs: Int64 = 300
 
     /// Derives a random plan from the seed.
     init(seed: UInt64) {
@@ -105,7 +116,7 @@ struct LinkPlan: Sendable {
             .longPath: 35, .legacyFormats: 5, .insideBatch: 10, .lateStart: 8, .ownRetention: 10,
             .sharedProducerIDs: 25, .schemas: 6, .tieredSource: 5, .tieredCopy: 6, .compaction: 45,
             .failover: 55, .frozenSource: 25, .reverse: 50, .failback: 25, .chain: 10,
-            .wrongClocks: 15,
+            .wrongClocks: 15, .moving: 70, .overtaken: 8, .clash: 6,
         ]
         for (kind, percent) in odds where draws.chance(percent) { cases.insert(kind) }
         cases.formUnion(draws.pick(drawn([0, 1, 1, 2]), of: Array(LinkCase.incidents)))
@@ -128,6 +139,9 @@ struct LinkPlan: Sendable {
         }
         // The check for tombstones needs clocks whose error is below `delete.retention.ms`.
         if has(.missedTombstone) { cases.remove(.wrongClocks) }
+        if !cases.isDisjoint(with: [.lateStart, .ownRetention, .tieredSource, .tieredCopy]) {
+            cases.remove(.overtaken)
+        }
         if has(.failover) { cases.remove(.frozenSource) }
         if !has(.reverse) { cases.remove(.failback) }
     }

@@ -22,6 +22,9 @@ final class LinkSimulation {
     /// Ends a seed early, after its final checks.
     private struct RejectedCut: Error {}
 
+    /// The setting with which a copy falls behind.
+    private static let throttling = ("max.bytes.per.second", "300")
+
     var draws: Draws { admin.draws }
 
     init(_ options: SimulationOptions, _ plan: LinkPlan, print: ((String) -> Void)?) {
@@ -63,6 +66,7 @@ final class LinkSimulation {
         [a, b].forEach(start)
         try prepare()
         try link(b, to: a, settings())
+        if plan.has(.overtaken) { try overtakeFirstCopy() }
         for incident in LinkCase.incidents where plan.has(incident) {
             admin.note("case: \(incident.rawValue)", at: a)
             if incident != .diverged, incident != .damage { startFaults() }
@@ -96,7 +100,9 @@ final class LinkSimulation {
         site.world.start(clusterID: "simulated-cluster-00\(site.name)w")
         site.world.checker.start()
         site.onStep = { [unowned self, unowned site] phase in
-            guard site.hasFaults, !site.world.isHealed, draws.chance(8), site.world.admitsFault()
+            // A new supervisor examines a local schema topic again, also during a promotion.
+            let odds: Int64 = plan.has(.schemas) && phase == .syncing ? 50 : 8
+            guard site.hasFaults, !site.world.isHealed, draws.chance(odds), site.world.admitsFault()
             else { return }
             site.counts.crashes[phase.rawValue, default: 0] += 1
             // The first broker supervises the link.
@@ -155,18 +161,22 @@ final class LinkSimulation {
             let offset = try admin.write([[1], [2], [3]], to: LinkPlan.events, at: a)
             try deleteRecords(before: offset + 1)
         }
+        for _ in 0..<(plan.has(.overtaken) ? 8 : 0) {
+            try admin.write([Array(repeating: 0, count: 300)], to: LinkPlan.events, at: a)
+        }
         try admin.stopWriters(at: b)
         try admin.expect("B does not start") { b.world.checker.obstacle == nil }
         for kind in LinkCase.allCases.prefix(while: { $0 != .diverged }) where plan.has(kind) {
             a.counts.count(kind)
         }
-        if !plan.has(.diverged), !plan.has(.damage) { startFaults() }
+        if plan.cases.isDisjoint(with: [.diverged, .damage, .overtaken]) { startFaults() }
     }
 
     private func settings() -> [(String, String)] {
         let start = draws.chance(50) ? "latest" : "\(a.world.wallMs - 200)"
         return (plan.has(.lateStart) ? [("start", start)] : [])
             + (plan.has(.ownRetention) ? [("retention", "own")] : [])
+            + (plan.has(.overtaken) ? [Self.throttling] : [])
     }
 
     /// Creates a link, and waits until it copies the topics.
@@ -174,11 +184,14 @@ final class LinkSimulation {
         _ site: LinkSite, to source: LinkSite, _ more: [(String, String)] = []
     ) throws {
         site.world.source = source.world
+        site.linkedNs = admin.scheduler.now
+        let hasSmallFetches = draws.chance(25) || site === b && plan.has(.overtaken)
         let servers = source.brokers.map { "node-\($0.id):\(NodeProcess.brokerPort)" }
         let settings = [
             (LinkCommand.key, LinkCommand(.create).json),
             ("bootstrap.servers", servers.joined(separator: ",")), ("sync.interval.ms", "700"),
-            ("promotion.quiet.ms", "300"), ("fetch.max.bytes", draws.chance(25) ? "400" : "100000"),
+            ("promotion.quiet.ms", "\(LinkPlan.quietMs)"),
+            ("fetch.max.bytes", hasSmallFetches ? "400" : "100000"),
         ]
         let gap =
             (source.partition(LinkPlan.events)?.leaderEpoch ?? 0)
@@ -251,24 +264,46 @@ final class LinkSimulation {
     /// Often slows a link down, so that the copy is behind its source and the groups' offsets.
     private func throttle(_ site: LinkSite) throws {
         guard draws.chance(40) else { return }
-        try admin.alter(nil, [("max.bytes.per.second", "300")], at: site)
+        try admin.alter(nil, [Self.throttling], at: site)
         try admin.run(ms: 300...1200)
-        let lift = IncrementalAlterConfigsRequest(resources: [
-            .init(
-                resourceType: 4, resourceName: "",
-                configs: [.init(name: "martlet.link.link.max.bytes.per.second", configOperation: 1)]
-            )
-        ])
-        admin.scheduler.after(draws.draw(500...2500) * 1_000_000) { [client = site.client] in
-            client.repeatCall(lift, version: 1) { $0.message.responses.first?.errorCode == 0 }
+        admin.scheduler.after(draws.draw(500...2500) * 1_000_000) { [self] in
+            liftThrottle(of: site)
         }
     }
 
+    /// Removes a link's throttle, without waiting for the response.
+    func liftThrottle(of site: LinkSite) {
+        let lift = IncrementalAlterConfigsRequest(resources: [
+            .init(
+                resourceType: 4, resourceName: "",
+                configs: [.init(name: "martlet.link.link.\(Self.throttling.0)", configOperation: 1)]
+            )
+        ])
+        site.client.repeatCall(lift, version: 1) { $0.message.responses.first?.errorCode == 0 }
+    }
+
+    private func verdict(of site: LinkSite, from source: LinkSite) -> VerdictAudit {
+        VerdictAudit(admin: admin, audit: audit, site: site, source: source)
+    }
+
+    /// Starts to move applications, unless the plan stops them all before the promotion.
+    private func migrate(to site: LinkSite, from source: LinkSite) -> LinkMigration? {
+        guard plan.has(.moving), site === a || site === b else { return nil }
+        site.counts.count(.moving)
+        return LinkMigration(admin, to: site, from: source)
+    }
+
     private func promote(_ site: LinkSite, from source: LinkSite) throws {
+        let migration = migrate(to: site, from: source)
         try throttle(site)
-        try admin.stopWriters(at: source)
-        let moved = source.writers.first { $0.kind == .idempotent }?.last
-        admin.abandonWriters(at: source)
+        // The producers of a read-only source would retry forever.
+        let movesProducers = migration != nil && !plan.has(.frozenSource)
+        if movesProducers {
+            migration?.moveProducers()
+            try admin.run(ms: 0...2500)
+        } else {
+            try admin.stopWriters(at: source)
+        }
         if plan.has(.frozenSource) {
             let key = LinkPlan.events
             try admin.alter(key.topic, [("martlet.read.only", "true")], at: source)
@@ -276,10 +311,28 @@ final class LinkSimulation {
             site.counts.count(.frozenSource)
         }
         if plan.has(.shareGroup), site === b { try admin.startShareGroup("last", at: source) }
-        try admin.command(.promote, draws.chance(20) ? topics : [], at: site, isFinal: true)
+        let named = draws.chance(20) ? topics : []
+        let verdict = verdict(of: site, from: source)
+        try admin.command(.promote, named, at: site, isFinal: true)
+        try verdict.acceptItems(untilPromoted: topics, named: named)
+        if movesProducers, draws.chance(15) {
+            try admin.write([[0]], to: LinkPlan.events, at: source)
+        }
+        try awaitPhase(.promoted, of: topics, at: site)
+        try migration?.finish()
+        try admin.stopWriters(at: source)
+        let moved = source.writers.first { $0.kind == .idempotent }?.last
+        admin.abandonWriters(at: source)
         try awaitPromotion(of: site, from: source, isOrderly: true)
+        if named.isEmpty {
+            try verdict.checkTopics(besides: topics + site.abandoned, isOrderly: true)
+        }
+        try verdict.checkLateRecords()
+        try verdict.countOutcome()
         site.counts.count(.promotion)
+        let report = site.reports[LinkPlan.events.topic]?.uncopied.first { $0.partition == 0 }
         guard let moved, site === b, !plan.has(.sharedProducerIDs),
+            moved.offset < report?.start ?? 0,
             moved.offset
                 >= max(b.logs[LinkPlan.events]?.start ?? 0, a.deletable[LinkPlan.events] ?? 0)
         else { return }
@@ -291,7 +344,9 @@ final class LinkSimulation {
     }
 
     private func failOver(_ site: LinkSite, from source: LinkSite) throws {
+        let migration = migrate(to: site, from: source)
         try throttle(site)
+        if migration != nil { try admin.run(ms: 0...2500) }
         var ways: [SimulatedNetwork.Way] = []
         if draws.chance(70) {
             admin.afterHealing = { [self] in ways = admin.cut(site.brokers, from: source) }
@@ -301,7 +356,11 @@ final class LinkSimulation {
         if draws.chance(30) { admin.abandonWriters(at: source) }
         if draws.chance(20) { try admin.command(.promote, at: site, isFinal: true) }
         try admin.command(.failover, at: site, isFinal: true)
+        try awaitPhase(.promoted, of: topics, at: site)
+        try migration?.finish()
         try awaitPromotion(of: site, from: source, isOrderly: false)
+        try verdict(of: site, from: source)
+            .checkTopics(besides: topics + site.abandoned, isOrderly: false)
         admin.afterHealing = {}
         source.world.network.unblock(ways)
         site.counts.count(.failover)
@@ -318,8 +377,7 @@ final class LinkSimulation {
         for key in keys {
             try audit.checkPromotion(of: key, at: site, from: source, isOrderly: isOrderly)
         }
-        try audit.checkOffsets(at: site, from: source, areFinal: isOrderly)
-        try audit.checkShareOffsets(at: site, from: source, areFinal: isOrderly)
+        try verdict(of: site, from: source).groups.check(isOrderly: isOrderly)
     }
 
     // MARK: Reversing
@@ -362,6 +420,8 @@ final class LinkSimulation {
                 try audit.compare(key, at: a, with: b, upTo: b.end(of: key), isComplete: true)
             }
         }
+        try verdict(of: b, from: a).checkLateRecords(besides: Array(a.states.keys))
+        if plan.has(.failback) { try verdict(of: a, from: b).checkLateRecords() }
         for site in admin.sites {
             try audit.checkFinalState(at: site)
         }

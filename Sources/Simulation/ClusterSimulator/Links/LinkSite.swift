@@ -19,6 +19,15 @@ struct CommittedLog {
 
 /// One cluster of a `--links` world, and the history of its metadata and logs.
 final class LinkSite {
+    /// The times at which a group's consumer has started, last joined, and begun to stop.
+    struct Presence {
+        let startedNs: Int64
+        var joinedNs: Int64?
+        var stoppedNs: Int64?
+
+        var isRunning: Bool { stoppedNs == nil }
+    }
+
     let world: SimulatedWorld
     let name: String
     let client: SimulatedClient
@@ -26,6 +35,11 @@ final class LinkSite {
     private(set) var image = MetadataImage.empty
     private var imageOffset = Offset(-1)
     private(set) var states: [String: LinkedTopic] = [:]
+    /// The time at which the cluster's link was requested, and each topic last entered each phase.
+    var linkedNs: Int64 = 0
+    private(set) var enteredNs: [String: [LinkedTopic.Phase: Int64]] = [:]
+    /// The topics that were failed over because the source had deleted them.
+    var abandoned: [String] = []
     /// The last report of each topic, and all offsets that any report listed as set aside.
     private(set) var reports: [String: LinkReport] = [:]
     private(set) var setAside: [PartitionKey: Set<Range<Int64>>] = [:]
@@ -35,9 +49,12 @@ final class LinkSite {
     /// The offsets below which the operator has allowed records to be deleted.
     var deletable: [PartitionKey: Int64] = [:]
     /// The records that were acknowledged, or whose transaction's commit was.
-    var acknowledged: [(key: PartitionKey, record: Record)] = []
-    /// The offsets that each group may have: the acknowledged one last, after any late retries.
-    var commits: [String: [Int64]] = [:]
+    var acknowledged: [(key: PartitionKey, record: Record, atNs: Int64)] = []
+    /// The commits in `LinkPlan.events`, and the consumers, by group.
+    var commits: [String: CommitHistory] = [:]
+    var consumers: [String: Presence] = [:]
+    /// The producers that have started here before the promotion was checked.
+    var movedProducerIDs: Set<Int64> = []
     /// The start offset of each share group.
     var shareOffsets: [String: Int64] = [:]
     /// The error that all clocks of the cluster share, in ms.
@@ -64,7 +81,7 @@ final class LinkSite {
     }
 
     /// The topics whose logs are recorded.
-    private static let topics = ["events", "keyed", "brief", "_schemas"]
+    private static let topics = ["events", "keyed", "brief", "taken", "_schemas"]
 
     init(_ options: SimulationOptions, _ scheduler: Scheduler, print: ((String) -> Void)?) {
         world = SimulatedWorld(options, scheduler: scheduler)
@@ -76,6 +93,11 @@ final class LinkSite {
     }
 
     var brokers: [SimulatedNode] { world.options.topology.brokers.compactMap(world.node) }
+
+    /// The stored verdict of the cluster's link.
+    var verdict: LinkVerdict {
+        LinkVerdict(json: image.configs[.allBrokers]["martlet.link.link.\(LinkVerdict.key)"])
+    }
 
     func partition(_ key: PartitionKey) -> PartitionImage? {
         image.topics[key.topic]?[key.partition]
@@ -151,6 +173,7 @@ final class LinkSite {
         guard let state, state.revision != old?.revision else { return }
         world.trace.log(
             world.scheduler.now, "\(topic) is \(state.phase), report \(json ?? "missing")")
+        enteredNs[topic, default: [:]][state.phase] = world.scheduler.now
         for key in partitions where key.topic == topic && mayCut(topic) {
             former[key, default: []] += logs.removeValue(forKey: key)?.batches ?? []
         }

@@ -21,7 +21,7 @@ final class LinkWriter {
     private unowned let site: LinkSite
     private let client: SimulatedClient
     private var next: RecordID
-    private var producerID = Int64(-1)
+    private(set) var producerID = Int64(-1)
     private var epoch = Int16(-1)
     private var sequences: [PartitionKey: Int32] = [:]
     private var written: [(key: PartitionKey, record: Record)] = []
@@ -141,10 +141,14 @@ final class LinkWriter {
                 record.offset = record.offset + result.baseOffset
                 written.append((key, record))
             }
-            if !isTransactional { site.acknowledged += written }
+            if !isTransactional { acknowledge() }
             if key == LinkPlan.events { last = (request, result.baseOffset) }
             return 0
         }
+    }
+
+    private func acknowledge() {
+        site.acknowledged += written.map { ($0.key, $0.record, world.scheduler.now) }
     }
 
     /// Commits for one of several groups, so that new ones keep appearing.
@@ -156,20 +160,19 @@ final class LinkWriter {
             committedMetadata: "at \(offset)")
         let request = OffsetCommitRequest(
             groupID: group, topics: [.init(name: LinkPlan.events.topic, partitions: [entry])])
+        begin(offset, of: group)
         return step(request, version: 8, to: .group(group)) { [self] response in
-            record(response?.topics.first?.partitions.first?.errorCode, offset, of: group)
+            record(response?.topics.first?.partitions.first?.errorCode, of: group)
         }
     }
 
-    /// Records the outcome of a commit, and returns it. A failed one may still take effect.
-    private func record(_ errorCode: Int16?, _ offset: Int64, of group: String) -> Int16? {
-        var possible = site.commits[group] ?? [-1]
-        if errorCode == 0 {
-            possible[possible.count - 1] = offset
-        } else {
-            possible.insert(offset, at: 0)
-        }
-        site.commits[group] = possible
+    private func begin(_ offset: Int64, of group: String) {
+        site.commits[group, default: .init()].begin(offset, atNs: world.scheduler.now)
+    }
+
+    /// Records the outcome of a commit's attempt, and returns it.
+    private func record(_ errorCode: Int16?, of group: String) -> Int16? {
+        site.commits[group]?.end(isAcknowledged: errorCode == 0, atNs: world.scheduler.now)
         return errorCode
     }
 
@@ -212,6 +215,7 @@ final class LinkWriter {
     private func finish(commits: Bool) -> Step {
         let request = EndTxnRequest(
             transactionalID: name, producerID: producerID, producerEpoch: epoch, committed: commits)
+        if commits { begin((last?.offset ?? 0) + 1, of: name) }
         return step(request, version: kind == .version2 ? 5 : 4, to: .transaction(name)) {
             [self] response in
             if let response, response.errorCode == 0, kind == .version2 {
@@ -220,8 +224,8 @@ final class LinkWriter {
                 sequences = [:]
             }
             guard commits else { return response?.errorCode }
-            if response?.errorCode == 0 { site.acknowledged += written }
-            return record(response?.errorCode, (last?.offset ?? 0) + 1, of: name)
+            if response?.errorCode == 0 { acknowledge() }
+            return record(response?.errorCode, of: name)
         }
     }
 }
