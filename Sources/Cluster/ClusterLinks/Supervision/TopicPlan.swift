@@ -52,6 +52,8 @@ struct TopicPlan {
             let own = controller.image.linkState(of: name).flatMap {
                 $0.linkID == link.id ? $0 : nil
             }
+            // The topic may still be released, and is then an item.
+            if own?.alignment == .requireEmpty { isComplete = false }
             if own?.phase.copies == false { continue }
             do throws(LinkFinding) {
                 let source = try cluster.topic(name, copiedAs: own).get()
