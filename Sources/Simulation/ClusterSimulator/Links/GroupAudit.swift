@@ -67,12 +67,17 @@ struct GroupAudit {
     func check(isOrderly: Bool) throws {
         let skipped = try skippedOffsets()
         let named = site.verdict.settled.items.map(\.description)
-        for group in Set(source.commits.keys).union(source.consumers.keys).sorted() {
+        for group in Set(admin.sites.flatMap(\.commits.keys)).union(source.consumers.keys).sorted()
+        {
             let isFinal = isOrderly && !named.contains("group:\(group)")
             if isFinal, let reason = requiredItem(group, skipped: skipped) {
                 try fail("\(group) \(reason), and the verdict does not name it")
             }
-            try checkPosition(of: group, isFinal: isFinal)
+            if source.commits[group] != nil || source === admin.sites[0] {
+                try checkPosition(of: group, isFinal: isFinal)
+            } else if isFinal {
+                try checkInheritedPosition(of: group, skipped: skipped)
+            }
         }
         for (group, expected) in source.shareOffsets.sorted(by: { $0.key < $1.key }) {
             let offset = try admin.shareOffset(of: group, at: site)
@@ -110,11 +115,30 @@ struct GroupAudit {
         }
     }
 
+    /// Checks a group whose offset the source has itself received through a link, if at all.
+    private func checkInheritedPosition(of group: String, skipped: Range<Int64>) throws {
+        let hasRunHere = site.commits[group]?.commits.contains {
+            $0.isRepeatable || $0.acknowledgedNs ?? .max >= site.linkedNs
+        }
+        guard hasRunHere != true else { return }
+        let theirs = try admin.offset(of: group, at: source)
+        // A reversed link keeps the offsets that only this cluster has.
+        guard theirs.committedOffset != CommitHistory.none else { return }
+        let found = try admin.offset(of: group, at: site)
+        if skipped.contains(theirs.committedOffset) || found.metadata != theirs.metadata
+            || !(copies(of: theirs.committedOffset) ~= found.committedOffset)
+        {
+            try fail("\(group) is at \(found) instead of \(theirs)")
+        }
+    }
+
     /// Checks that a group has no offset, or one that it once had, or the end of the copy.
     private func checkEarlierCopy(_ found: Position, of group: String) throws {
+        let starts = admin.sites.flatMap { [$0.logs[key]?.start, $0.deletable[key]] }
+        let latestStart = starts.compactMap { $0 }.max() ?? 0
         let isKnown = admin.sites.flatMap { $0.commits[group]?.commits ?? [] }.contains {
             found.metadata == "at \($0.offset)"
-                && found.committedOffset <= copies(of: $0.offset).upperBound
+                && found.committedOffset <= max($0.offset, latestStart)
         }
         if found.committedOffset != CommitHistory.none, !isKnown {
             try fail("\(group) is at \(found), which it has never committed")

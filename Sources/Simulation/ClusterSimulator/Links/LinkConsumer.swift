@@ -134,6 +134,7 @@ final class LinkConsumer {
     private func leave(then: @escaping () -> Void) {
         func end() {
             hasEnded = true
+            afterStop = nil
             then()
         }
         site.consumers[group]?.stoppedNs = nowNs

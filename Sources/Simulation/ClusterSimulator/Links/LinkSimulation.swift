@@ -314,7 +314,7 @@ final class LinkSimulation {
         let named = draws.chance(20) ? topics : []
         let verdict = verdict(of: site, from: source)
         try admin.command(.promote, named, at: site, isFinal: true)
-        try verdict.acceptItems(untilPromoted: topics, named: named)
+        try verdict.acceptItems(untilSealed: topics, named: named)
         if movesProducers, draws.chance(15) {
             try admin.write([[0]], to: LinkPlan.events, at: source)
         }

@@ -38,6 +38,8 @@ final class LinkSite {
     /// The time at which the cluster's link was requested, and each topic last entered each phase.
     var linkedNs: Int64 = 0
     private(set) var enteredNs: [String: [LinkedTopic.Phase: Int64]] = [:]
+    /// The stored verdict of the cluster's link.
+    private(set) var verdict = LinkVerdict()
     /// The topics that were failed over because the source had deleted them.
     var abandoned: [String] = []
     /// The last report of each topic, and all offsets that any report listed as set aside.
@@ -94,11 +96,6 @@ final class LinkSite {
 
     var brokers: [SimulatedNode] { world.options.topology.brokers.compactMap(world.node) }
 
-    /// The stored verdict of the cluster's link.
-    var verdict: LinkVerdict {
-        LinkVerdict(json: image.configs[.allBrokers]["martlet.link.link.\(LinkVerdict.key)"])
-    }
-
     func partition(_ key: PartitionKey) -> PartitionImage? {
         image.topics[key.topic]?[key.partition]
     }
@@ -143,6 +140,7 @@ final class LinkSite {
         {
             configsChanged(of: topic)
         }
+        if image.configs[.allBrokers] != before.configs[.allBrokers] { linkChanged() }
         sampled = all.filter { !mayCut($0.key.topic) }
         let key = LinkPlan.events
         guard states[key.topic]?.phase.isCopy == true,
@@ -151,6 +149,20 @@ final class LinkSite {
             brokers.contains(where: { read(key, on: $0) { $0.log.logEndOffset > end } == true })
         else { return }
         counts.count(.followerAhead)
+    }
+
+    /// Checks that a local topic with records stays an open item, because a failover may take its
+    /// verdict from those at any time.
+    private func linkChanged() {
+        let earlier = verdict.open.items
+        verdict = LinkVerdict(
+            json: image.configs[.allBrokers]["martlet.link.link.\(LinkVerdict.key)"])
+        for key in partitions where earlier.contains(.topic(key.topic)) {
+            let isLocal = states[key.topic].map { $0.alignment == .requireEmpty } ?? true
+            if isLocal, end(of: key) > 0, !verdict.open.items.contains(.topic(key.topic)) {
+                world.violation("\(key.topic) is no longer an open item, but is not copied")
+            }
+        }
     }
 
     /// Each new supervisor aligns an existing schema topic, only to learn whether it is empty.

@@ -16,17 +16,14 @@ struct VerdictAudit {
 
     // MARK: Accepting
 
-    /// Waits until topics are promoted. The operator accepts only the items for which the clusters
+    /// Waits until topics are sealed. The operator accepts only the items for which the clusters
     /// show a reason, so the promotion times out if the link keeps reporting any other.
     ///
     /// - Parameter named: the topics of the command; empty for the whole link.
-    func acceptItems(untilPromoted topics: [String], named: [String]) throws {
+    func acceptItems(untilSealed topics: [String], named: [String]) throws {
         var accepted: Set<LinkItem> = []
         func isSealed() -> Bool {
-            topics.allSatisfy { site.states[$0]?.phase.awaitsSource == false }
-        }
-        try audit.expect("\(topics) do not start to drain", at: site) {
-            topics.allSatisfy { site.states[$0]?.phase != .copying }
+            topics.allSatisfy { site.states[$0]?.phase.copies == false }
         }
         try audit.expect("\(topics) are not sealed", at: site, everyMs: 200) {
             guard topics.contains(where: { site.states[$0]?.phase == .syncing }),
