@@ -104,7 +104,7 @@ struct GroupAudit {
         guard isFinal else { return try checkEarlierCopy(found, of: group) }
         let history = source.commits[group] ?? CommitHistory()
         let possible = history.positions(sinceNs: syncingNs)
-        guard let copied = possible.first(where: { isCopy(found, of: $0) }) else {
+        guard let copied = possible.first(where: { isCopy(found, of: $0, in: group) }) else {
             try fail("\(group) is at \(found) instead of \(possible)")
         }
         // A link cannot notice a consumer that is silent for the quiet period.
@@ -145,10 +145,11 @@ struct GroupAudit {
         }
     }
 
-    private func isCopy(_ found: Position, of offset: Int64) -> Bool {
-        offset == CommitHistory.none
-            ? found.committedOffset == offset
-            : found.metadata == "at \(offset)" && copies(of: offset) ~= found.committedOffset
+    /// A group with members here takes no offset, and is an item only if its position differs.
+    private func isCopy(_ found: Position, of offset: Int64, in group: String) -> Bool {
+        guard offset != CommitHistory.none else { return found.committedOffset == offset }
+        return copies(of: offset) ~= found.committedOffset
+            && (found.metadata == "at \(offset)" || site.consumers[group]?.joinedNs != nil)
     }
 
     /// Returns the possible copies of a group's offset. One below the log's start moves up to it.
