@@ -124,6 +124,25 @@ def test_an_unsupported_fetch_is_a_problem_of_the_partitions(new_source, new_ser
     assert read(destination, "orders") == []
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("partition", [0, 1])
+def test_the_copy_continues_when_one_of_two_brokers_returns(new_cluster, new_server, partition):
+    source = new_cluster(roles=["controller", "broker", "broker"], **ALONE)
+    source.start(120)
+    create_topic(source, "orders", 2)
+    link = Link(started(new_server(**ALONE)))
+    link.create(source.bootstrap)
+    link.reach("orders", [0, 0])
+    leader = source.node(source.leader("orders", partition))
+    for node in source.nodes[1:]:
+        node.stop()
+    # The link has then tried each address several times.
+    wait_for(lambda: link.status()["lagMs"] > 5000, "outage", 120, 0.2)
+    leader.start(120)
+    assert not write(source, "orders", OLD, partition)
+    link.reach("orders", [10 * (one == partition) for one in range(2)])
+
+
 @pytest.mark.parametrize("retention", ["source", pytest.param("own", marks=pytest.mark.slow)])
 def test_a_first_copy_that_expires(new_server, retention):
     source, destination = (started(new_server(name, **ALONE)) for name in ("source", "destination"))

@@ -102,8 +102,9 @@ def rewrite(node, topic, change):
     changed = [change(struct.unpack_from(">q", batch)[0], batch) for batch in batches(node, f"{topic}-0")]
     (path,) = segments(node, topic)
     path.write_bytes(b"".join(one[:17] + struct.pack(">I", wire.crc32c(one[21:])) + one[21:] for one in changed))
-    for index in segments(node, topic, pattern="*index"):
-        index.unlink()
+    # The log's manifests would reveal that no cleaner has left these gaps.
+    for stale in [*segments(node, topic, pattern="*index"), *segments(node, topic, pattern=f"{2**63 - 1:020}.*")]:
+        stale.unlink()
 
 
 @contextlib.contextmanager

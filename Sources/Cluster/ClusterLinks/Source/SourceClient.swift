@@ -13,11 +13,15 @@ final class SourceClient {
     /// The brokers of the last Metadata response.
     private var known: [HostPort] = []
     private var rotation = 0
+    /// The `rotation` of the last response from any broker.
+    private var answered: Int?
 
     init(_ context: LinkContext) { self.context = context }
 
     /// Sends the next requests to another broker, because this one's metadata may be stale.
-    func rotate() { rotation += 1 }
+    ///
+    /// A failed request has already moved on. A second step could skip the only live broker.
+    func rotate() { if answered == rotation { rotation += 1 } }
 
     /// Sends a request to one broker, or to any.
     func send<Request: KafkaRequest>(
@@ -31,7 +35,9 @@ final class SourceClient {
             connection: settings.connection, isFetch: false)
         let versions = versions ?? Request.apiKey.validVersions
         context.host.send(request, versions: versions, to: route) { [self, rotation] result in
-            if case .failure = result, broker == nil, rotation == self.rotation { rotate() }
+            if broker == nil, rotation == self.rotation {
+                if case .failure = result { self.rotation += 1 } else { answered = rotation }
+            }
             then(result.map { $0.0 })
         }
     }
