@@ -98,6 +98,7 @@ final class GroupHost: LinkHost {
     // MARK: LinkHost
 
     var now: ClockReading { broker.now }
+    var maxResponseBytes: Int { broker.maxResponseBytes }
     private(set) var configured = ConfiguredLinks()
     private(set) var controller = Controller(
         image: .empty, settings: .init(nodeID: 1, clusterID: ""))
@@ -134,6 +135,14 @@ final class GroupHost: LinkHost {
         then: @escaping (BrokerLinkStatus?) -> Void
     ) {
         after(ms: 1) { [self] in then(frozen ?? broker.published) }
+    }
+
+    func examine<Value: Sendable>(
+        _ leader: LocalLeader, from offset: Offset, maxBytes: Int,
+        _ body: @escaping @Sendable ([UInt8]) throws -> Value,
+        then: @escaping (Result<Value, any Error>) -> Void
+    ) {
+        broker.examine(leader, from: offset, maxBytes: maxBytes, body, then: then)
     }
 
     func withGroups<Value: Sendable>(

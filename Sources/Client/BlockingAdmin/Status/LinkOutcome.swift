@@ -43,7 +43,7 @@ extension LinkOverview {
 
 extension LinkFinding {
     /// The first sentence of the message. The remedy no longer applies to an item that was left
-    /// behind, and could destroy what has been written since.
+    /// behind, and could destroy the records written since.
     package var cause: String {
         let end = message.indices.first { message[$0...].hasPrefix(". ") }
         let text = end.map { String(message[...$0]) } ?? message

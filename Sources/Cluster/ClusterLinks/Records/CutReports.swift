@@ -49,7 +49,7 @@ extension LinkContext {
         }
     }
 
-    /// Returns the step that stores skipped offsets; `nil` if they are stored, or the report is full.
+    /// Returns the step that stores skipped offsets; `nil` if it would not change the report.
     func step(
         expiring range: Range<Offset>, of leader: LocalLeader, _ state: LinkedTopic
     ) -> LinkStep? {
