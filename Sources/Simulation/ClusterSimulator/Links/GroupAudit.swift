@@ -23,6 +23,13 @@ struct GroupAudit {
         site.commits[group].flatMap { $0.commits[0].sentNs >= site.linkedNs ? $0 : nil }
     }
 
+    /// Also covers the old source's groups, whose commits can arrive after a reversal has started.
+    private func mayHaveCommittedAtCopy(_ group: String) -> Bool {
+        (site.commits[group]?.commits ?? []).contains {
+            $0.isRepeatable || $0.acknowledgedNs ?? .max >= site.linkedNs
+        }
+    }
+
     // MARK: Items
 
     /// Returns whether the clusters show a reason why a group does not carry over at present.
@@ -35,7 +42,7 @@ struct GroupAudit {
                 : admin.offset(of: group, at: $0).committedOffset
         }
         if try skippedOffsets().contains(offsets[1]) { return true }
-        if commitsAtCopy(of: group) != nil { return offsets[0] < offsets[1] }
+        if mayHaveCommittedAtCopy(group), offsets[0] < offsets[1] { return true }
         return site.consumers[group]?.isRunning == true && offsets[0] != offsets[1]
     }
 
@@ -117,10 +124,7 @@ struct GroupAudit {
 
     /// Checks a group whose offset the source has itself received through a link, if at all.
     private func checkInheritedPosition(of group: String, skipped: Range<Int64>) throws {
-        let hasRunHere = site.commits[group]?.commits.contains {
-            $0.isRepeatable || $0.acknowledgedNs ?? .max >= site.linkedNs
-        }
-        guard hasRunHere != true else { return }
+        if mayHaveCommittedAtCopy(group) { return }
         let theirs = try admin.offset(of: group, at: source)
         // A reversed link keeps the offsets that only this cluster has.
         guard theirs.committedOffset != CommitHistory.none else { return }
