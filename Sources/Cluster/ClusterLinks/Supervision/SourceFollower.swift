@@ -138,8 +138,9 @@ final class SourceFollower {
 
     private func conclude(isComplete: Bool, then: @escaping (Bool) -> Void) {
         pending += context.recentRestrictions()
-        let isCurrent =
-            isComplete && !hasProgressed && !pending.contains { $0.kind == .unavailable }
+        // The next round follows at once. This one's metadata may lack another supervisor's items.
+        guard !hasProgressed else { return then(false) }
+        let isCurrent = isComplete && !pending.contains { $0.kind == .unavailable }
         context.storeOpenItems(pending, isComplete: isCurrent) { [self] in
             guard isCurrent, !context.settings.isDiscovered else { return then(isCurrent) }
             submit([LinkStep(.discovered)]) { then(false) }
