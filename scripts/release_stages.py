@@ -151,7 +151,7 @@ STAGES = [
           "coordinators/test_deposed_coordinator.py",
           marker="not slow", needs=APACHE),
     tests("apache/2.8/records", "links/test_link_kafka_2_8.py", needs=("KAFKA_2_8_HOME",)),
-    tests("apache/2.8/migration", "links/test_link_groups.py links/test_link_rollback.py links/test_link_verify.py",
+    tests("apache/2.8/migration", "links !links/test_link_kafka_2_8.py",
           marker="core or slow", options="-k kafka_2_8", needs=("KAFKA_2_8_HOME",)),
 
     Stage("seeds/all-kinds", "make --assume-old=build-tests simulate-seeds SHARE=1 TIMES=10", ("build-simulate",)),

@@ -74,7 +74,7 @@ def test_an_omitted_topic_fails_the_promotion_until_it_is_accepted(conflicting, 
     for verb in ("promote", "describe", "delete"):
         output = link.run(verb)
         # The advice to delete the local topic would now destroy its new records.
-        assert "topic:payments: A local topic has this name." in output and "Delete it" not in output
+        assert "topic:payments: A local topic has this name." in output and "delete it if" not in output
 
 
 def test_a_resolved_conflict_gives_a_clean_verdict(conflicting, destination):

@@ -23,6 +23,11 @@ struct LinkProgress {
         return isCurrent ? status : nil
     }
 
+    /// Returns a partition's log start offset, also from a status of an earlier revision.
+    func logStartOffset(of partition: TopicPartition) -> Int64? {
+        partitions[partition]?.logStartOffset
+    }
+
     /// Returns the statuses of all partitions of a topic, or the first that is not settled.
     func settled(_ topic: LinkContext.Topic) -> Result<[PartitionLinkStatus], LinkFinding> {
         var all: [PartitionLinkStatus] = []

@@ -70,8 +70,8 @@ package struct ACLRestrictions: Equatable, Sendable {
 extension LinkChange {
     /// Records an ALLOW that the link removes, or a DENY that it adds.
     mutating func noteRestriction(_ acl: ACL, in link: LinkSettings) {
-        // Martlet 0.2.0 does not run a link that has an unknown key.
-        guard controller.storesLinkVerdicts else { return }
+        // Martlet 0.2.0 does not run a link that has an unknown key. The first copy is no change.
+        guard controller.storesLinkVerdicts, link.isDiscovered else { return }
         var restrictions = ACLRestrictions(json: link.values[ACLRestrictions.key])
         restrictions.add(acl, nowMs: nowMs)
         set(ACLRestrictions.key, to: restrictions.json, inLink: link.name)

@@ -29,6 +29,19 @@ extension LinkFinding {
     /// The number of one principal's ACLs that a finding names.
     private static let maxNamedACLs = 10
 
+    /// Returns the finding for the ACLs that only a reversed link's own cluster has, if any.
+    static func keeping(_ acls: [ACL]) -> [LinkFinding] {
+        guard !acls.isEmpty else { return [] }
+        let names = acls.map { "\($0.summary) for \($0.principal)" }.sorted()
+        let more = names.count - maxNamedACLs
+        let message =
+            "This cluster has ACLs that the source lacks: "
+            + names.prefix(maxNamedACLs).joined(separator: ", ")
+            + (more > 0 ? ", and \(more) more" : "")
+            + ". Remove those that were revoked there, and add the others at the source."
+        return [LinkFinding(.omitted, "ACLs", message).about(.acls)]
+    }
+
     /// Returns a finding for each principal that has ACLs which `acls=selected` omits.
     static func omitting(_ acls: [ACL]) -> [LinkFinding] {
         let principals = Dictionary(grouping: acls) { UTF8Key($0.principal) }

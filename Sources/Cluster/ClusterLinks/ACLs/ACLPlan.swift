@@ -17,24 +17,40 @@ struct ACLPlan {
     private let missing: [ACL]
     private let surplus: [Removal]
     private let existing: Set<ACL>
+    /// In a reversed link, this cluster's own selected ACLs that the source lacks.
+    private let unmatched: [ACL]
     /// The progress of the applications. It needs the groups that `groupACLs` cover.
     var moved: MovedApplications
 
     init(_ link: LinkSettings, _ image: MetadataImage, source: [ACL], _ moved: MovedApplications) {
         let names = moved.topics.keys.sorted()
-        let wanted = source.filter { link.copies($0, topics: names) { moved.topics[$0] != nil } }
+        func isSelected(_ acl: ACL) -> Bool {
+            link.copies(acl, topics: names) { moved.topics[$0] != nil }
+        }
+        let wanted = source.filter(isSelected)
         let local = image.acls(ownedBy: link)
         let existing = Set(local.map(\.acl))
         let kept = Set(wanted)
         omitted = source.filter { !kept.contains($0) }
         missing = wanted.filter { !existing.contains($0) }
         surplus = local.filter { $0.isOwned && !kept.contains($0.acl) }.map { ($0.id, $0.acl) }
+        unmatched = local.filter { link.isReverse && !$0.isOwned && !kept.contains($0.acl) }
+            .map(\.acl).filter(isSelected)
         self.existing = existing
         self.moved = moved
     }
 
     /// The differing ACLs of groups.
     var groupACLs: [ACL] { (missing + surplus.map(\.acl)).filter { $0.resource == .group } }
+
+    /// The ACLs that may have been revoked at the source while this cluster did not follow it. They
+    /// may also have been created here since, so only an operator can remove them.
+    var leftovers: [ACL] {
+        unmatched.filter { acl in
+            (acl.resource != .topic || !moved.covered(by: acl).isEmpty)
+                && stage(of: acl, isRestriction: false) != .moved
+        }
+    }
 
     /// Returns the steps. No state in between allows more than the old or the new ACLs.
     func steps() -> [LinkStep] {

@@ -32,6 +32,15 @@ extension SourceClient {
     }
 }
 
+/// The result of a comparison of both clusters' ACLs.
+struct ACLChanges {
+    var steps: [LinkStep] = []
+    /// The source's ACLs that the link does not select.
+    var omitted: [ACL] = []
+    /// The findings with the item `acls`.
+    var obstacles: [LinkFinding] = []
+}
+
 extension LinkContext {
     /// The pause after which a request that the source does not support is repeated, in ms. A
     /// source that closes the connection on it also ends the link's other requests.
@@ -41,20 +50,12 @@ extension LinkContext {
     /// that will last has the item `acls`.
     func planACLs(
         _ client: SourceClient, _ cluster: SourceCluster,
-        then: @escaping SourceClient.Then<[LinkStep]>
+        then: @escaping SourceClient.Then<ACLChanges>
     ) {
-        compareACLs(client, cluster) { then($0.map(\.steps)) }
-    }
-
-    /// Runs `planACLs`, and also returns the source's ACLs that the link does not select.
-    func compareACLs(
-        _ client: SourceClient, _ cluster: SourceCluster,
-        then: @escaping SourceClient.Then<(steps: [LinkStep], omitted: [ACL])>
-    ) {
-        guard settings.acls != .none else { return then(.success(([], []))) }
+        guard settings.acls != .none else { return then(.success(ACLChanges())) }
         sourceACLs(client) { [self] result in
             guard case .success(let source?) = result else {
-                return then(result.map { _ in ([], []) })
+                return then(result.map { _ in ACLChanges() })
             }
             let moved = MovedApplications(settings, image, states: states, cluster, source: source)
             let plan = ACLPlan(settings, image, source: source, moved)
@@ -63,8 +64,10 @@ extension LinkContext {
                     result.flatMap { plan in
                         let steps = plan.steps()
                         let isKept = steps.isEmpty || host.controller.settings.authorization != nil
-                        return isKept
-                            ? .success((steps, plan.omitted)) : .failure(Self.noAuthorizer)
+                        let changes = ACLChanges(
+                            steps: steps, omitted: plan.omitted,
+                            obstacles: LinkFinding.keeping(plan.leftovers))
+                        return isKept ? .success(changes) : .failure(Self.noAuthorizer)
                     })
             }
         }

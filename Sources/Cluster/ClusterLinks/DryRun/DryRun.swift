@@ -47,7 +47,9 @@ package final class DryRun {
     private func checkTopics(_ cluster: SourceCluster) {
         let names = TopicPlan.names(in: cluster, context.settings, linked: context.states)
         client.configs(of: names) { [self] configs in
-            context.planTopics(client, cluster, configs: configs) { [self] plan in
+            let copies = context.topics(where: \.copies)
+            context.planTopics(client, cluster, configs: configs, examining: copies) {
+                [self] plan in
                 context.position(plan.steps, client, cluster, configs: configs) {
                     [self] steps, failures in
                     let preview = TopicPreview(context, cluster, configs: configs, steps: steps)
@@ -89,15 +91,15 @@ package final class DryRun {
     }
 
     private func checkACLs(_ cluster: SourceCluster) {
-        context.compareACLs(client, cluster) { [self] result in
+        context.planACLs(client, cluster) { [self] result in
             switch result {
             case .failure(let failure) where failure.item != nil: findings.append(failure)
             case .failure(let failure):
                 note(failure, "The ACLs were not checked. If that lasts, set acls=none.")
-            case .success(let (steps, omitted)):
-                let count = steps.count { $0.action == .addACL }
+            case .success(let changes):
+                let count = changes.steps.count { $0.action == .addACL }
                 if count > 0 { add(.selected, "\(count) ACLs would be copied.") }
-                findings += LinkFinding.omitting(omitted)
+                findings += changes.obstacles + LinkFinding.omitting(changes.omitted)
             }
             checkUsers()
         }

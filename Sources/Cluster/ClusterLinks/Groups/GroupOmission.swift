@@ -14,6 +14,8 @@ enum GroupOmission: Hashable {
     case recentCommit
     /// The copy lacks the records from the group's offset on, which the source still has.
     case skippedRecords
+    /// The group has offsets from before a reversal, and the source has none.
+    case onlyHere
     /// These topics of the group's Streams application are not linked.
     case unlinkedState([String])
     /// A share group has finished records after its start offset.
@@ -28,7 +30,7 @@ enum GroupOmission: Hashable {
         case .rejected(let kind, _): kind
         case .committedInBoth, .membersHere, .shareAhead, .shareDeleted: .conflict
         case .transactionHere, .membersAtSource, .transactionAtSource, .recentCommit: .waiting
-        case .skippedRecords, .unlinkedState, .shareProgress: .omitted
+        case .skippedRecords, .onlyHere, .unlinkedState, .shareProgress: .omitted
         }
     }
 
@@ -68,6 +70,9 @@ enum GroupOmission: Hashable {
         case .skippedRecords:
             "The group would skip records of \(topics) that the source has and the copy lacks. Let "
                 + "it consume at the source until it reaches the start of the copy."
+        case .onlyHere:
+            "The group has offsets for \(topics) from before the reversal, and the source has "
+                + "none. If they were deleted there, delete them here too."
         case .unlinkedState(let names):
             "The group's Streams application would continue without \(Self.list(names)), which "
                 + "the link does not copy. Add them to the link's topics."

@@ -59,9 +59,10 @@ final class GroupReader {
             let isOwn = selection()
             let own = groups.filter { listed.insert($0.id).inserted && isOwn($0.id) }
             // No broker lists a group that is deleted, or whose coordinator is moving.
+            let needsAll = round.isFinal || context.settings.isReverse
             let known = round.stored.sortedByKey().filter { id, offsets in
                 failures.isEmpty && !listed.contains(id) && isOwn(id)
-                    && (round.isFinal || offsets.values.contains(where: round.isCopied))
+                    && (needsAll || offsets.values.contains(where: round.isCopied))
             }.map(\.key)
             gather(known, client.find(group:then:)) { [self] results in
                 let found = zip(known, results).compactMap { id, result in

@@ -49,6 +49,11 @@ final class GroupRound {
         topics[offset.partition.topic]?.state.generation == offset.origin
     }
 
+    /// Returns whether a stored offset is older than the topic's current link.
+    func isInherited(_ offset: CopiedOffset) -> Bool {
+        topics[offset.partition.topic]?.state.generation.magnitude != offset.origin.magnitude
+    }
+
     /// Returns this cluster's offset for the same group and partition.
     func stored(_ offset: CopiedOffset) -> CopiedOffset? { stored[offset.group]?[offset.partition] }
 

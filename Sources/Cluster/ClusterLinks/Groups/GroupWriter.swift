@@ -53,6 +53,9 @@ struct GroupWriter {
             differences.append(.init(group: group, source: offset, lag: found.lags[name]))
         }
         for name in found.pending { known[name] = nil }
+        for offset in known.values where context.settings.isReverse && round.isInherited(offset) {
+            round.omit(offset, .onlyHere)
+        }
         for var offset in known.values.filter(round.isCopied).sorted(by: {
             $0.partition < $1.partition
         }) {

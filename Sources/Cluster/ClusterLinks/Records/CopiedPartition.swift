@@ -50,6 +50,7 @@ final class CopiedPartition {
     private var backlog = Backlog()
     private var continuity = FetchContinuity()
     private var stall = Stall()
+    var tombstones = TombstoneLifetime()
     private var firstCopy = FirstCopy.complete
     /// Whether the source has shown that it keeps no leader epochs for some of the log.
     private var sourceLacksEpochs = false
@@ -124,10 +125,7 @@ final class CopiedPartition {
             context.host.read(leader) { ($0.log.logEndOffset, $0.lastRecordEpoch) } ?? (end, .none)
     }
 
-    private var startOffset: Offset {
-        let index = Int(name.partition)
-        return index < state.startOffsets.count ? Offset(state.startOffsets[index]) : .zero
-    }
+    private var startOffset: Offset { Offset(state.startOffset(of: name.partition)) }
 
     /// Whether a fetch could continue another history at the source without an error.
     private var lacksEvidence: Bool {
@@ -273,6 +271,7 @@ final class CopiedPartition {
         oversizedUntilMs = nil
         if end.rawValue >= sourceEnd {
             stall = Stall()
+            tombstones = TombstoneLifetime()
             caughtUpMs = now.wallMs
             status.syncedMs = requestedMs
         }
@@ -296,9 +295,11 @@ final class CopiedPartition {
                         + "topic over, or recopy it."))
         }
         let outageMs = nowMs - max(state.syncedMs, status.syncedMs ?? 0)
-        if scan.hasGap, config.compact, outageMs > config.deleteRetentionMs,
-            context.settings.checksTombstones, !PlantedBug.linkMissedTombstone.isPlanted
-        {
+        let isChecked =
+            scan.hasGap && context.settings.checksTombstones
+            && !PlantedBug.linkMissedTombstone.isPlanted
+        if isChecked, let failure = tombstones.failure { return suspend(failure) }
+        if isChecked, tombstones.isExceeded(by: outageMs, local: config) {
             return stop(
                 LinkFinding(
                     .compacted, "\(name)",
@@ -518,6 +519,9 @@ final class CopiedPartition {
         status.logStartOffset = start.rawValue
         status.highWatermark = committed.rawValue
         status.isSettled = isAgreed && isSettled
+        if state.phase == .syncing {
+            status.openTransactions = host.read(leader, \.oldestOpenTransaction) ?? []
+        }
         if isInDoubt { status.sourceEpoch = nil }
         if state.phase.copies, status.problem == nil, !context.settings.isPaused {
             status.problem = isOversized ? oversizedBatch : stall.finding(name, end: end)

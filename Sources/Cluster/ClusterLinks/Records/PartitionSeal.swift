@@ -71,6 +71,14 @@ extension PartitionReplica {
     var hasEndMarker: Bool {
         leaderEpoch.map { lastRecordEpoch.rawValue > $0.rawValue - TakeoverGaps.epoch } ?? false
     }
+
+    /// The transaction that holds `read_committed` consumers back, if there is one.
+    var oldestOpenTransaction: [OpenLinkTransaction] {
+        guard visibleEnd(readCommitted: true) < highWatermark else { return [] }
+        let partition = log.topicPartition.partition
+        let open = log.activeProducers().compactMap { $0.openTransaction(in: partition) }
+        return open.min { $0.firstOffset < $1.firstOffset }.map { [$0] } ?? []
+    }
 }
 
 extension ProducerState {

@@ -115,7 +115,7 @@ final class RecordCopier {
         refreshes = isNeeded && idleMs < Self.refreshMs / 2 ? refreshes + 1 : 0
         if refreshes > 2 { client.rotate() }
         let requested = partitions.filter { $0.state.phase.isCopy }
-        client.metadata(of: Set(requested.map(\.name.topic)).sorted()) { [self] result in
+        examineSource(of: requested) { [self] result in
             refresh.end(context.host.now)
             for partition in requested {
                 // Another broker's failure must not interrupt a working fetch.
@@ -129,6 +129,28 @@ final class RecordCopier {
             }
             if !context.isStopped { step() }
             context.after(ms: Self.backoff.delay(after: refreshes)) { [self] in stepSoon() }
+        }
+    }
+
+    /// Requests the partitions' leaders. Those that may be behind also get the source's configs
+    /// before they fetch.
+    private func examineSource(
+        of requested: [CopiedPartition], then: @escaping SourceClient.Then<SourceCluster>
+    ) {
+        client.metadata(of: Set(requested.map(\.name.topic)).sorted()) { [self] result in
+            guard case .success = result, context.settings.checksTombstones else {
+                return then(result)
+            }
+            let behind = requested.filter { $0.need == .route || $0.isBehind }
+            let names = Set(behind.map(\.name.topic)).sorted()
+            client.configs(of: names, keys: TombstoneLifetime.keys) { configs in
+                for partition in behind {
+                    if let found = configs[partition.name.topic] {
+                        partition.tombstones.note(found)
+                    }
+                }
+                then(result)
+            }
         }
     }
 

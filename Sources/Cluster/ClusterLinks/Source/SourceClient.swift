@@ -183,8 +183,11 @@ final class SourceClient {
     }
 
     /// Requests the configs of topics. `then` has a result for each that the source responds for.
+    ///
+    /// - Parameter keys: `nil` for all.
     func configs(
-        of topics: [String], then: @escaping ([String: Result<SourceConfigs, LinkFinding>]) -> Void
+        of topics: [String], keys: [String]? = nil,
+        then: @escaping ([String: Result<SourceConfigs, LinkFinding>]) -> Void
     ) {
         var found: [String: Result<SourceConfigs, LinkFinding>] = [:]
         gather(topics.chunks(of: 500), limit: 2) { [self] (names, done: @escaping (()) -> Void) in
@@ -192,7 +195,7 @@ final class SourceClient {
                 resources: names.map {
                     .init(
                         resourceType: ConfigResourceType.topic.rawValue, resourceName: $0,
-                        configurationKeys: nil)
+                        configurationKeys: keys)
                 })
             send(request) { result in
                 if case .failure(let error) = result {

@@ -29,6 +29,9 @@ struct SourceConfigs {
     /// Whether the topic's `cleanup.policy` includes `compact`.
     var isCompacted: Bool { value(of: "cleanup.policy")?.list?.contains("compact") == true }
 
+    /// The topic's `delete.retention.ms`; `nil` unless it is compacted.
+    var tombstoneLifetimeMs: Int64? { isCompacted ? value(of: "delete.retention.ms")?.number : nil }
+
     private func value(of name: String) -> ConfigValue? {
         self[name].flatMap { try? TopicConfigs.definition(name)?.parse($0) }
     }

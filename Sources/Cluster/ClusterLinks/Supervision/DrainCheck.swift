@@ -18,6 +18,8 @@ struct DrainCheck {
 
     /// The source's ends when the topics were first seen drained, and that time (monotonic ms).
     private var quiet: (ends: [Int64], sinceMs: Int64)?
+    /// The topic that last started the quiet period again.
+    private var grown = ""
 
     /// Returns the next steps.
     ///
@@ -50,10 +52,16 @@ struct DrainCheck {
             }
         }
         guard syncing.count == topics.count else {
-            if quiet?.ends != sums { quiet = (sums, nowMs) }
+            if quiet?.ends != sums {
+                let earlier = quiet?.ends.count == sums.count ? quiet?.ends : nil
+                let index = zip(earlier ?? [], sums).map(!=).firstIndex(of: true)
+                grown = index.map { topics[$0].image.name } ?? ""
+                quiet = (sums, nowMs)
+            }
             guard nowMs - (quiet?.sinceMs ?? nowMs) >= link.quietMs else {
                 let message = "The source must not grow for \(link.quietMs) ms."
-                return Outcome(waiting: LinkFinding(.waiting, "", message))
+                let remedy = grown.isEmpty ? "" : " Stop the producers of this topic."
+                return Outcome(waiting: LinkFinding(.waiting, grown, message + remedy))
             }
             let steps = zip(topics, sums).filter { $0.0.state.phase == .draining }
             return Outcome(steps: steps.map { LinkStep($0, to: .syncing, number: $1) })
@@ -64,7 +72,22 @@ struct DrainCheck {
             return Outcome(
                 waiting: LinkFinding(.waiting, "", "The groups' offsets are being copied."))
         }
-        return Self.seal(topics, leaving: omissions + groups, link)
+        let transactions = topics.compactMap { Self.openTransaction(in: $0, progress) }
+        return Self.seal(topics, leaving: transactions + omissions + groups, link)
+    }
+
+    /// The source's last stable offset hides a transaction whose records have expired there.
+    private static func openTransaction(
+        in topic: LinkContext.Topic, _ progress: LinkProgress
+    ) -> LinkFinding? {
+        let statuses = topic.image.partitions.compactMap { progress.status(of: $0.id, in: topic) }
+        guard let open = statuses.flatMap(\.openTransactions).first else { return nil }
+        let name = topic.image.name
+        let message =
+            "The transaction of producer \(open.producerID) from offset \(open.firstOffset) of "
+            + "partition \(open.partition) has not ended, and a promotion would abort it. Wait "
+            + "until it ends at the source."
+        return LinkFinding(.waiting, name, message).about(.topic(name), in: [name])
     }
 
     /// Seals the topics if the operator has accepted every item that concerns them.

@@ -83,7 +83,8 @@ struct NameClash {
         return local.name == TopicName.schemas
             ? "This cluster has its own schemas, whose IDs would clash with the source's. "
                 + "Delete the topic, or set schemas=false."
-            : "A local topic has this name. Delete it, or add it to topics.exclude."
+            : "A local topic has this name. Add it to topics.exclude, or delete it if you need "
+                + "none of its records."
     }
 
     private func conflict(_ text: String) -> LinkFinding {

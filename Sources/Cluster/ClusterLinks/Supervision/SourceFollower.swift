@@ -118,17 +118,20 @@ final class SourceFollower {
         let settings = context.settings
         if settings.copiesGroups, context.groupShardCount == 0 { context.host.createGroupTopic() }
         context.planACLs(client, cluster) { [self] acls in
-            context.planTopics(client, cluster, configs: configs) { [self] plan in
+            let examined = context.topics { $0.awaitsSource || $0.copies && settings.isReverse }
+            context.planTopics(client, cluster, configs: configs, examining: examined) {
+                [self] plan in
+                let changes = (try? acls.get()) ?? ACLChanges()
                 var isComplete = plan.isComplete
                 if case .failure(let failure) = acls {
                     pending.append(failure)
                     if failure.kind == .unavailable { isComplete = false }
                 }
-                pending += plan.findings
+                pending += changes.obstacles + plan.findings
                 context.position(plan.steps, client, cluster, configs: configs) {
                     [self, isComplete] steps, failures in
                     pending = failures + pending
-                    submit(((try? acls.get()) ?? []) + steps) { [self] in
+                    submit(changes.steps + steps) { [self] in
                         conclude(isComplete: isComplete, then: then)
                     }
                 }

@@ -166,7 +166,8 @@ package final class SourceWatch {
                 : "The source has accepted records since the promotion, which are not copied"
         let message =
             "\(cause): \(list)\(more > 0 ? ", and \(more) more" : ""). Stop its producers. Then "
-            + "produce the records that you need here, or reverse the link, which sets them aside."
+            + "produce the records that you need here, or reverse the link, which sets them aside. "
+            + "The records of a mirror from this cluster need neither."
         return LinkFinding(.sourceWritten, name, message).about(.topic(name), in: [name])
     }
 

@@ -8,7 +8,7 @@ import NodeStatus
 struct TopicPlan {
     private(set) var steps: [LinkStep] = []
     /// The topics that do not carry over, with their items, and the failed requests.
-    private(set) var obstacles: [LinkFinding] = []
+    fileprivate(set) var obstacles: [LinkFinding] = []
     /// The differences that hold no promotion back.
     private(set) var notes: [LinkFinding] = []
     /// Whether every selected topic of the source was examined.
@@ -220,9 +220,12 @@ extension SourceCluster.Topic {
 
 extension LinkContext {
     /// Plans the topics that have an entry in `configs`.
+    ///
+    /// - Parameter examined: the copies whose first offsets are compared with the source's.
     func planTopics(
         _ client: SourceClient, _ cluster: SourceCluster,
-        configs: [String: Result<SourceConfigs, LinkFinding>], then: @escaping (TopicPlan) -> Void
+        configs: [String: Result<SourceConfigs, LinkFinding>], examining examined: [Topic],
+        then: @escaping (TopicPlan) -> Void
     ) {
         var plan = TopicPlan(
             settings, host.controller, cluster, configs: configs, occupied: occupiedTopics)
@@ -231,7 +234,11 @@ extension LinkContext {
         let latest = SpecialTimestamp.latest.rawValue
         client.offsets(ofTopics: isOmitted ? [schemas] : [], in: cluster, at: latest) { [self] in
             if (try? $0[schemas]?.get())?.allSatisfy({ $0 == 0 }) == true { plan.excuse(schemas) }
-            addHiddenTopics(to: plan, client, cluster, then: then)
+            MissingHeads(context: self, client: client, cluster: cluster).find(in: examined) {
+                [self] findings in
+                plan.obstacles += findings
+                addHiddenTopics(to: plan, client, cluster, then: then)
+            }
         }
     }
 

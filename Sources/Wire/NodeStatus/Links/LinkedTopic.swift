@@ -82,6 +82,11 @@ package struct LinkedTopic: Equatable, Sendable {
         self.sourceTopicID = sourceTopicID
     }
 
+    /// Returns the offset at which a partition's copy starts, unless the source starts later.
+    package func startOffset(of partition: Int32) -> Int64 {
+        startOffsets.indices.contains(Int(partition)) ? startOffsets[Int(partition)] : 0
+    }
+
     /// Returns the records that a partition may lose now; `nil` if it must keep all.
     package func alignment(of partition: Int32) -> Alignment? {
         guard phase == .aligning, alignedPartitions.isEmpty || alignedPartitions.contains(partition)

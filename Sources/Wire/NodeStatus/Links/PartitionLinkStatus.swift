@@ -31,7 +31,8 @@ package struct PartitionLinkStatus: Equatable, Sendable {
     package var problem: LinkFinding?
     /// The offsets that this leader has set aside in the current alignment.
     package var setAside: Range<Int64>?
-    /// In `sealing`, the first open transactions and the highest producer ID in the log.
+    /// In `sealing`, the first open transactions and the highest producer ID in the log. In
+    /// `syncing`, only the oldest transaction.
     package var openTransactions: [OpenLinkTransaction] = []
     package var maxProducerID: Int64?
 

@@ -131,6 +131,8 @@ struct ACLComparison {
     var copy: Set<ACL>
     /// The link's topics that no longer follow the source.
     var promoted: [String]
+    /// Whether the source once had all of this cluster's ACLs, because the link is reversed.
+    var isReverse = false
 
     /// The differences. Operators lock moved applications out of the source, so a DENY that only
     /// it has, or an ALLOW that it lacks, is expected after a promotion. This cluster's own
@@ -144,7 +146,7 @@ struct ACLComparison {
             Self.finding(acl, only: .source, isExpected: acl.permission == .deny && hasMoved(acl))
         }
         let extra = copy.subtracting(source).map { acl in
-            let isOwn = !principals.contains(UTF8Key(acl.principal))
+            let isOwn = !isReverse && !principals.contains(UTF8Key(acl.principal))
             let isRevoked = acl.permission == .allow && hasMoved(acl)
             return Self.finding(acl, only: .copy, isExpected: isOwn || isRevoked)
         }

@@ -104,7 +104,8 @@ extension LinkVerification {
             return (wanted.count, findings)
         }
         let promoted = linked.filter { !$0.value.phase.isCopy }.map(\.key)
-        let comparison = ACLComparison(source: wanted, copy: selection(own), promoted: promoted)
+        let comparison = ACLComparison(
+            source: wanted, copy: selection(own), promoted: promoted, isReverse: link.isReverse)
         return (wanted.count, findings + comparison.findings)
     }
 }
