@@ -28,6 +28,14 @@ import Testing
         #expect(ReplicationPolicy.kind(className: "MyPolicy") == nil)
     }
 
+    @Test(arguments: ["a", "heartbeats", "a-heartbeats", "west.heartbeats", "west.a"])
+    func rollbackPolicyKeepsEveryName(topic: String) {
+        let policy = ReplicationPolicy(.rollback, source: "east")
+        #expect(policy.remoteTopic(topic, of: "east") == topic)
+        #expect(!policy.returns(topic, to: "west") && !policy.isHeartbeats(topic))
+        #expect(ReplicationPolicy.kind(className: "RollbackReplicationPolicy") == .rollback)
+    }
+
     @Test func encodesRecordsAsMirrorMakerDoes() throws {
         let sync = OffsetSync(Self.place, upstream: 258, downstream: 1)
         #expect(try sync.key() == [0, 1, 0x74, 0, 0, 0, 0])

@@ -107,6 +107,9 @@ package struct PartitionCopy: Sendable {
         next != nil && !log.topic.replaces(source)
     }
 
+    /// Returns whether the position refers to a remote topic that this log's topic has replaced.
+    package func isReplaced(by remoteLog: PartitionLog) -> Bool { remoteLog.topic.replaces(remote) }
+
     /// Whether the pass has read records that are not acknowledged yet.
     package var hasRecordsInFlight: Bool { unacknowledged > 0 }
 

@@ -3,15 +3,19 @@ public struct ReplicationPolicy: Sendable, Equatable {
     public enum Kind: Sendable {
         /// The topic `orders` of cluster `east` is named `east.orders` in other clusters.
         case prefix
-        /// Topics keep their names. Suitable only for one-way replication.
+        /// Topics keep their names, unless those end in `heartbeats`. Suitable only for one-way
+        /// replication.
         case identity
+        /// All topics keep their names, because they return to the cluster that a link has copied
+        /// them from.
+        case rollback
     }
 
     static let heartbeats = "heartbeats"
 
     public let kind: Kind
     public let separator: String
-    /// The alias of the source cluster. Only `identity` uses it.
+    /// The alias of the source cluster. `prefix` does not use it.
     public let source: String
     /// The separator in the names of internal topics.
     private let internalSeparator: String
@@ -27,17 +31,18 @@ public struct ReplicationPolicy: Sendable, Equatable {
         internalSeparator = separatesInternal ? separator : "."
     }
 
-    /// Returns the kind for one of Kafka's policy classes, or nil for any other class.
+    /// Returns the kind for a policy class, or nil if the class is unknown.
     public static func kind(className: String) -> Kind? {
         switch className.split(separator: ".").last {
         case "DefaultReplicationPolicy": .prefix
         case "IdentityReplicationPolicy": .identity
+        case "RollbackReplicationPolicy": .rollback
         default: nil
         }
     }
 
     private func keepsName(_ topic: String) -> Bool {
-        kind == .identity && !topic.hasSuffix(Self.heartbeats)
+        kind == .rollback || kind == .identity && !topic.hasSuffix(Self.heartbeats)
     }
 
     /// Returns the name of a cluster's topic in the target cluster.
@@ -63,7 +68,9 @@ public struct ReplicationPolicy: Sendable, Equatable {
         return originalTopic(upstream)
     }
 
-    public func isHeartbeats(_ topic: String) -> Bool { originalTopic(topic) == Self.heartbeats }
+    public func isHeartbeats(_ topic: String) -> Bool {
+        kind != .rollback && originalTopic(topic) == Self.heartbeats
+    }
 
     /// Returns whether a topic is internal to Kafka or MirrorMaker (KIP-1074). The names of the
     /// workers' topics have dots with any separator.

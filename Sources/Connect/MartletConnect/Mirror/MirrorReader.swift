@@ -253,12 +253,18 @@ actor MirrorReader {
         let rollback = MirrorRollback(settings: settings, source: source, target: target)
         let relations = try await rollback.relations(
             of: isRouted ? [] : partitions, remotes: remotes.compactMapValues { try? $0.get() })
+        let obstacles = try await rollback.obstacles(
+            of: isRouted ? [] : Set(partitions.map(\.topic)).sorted())
         // A pass that an acknowledgement has ended may still have its partition assigned.
         try assign()
         var offsets: [TopicPartition: Int64] = [:]
         for partition in partitions {
-            guard let (from, remote) = both(of: partition, sources, remotes),
-                let to = log(remote, of: partition, from, relations[partition], rollback),
+            guard let (from, remote) = both(of: partition, sources, remotes) else { continue }
+            if let obstacle = obstacles[partition.topic] {
+                fail(partition, obstacle)
+                continue
+            }
+            guard let to = log(remote, of: partition, from, relations[partition], rollback),
                 let start = copies.update(partition, { $0.start(from: from, to: to) })
             else { continue }
             offsets[partition] = start.offset
@@ -277,6 +283,7 @@ actor MirrorReader {
     ) -> PartitionLog? {
         let needsStart =
             !startsAtEnd && copies.update(partition, { $0.hasPosition(in: sourceLog) }) == false
+        let isNewPair = needsStart || copies.update(partition) { $0.isReplaced(by: remote) } == true
         let problem: String
         switch relation {
         case .circle(let link)?:
@@ -284,6 +291,14 @@ actor MirrorReader {
                 "link \(link) copies it from cluster \(settings.target), so its records would "
                 + "circle. Promote it, or add it to topics.exclude"
         case .unknown(let reason)? where needsStart: problem = reason
+        case .shared? where needsStart && !settings.isRollback:
+            problem =
+                "it was promoted from cluster \(settings.target), but the flow is not a rollback. "
+                + MirrorRollback.usePolicy
+        case nil where isNewPair && settings.isRollback && remote.end > remote.start:
+            problem =
+                "\(partition) has records in cluster \(settings.target) that it does not continue, "
+                + "as after a recreation of the topic. \(rollback.wholeCopy)"
         case .shared(let end, true)? where needsStart && end > 0 && sourceLog.end > end:
             problem =
                 "it was promoted more than delete.retention.ms ago, so deleted keys could stay in "

@@ -21,6 +21,10 @@ struct MirrorRollback {
         case circle(link: String)
     }
 
+    /// The remedy for a promoted topic in a flow with another policy.
+    static let usePolicy =
+        "Set replication.policy.class to RollbackReplicationPolicy, or add it to topics.exclude"
+
     let settings: MirrorSettings
     let source: Admin
     let target: Admin
@@ -34,10 +38,7 @@ struct MirrorRollback {
     ) async throws(ClientError) -> [TopicPartition: Relation] {
         let candidates = partitions.filter { settings.remote($0) == $0 && remotes[$0] != nil }
         guard !candidates.isEmpty else { return [:] }
-        let resources = Set(candidates.map(\.topic)).sorted().map(ConfigResource.topic)
-        let replies = await results(for: resources) { [source] () throws(ClientError) in
-            try await source.describeConfigs(resources)
-        }
+        let replies = await source.configs(ofTopics: Set(candidates.map(\.topic)).sorted())
         let cluster = try await target.describeCluster().clusterID
         var found: [TopicPartition: Relation] = [:]
         for (topic, own) in Dictionary(grouping: candidates, by: \.topic) {
@@ -45,17 +46,67 @@ struct MirrorRollback {
             do throws(ClientError) {
                 configs = Configs(try replies.reply(for: .topic(topic)))
             } catch {
-                // A mirror between existing topics also works if the source denies the request.
-                guard error.isRetriable else { continue }
-                for partition in own {
-                    found[partition] = .unknown("cannot read its configs: \(error)")
-                }
+                // Another mirror between existing topics works if the source denies the request.
+                guard error.isRetriable || settings.isRollback else { continue }
+                let reason = error.report(
+                    "cannot read its configs in cluster \(settings.source)",
+                    error.isDenial ? "Allow DescribeConfigs on it" : nil)
+                for partition in own { found[partition] = .unknown(reason) }
                 continue
             }
             guard let state = configs.state, state.sourceClusterID == cluster else { continue }
             for partition in own {
                 guard let remote = remotes[partition] else { continue }
                 found[partition] = await relation(of: partition, state, configs, remote)
+            }
+        }
+        return found
+    }
+
+    /// Returns the topics that are known to have been promoted from the target.
+    ///
+    /// - Throws: an error of the target cluster.
+    func promoted(among topics: [String]) async throws(ClientError) -> [String] {
+        let replies = await source.configs(ofTopics: topics)
+        let states = topics.compactMap { topic -> (topic: String, cluster: String)? in
+            guard case .success(let entries)? = replies[.topic(topic)],
+                let state = Configs(entries).state, state.phase == .promoted
+            else { return nil }
+            return (topic, state.sourceClusterID)
+        }
+        guard !states.isEmpty else { return [] }
+        let cluster = try await target.describeCluster().clusterID
+        return states.filter { $0.cluster == cluster }.map(\.topic)
+    }
+
+    /// Returns why a rollback cannot make remote topics equal to their source topics, by topic.
+    func obstacles(of topics: [String]) async throws(ClientError) -> [String: String] {
+        guard settings.isRollback, !topics.isEmpty else { return [:] }
+        let sources = try await source.describeTopics(topics)
+        let remotes = try await target.describeTopics(topics)
+        let configs = await target.configs(ofTopics: topics)
+        let key = ConfigKey.messageTimestampType.name
+        var found: [String: String] = [:]
+        for topic in topics {
+            do throws(ClientError) {
+                let count = try sources.reply(for: topic).partitions.count
+                let remoteCount = try remotes.reply(for: topic).partitions.count
+                let entries = try configs.reply(for: .topic(topic))
+                if remoteCount > count {
+                    found[topic] =
+                        "it has \(remoteCount) partitions in cluster \(settings.target), but only "
+                        + "\(count) in cluster \(settings.source). \(wholeCopy)"
+                } else if entries.contains(where: { $0.name == key && $0.value == "LogAppendTime" })
+                {
+                    found[topic] =
+                        "it has \(key)=LogAppendTime in cluster \(settings.target), which would "
+                        + "replace the timestamps. Set CreateTime there until the clients return"
+                }
+            } catch {
+                found[topic] = error.report(
+                    "cannot compare its partitions and configs with those in cluster "
+                        + settings.target,
+                    error.isDenial ? "Allow DescribeConfigs on it there" : nil)
             }
         }
         return found
@@ -150,6 +201,15 @@ struct MirrorRollback {
 }
 
 extension Admin {
+    fileprivate func configs(
+        ofTopics topics: [String]
+    ) async -> [ConfigResource: Result<[ConfigEntry], ClientError>] {
+        let resources = topics.map(ConfigResource.topic)
+        return await results(for: resources) { () throws(ClientError) in
+            try await describeConfigs(resources)
+        }
+    }
+
     fileprivate func description(
         of partition: TopicPartition
     ) async throws(ClientError) -> TopicDescription.Partition {

@@ -99,7 +99,8 @@ extension MirrorSettings {
             "replication.policy.class",
             default: "org.apache.kafka.connect.mirror.DefaultReplicationPolicy",
             "How remote topics are named: DefaultReplicationPolicy prefixes the alias of the "
-                + "source cluster, IdentityReplicationPolicy keeps the name."
+                + "source cluster, IdentityReplicationPolicy keeps the name, and "
+                + "RollbackReplicationPolicy returns promoted topics to the source of their link."
         ),
         .init(
             "replication.policy.separator", default: ".",
@@ -233,14 +234,18 @@ extension MirrorSettings {
             separatesInternal: separatesInternal, source: source)
     }
 
+    /// Whether the flow rolls back a migration, so that each remote topic must become equal to its
+    /// source topic.
+    var isRollback: Bool { replicationPolicy.kind == .rollback }
+
     static func check(_ settings: MirrorSettings) -> [(key: String, error: String)] {
         var errors: [(key: String, error: String)] = []
         if ReplicationPolicy.kind(className: settings.policy) == nil {
             errors.append(
                 (
                     CodingKeys.policy.rawValue,
-                    "Unknown replication policy \(settings.policy); use DefaultReplicationPolicy "
-                        + "or IdentityReplicationPolicy"
+                    "Unknown replication policy \(settings.policy); use DefaultReplicationPolicy, "
+                        + "IdentityReplicationPolicy or RollbackReplicationPolicy"
                 ))
         }
         let key = "source.cluster.bootstrap.servers"
@@ -282,6 +287,14 @@ extension MirrorSettings {
         let isWanted = topic.matchesAny(topics) && !topic.matchesAny(topicsExclude)
         return (isWanted || mirrorsHeartbeats && policy.isHeartbeats(topic))
             && !policy.isInternal(topic) && !policy.returns(topic, to: target)
+    }
+
+    /// Returns whether `topics` selects a topic, and the user has not excluded it. The default of
+    /// `topics.exclude` does not count.
+    func isRequested(_ topic: String) -> Bool {
+        let hasExclusions = [CodingKeys.topicsExclude.rawValue, "topics.blacklist"]
+            .contains { config[$0] != nil }
+        return topic.matchesAny(topics) && !(hasExclusions && topic.matchesAny(topicsExclude))
     }
 
     func follows(group: String) -> Bool {

@@ -40,7 +40,8 @@ struct MirrorTopics {
         }
         let names = listed.map(\.name)
         let candidates = names + current.keys + settings.topics.names(missingFrom: names)
-        let selected = Set(candidates).filter(isSelected).sorted()
+        let omitted = try await omittedPromotions(among: names)
+        let selected = Set(candidates).subtracting(omitted).filter(isSelected).sorted()
         guard !selected.isEmpty else { return [] }
         var (counts, hidden) = try await describe(selected)
         for topic in try await circling(counts.keys.sorted(), listed) { counts[topic] = nil }
@@ -68,6 +69,38 @@ struct MirrorTopics {
     }
 
     // MARK: Source
+
+    /// Reports and returns the requested topics that were promoted from the target, but would not
+    /// return to it under their names.
+    private mutating func omittedPromotions(
+        among topics: [String]
+    ) async throws(RetriableError) -> [String] {
+        guard settings.replicationPolicy.kind != .prefix else { return [] }
+        let suspects = topics.filter { topic in
+            settings.isRequested(topic) && (!isSelected(topic) || remote(topic) != topic)
+                && current[topic] == nil
+        }
+        let rollback = MirrorRollback(
+            settings: settings, source: clients.source, target: clients.target)
+        let omitted = try await required("describe cluster \(settings.target)") {
+            () throws(ClientError) in try await rollback.promoted(among: suspects.sorted())
+        }
+        errors += omitted.map { topic in
+            let reason =
+                if settings.replicationPolicy.isInternal(topic) {
+                    "its name is that of an internal topic. Add it to topics.exclude"
+                } else if !settings.isRollback {
+                    "the flow is not a rollback. \(MirrorRollback.usePolicy)"
+                } else if topic.matchesAny(settings.topicsExclude) {
+                    "the default of topics.exclude matches it. Set that key, which may be empty"
+                } else {
+                    "it would overwrite the target's own state. Add it to topics.exclude"
+                }
+            return "promoted topic \(topic) does not return to cluster \(settings.target), because "
+                + reason
+        }
+        return omitted
+    }
 
     /// Returns the partition counts of the source topics that have not been deleted. Those that
     /// cannot be described are `hidden`, and keep their current count.
