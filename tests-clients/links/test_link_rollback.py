@@ -19,7 +19,7 @@ from zookeeper_kafka import ZooKeeperKafka, needs_kafka_2_8
 
 pytestmark = pytest.mark.slow
 PAGE = (ROOT / "docs/operations/rolling-back-a-migration.md").read_text()
-END_LINK, CONFIGURE, MIRROR, WAIT, COMPARE = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
+END_LINK, CONFIGURE, MIRROR, WAIT, COMPARE_LAG, COMPARE_DATA = re.findall(r"```sh\n(.*?)```", PAGE, re.S)
 COMPACT = {"cleanup.policy": "compact"}
 
 
@@ -63,6 +63,12 @@ class Operator:
 
     def reports(self, text):
         wait_for(lambda: text in self.get("/connectors?expand=status"), f"trace with '{text}'", 120, 0.3)
+
+    def rejects(self, *texts):
+        """Waits for these reports, which must keep the wait loop from ending."""
+        for text in texts:
+            self.reports(text)
+        assert self.run(WAIT.replace("sleep 1", "echo waiting; break")) == "waiting\n"
 
 
 def produce(cluster, topic, pairs, partition=0, outcome=None):
@@ -132,9 +138,14 @@ def new(new_cluster):
     return cluster
 
 
-def migrate(old, new):
+def delete_topic(cluster, topic):
+    admin = AdminClient(client(cluster))
+    admin.delete_topics([topic])[topic].result(120)
+
+
+def migrate(old, new, topics="orders.*", **settings):
     link = Link(new, "old")
-    link.create(old.bootstrap, "--topics", "orders.*", settings={"acls": "none"})
+    link.create(old.bootstrap, "--topics", topics, settings={"acls": "none"} | settings)
     link.run("promote")
 
 
@@ -180,7 +191,7 @@ def test_the_old_cluster_gets_the_later_records_and_positions(old, new, tmp_path
             assert contents(old, topic) == contents(new, topic), topic
         wait_for(lambda: all(unread(old, one) == unread(new, one) for one in groups), "translated offsets", 180, 1)
         assert [len(unread(old, one)) for one in groups] == [35, 20, 27, 32, 6, 0]
-        assert operator.run(COMPARE).count("shop ") >= 2
+        assert operator.run(COMPARE_LAG).count("shop ") >= 2
 
     produce(new, "orders", named("g", 3))
     produce(new, "orders-idle", named("j", 2))
@@ -227,8 +238,7 @@ def test_linked_topics_and_expired_tombstones_are_not_copied(old, new, tmp_path)
         assert [len(records(old, topic)) for topic in ("orders", "orders-state")] == [3, 3]
         link.run("promote")
         produce(new, "orders", named("b", 2))
-        admin = AdminClient(client(old))
-        admin.delete_topics(["orders-state"])["orders-state"].result(120)
+        delete_topic(old, "orders-state")
         wait_for(lambda: "delete.retention.ms ago" not in operator.get("/connectors?expand=status"), "recovery", 180, 1)
         operator.run(WAIT)
         for topic in ("orders", "orders-state"):
@@ -239,7 +249,6 @@ def test_a_second_migration_is_rolled_back_too(old, new, tmp_path):
     create_topic(old, "orders")
     produce(old, "orders", named("a", 3))
     operator = Operator(tmp_path, old, new)
-    admin = AdminClient(client(new))
     for prefix in "bc":
         migrate(old, new)
         produce(new, "orders", named(prefix, 2), outcome="commit")
@@ -247,4 +256,124 @@ def test_a_second_migration_is_rolled_back_too(old, new, tmp_path):
         with operator.mirror():
             operator.run(WAIT)
         assert contents(old, "orders") == contents(new, "orders")
-        admin.delete_topics(["orders"])["orders"].result(120)
+        delete_topic(new, "orders")
+
+
+def test_topics_return_under_names_that_other_mirrors_omit_or_change(old, new, tmp_path):
+    promoted = ["orders", "orders.replica", "orders-heartbeats", "orders.heartbeats", "heartbeats", "old.heartbeats"]
+    added = ["orders-new.replica", "orders-new-heartbeats"]
+    for topic in promoted:
+        create_topic(old, topic)
+        produce(old, topic, named("a", 3))
+    migrate(old, new, "orders.*|.*heartbeats")
+    for topic in added:
+        create_topic(new, topic)
+    for topic in promoted + added:
+        produce(new, topic, named("b", 2))
+    operator = Operator(tmp_path, old, new)
+    operator.run(CONFIGURE.replace("_schemas", ".*heartbeats"))
+    with operator.mirror():
+        operator.run(WAIT)
+    for topic in promoted + added:
+        assert contents(old, topic) == contents(new, topic), topic
+    names = AdminClient(client(old)).list_topics(timeout=60).topics
+    assert [name for name in names if name.startswith("new.") and not name.endswith(".internal")] == []
+
+
+def test_promoted_topics_that_a_file_cannot_return_are_reported(old, new, tmp_path):
+    internal = ["__orders", "orders.checkpoints.internal"]
+    for topic in ["orders", "orders.replica", "orders-heartbeats", *internal]:
+        create_topic(old, topic)
+    migrate(old, new, ".*orders.*", **{"topics.exclude": "none"})
+    operator = Operator(tmp_path, old, new)
+    file = CONFIGURE.replace("_schemas", "__orders")
+    failure = "promoted topic {} does not return to cluster old, because {}".format
+    operator.run(file.replace("RollbackReplicationPolicy", "IdentityReplicationPolicy"))
+    with operator.mirror():
+        operator.rejects(failure("orders-heartbeats", "the flow is not a rollback"))
+    operator.run(file.replace("topics.exclude =\n", ""))
+    with operator.mirror():
+        operator.rejects(
+            failure("orders.replica", "the default of topics.exclude"),
+            *(failure(topic, "its name is that of an internal topic") for topic in internal))
+    operator.run(file.replace("topics.exclude =", f"topics.exclude = orders.replica, {', '.join(internal)}"))
+    with operator.mirror():
+        operator.run(WAIT)
+
+
+def test_an_identity_flow_does_not_start_on_a_promoted_topic(old, new, tmp_path):
+    create_topic(old, "orders")
+    produce(old, "orders", named("a", 3))
+    migrate(old, new)
+    produce(new, "orders", named("b", 2))
+    operator = Operator(tmp_path, old, new)
+    operator.run(CONFIGURE.replace("RollbackReplicationPolicy", "IdentityReplicationPolicy"))
+    with operator.mirror():
+        operator.rejects("Set replication.policy.class to RollbackReplicationPolicy")
+    assert len(records(old, "orders")) == 3
+
+
+def test_recreated_topics_are_not_appended(old, new, tmp_path):
+    def recreate(topic):
+        delete_topic(new, topic)
+        create_topic(new, topic, config=COMPACT)
+        produce(new, topic, named("b", 2))
+
+    partitions = {"orders-before": 1, "orders-during": 1, "orders-shrunk": 2}
+    for topic, count in partitions.items():
+        create_topic(old, topic, count, COMPACT)
+        produce(old, topic, named("a", 3), count - 1)
+    migrate(old, new)
+    recreate("orders-before")
+    recreate("orders-shrunk")
+    produce(new, "orders-during", named("c", 1))
+    operator = Operator(tmp_path, old, new)
+    operator.run(END_LINK + CONFIGURE)
+    with operator.mirror():
+        operator.rejects("orders-before-0 has records in cluster old", "2 partitions in cluster old, but only 1")
+        wait_for(lambda: len(records(old, "orders-during")) == 4, "appended record", 120, 0.3)
+        recreate("orders-during")
+        operator.rejects("orders-during-0 has records in cluster old")
+        assert [len(records(old, topic)) for topic in partitions] == [3, 4, 3]
+        for topic in partitions:
+            delete_topic(old, topic)
+        operator.run(WAIT)
+    for topic in partitions:
+        assert contents(old, topic) == contents(new, topic), topic
+
+
+def test_append_times_are_not_replaced(old, new, tmp_path):
+    create_topic(old, "orders", config={"message.timestamp.type": "LogAppendTime"})
+    produce(old, "orders", named("a", 3))
+    migrate(old, new)
+    produce(new, "orders", named("b", 2))
+    operator = Operator(tmp_path, old, new)
+    operator.run(END_LINK + CONFIGURE)
+    with operator.mirror():
+        operator.rejects("message.timestamp.type=LogAppendTime in cluster old")
+        assert len(records(old, "orders")) == 3
+        operator.run(
+            "martlet configs --bootstrap-server $OLD --alter --topic orders"
+            " --add-config message.timestamp.type=CreateTime")
+        operator.run(WAIT)
+    assert contents(old, "orders") == contents(new, "orders")
+
+
+def test_the_comparison_counts_each_difference(old, new, tmp_path):
+    for cluster in (old, new):
+        create_topic(cluster, "orders", 2)
+        create_topic(cluster, "orders-equal", config=COMPACT)
+        create_topic(cluster, "orders-state", config=COMPACT)
+        produce(cluster, "orders", [*named("a", 2), ("binary", b"\xff\t\n")])
+        produce(cluster, "orders-state", named("k", 3))
+    create_topic(old, "orders-deleted")
+    produce(new, "orders", named("aborted", 5), outcome="abort")
+    produce(new, "orders", named("b", 2), partition=1)
+    produce(old, "orders", named("a", 1))
+    produce(old, "orders-equal", [("k0", "first"), ("k0", "last"), ("k1", "first"), ("k1", None)])
+    produce(new, "orders-equal", [("k0", "last")])
+    produce(new, "orders-state", [("k0", None), ("k1", "changed")])
+    lines = Operator(tmp_path, old, new).run(COMPARE_DATA).splitlines()
+    assert [line for line in lines if line.startswith("orders")] == [
+        "orders-deleted: only in the old cluster", "orders: 3 in both, 2 missing, 1 extra",
+        "orders-equal: 1 in both, 0 missing, 0 extra", "orders-state: 1 in both, 1 missing, 2 extra"]
