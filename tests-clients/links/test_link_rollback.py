@@ -359,6 +359,24 @@ def test_append_times_are_not_replaced(old, new, tmp_path):
     assert contents(old, "orders") == contents(new, "orders")
 
 
+def test_unreadable_promotion_points_repeat_no_records(old, new_cluster, tmp_path):
+    new = new_cluster(1, "new", cluster_id=OTHER_CLUSTER_ID, **ALONE, **{
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true"})
+    new.start(120)
+    create_topic(old, "orders")
+    produce(old, "orders", named("a", 3))
+    migrate(old, new)
+    operator = Operator(tmp_path, old, new)
+    allow = "martlet acls --bootstrap-server $NEW --add --allow-principal User:ANONYMOUS --topic orders --operation "
+    operator.run(END_LINK + CONFIGURE + allow + "Read")
+    with operator.mirror():
+        operator.rejects("Allow DescribeConfigs on it")
+        operator.run(allow + "DescribeConfigs")
+        operator.run(WAIT)
+    assert contents(old, "orders") == contents(new, "orders")
+
+
 def test_the_comparison_counts_each_difference(old, new, tmp_path):
     for cluster in (old, new):
         create_topic(cluster, "orders", 2)
