@@ -115,11 +115,21 @@ final class DeferredDeletions {
             case .failure(let error): deletion.obstacle = error.description
             case .success(let report):
                 let unsaved = backups.covers(offset) ? nil : "no metadata backup has its configs"
-                guard let obstacle = gap(in: report, of: topic, isForced: isForced) ?? unsaved
-                else { return complete(id) }
+                let missing = gap(in: report, of: topic, isForced: isForced) ?? unsaved
+                guard let obstacle = missing ?? awaitedOffsets(in: report, deletion) else {
+                    return complete(id)
+                }
                 deletion.obstacle = obstacle
             }
         }
+    }
+
+    /// Describes offsets whose transaction still has time to end; `nil` if there are none.
+    private func awaitedOffsets(in report: DeletionReport, _ deletion: Deletion) -> String? {
+        guard let seen = deletion.seen, nowMs - seen.ms < DeletionReporter.transactionWaitMs,
+            report.coordinators.values.contains(where: { !$0.pending.isEmpty })
+        else { return nil }
+        return "an open transaction has offsets in it"
     }
 
     /// Describes a part of the topic that the store lacks; `nil` if there is none.

@@ -10,8 +10,8 @@ import RemoteLog
 /// Uploads this broker's partitions of a topic that is being deleted, and keeps its
 /// `DeletionReport` in the store up to date (ADR 84).
 final class DeletionReporter {
-    /// How long the open transactions may take to end before a log counts as final, in ms.
-    private static let transactionWaitMs: Int64 = 5000
+    /// How long the open transactions may take to end before the deletion proceeds, in ms.
+    static let transactionWaitMs: Int64 = 5000
 
     private let topicID: KafkaUUID
     private let context: TieringContext
@@ -32,6 +32,7 @@ final class DeletionReporter {
         self.context = context
         self.uploads = uploads
         startMs = context.scheduler.monotonicMs
+        report.deletedMs = context.scheduler.wallMs
     }
 
     /// Requests the uploads, and writes the report if it has changed.
@@ -57,15 +58,19 @@ final class DeletionReporter {
         report.coordinatorCount = coordinators.count
         for (name, partition) in coordinators where partition.leader == host.nodeID.rawValue {
             report.coordinators[name] = host.positions(in: topic, ofCoordinator: name).map { all in
-                let positions = all.map {
-                    DeletionReport.Position(
-                        group: $0.group, partition: $0.partition, offset: Offset($0.offset),
-                        metadata: $0.metadata)
-                }
-                return .init(leaderEpoch: partition.leaderEpoch, positions: positions)
+                .init(
+                    leaderEpoch: partition.leaderEpoch,
+                    positions: all.filter { !$0.isPending }.map(reported),
+                    pending: all.filter { $0.isPending }.map(reported))
             }
         }
         return report
+    }
+
+    private static func reported(_ position: TopicPosition) -> DeletionReport.Position {
+        .init(
+            group: position.group, partition: position.partition, offset: Offset(position.offset),
+            metadata: position.metadata)
     }
 
     private func survey(_ cell: PartitionCell) {

@@ -39,10 +39,13 @@ package struct DeletionReport: Equatable, Sendable {
     package struct Coordinator: Equatable, Sendable {
         package let leaderEpoch: Int32
         package let positions: [Position]
+        /// The offsets in open transactions, which the deletion drops even if they commit.
+        package let pending: [Position]
 
-        package init(leaderEpoch: Int32, positions: [Position]) {
+        package init(leaderEpoch: Int32, positions: [Position], pending: [Position] = []) {
             self.leaderEpoch = leaderEpoch
             self.positions = positions
+            self.pending = pending
         }
     }
 
@@ -52,6 +55,8 @@ package struct DeletionReport: Equatable, Sendable {
     package var coordinators: [TopicPartition: Coordinator] = [:]
     /// The number of partitions of those two topics.
     package var coordinatorCount = 0
+    /// When a broker last started its part of the deletion, in ms since 1970; `nil` if unknown.
+    package var deletedMs: Int64?
 
     package init() {}
 
@@ -60,6 +65,7 @@ package struct DeletionReport: Equatable, Sendable {
         logs.merge(later.logs) { $0.leaderEpoch > $1.leaderEpoch ? $0 : $1 }
         coordinators.merge(later.coordinators) { $0.leaderEpoch > $1.leaderEpoch ? $0 : $1 }
         coordinatorCount = max(coordinatorCount, later.coordinatorCount)
+        deletedMs = [deletedMs, later.deletedMs].compactMap { $0 }.max()
     }
 
     // MARK: Keys
@@ -97,16 +103,20 @@ package struct DeletionReport: Equatable, Sendable {
             ]
         }
         let coordinators = coordinators.sorted { $0.key < $1.key }.map { name, one -> JSONValue in
-            [
-                "topic": .string(name.topic), "partition": .integer(name.partition),
-                "leaderEpoch": .integer(one.leaderEpoch),
-                "positions": .array(one.positions.map(\.json)),
+            var members: [(String, JSONValue)] = [
+                ("topic", .string(name.topic)), ("partition", .integer(name.partition)),
+                ("leaderEpoch", .integer(one.leaderEpoch)),
+                ("positions", .array(one.positions.map(\.json))),
             ]
+            if !one.pending.isEmpty { members.append(("pending", .array(one.pending.map(\.json)))) }
+            return .object(JSONObject(members))
         }
-        let bytes = StoredJSON.encode([
+        var members: [(String, JSONValue)] = [
             ("logs", .array(logs)), ("coordinators", .array(coordinators)),
             ("coordinatorCount", .integer(coordinatorCount)),
-        ])
+        ]
+        if let deletedMs { members.append(("deletedMs", .integer(deletedMs))) }
+        let bytes = StoredJSON.encode(members)
         guard bytes.count <= limit else {
             throw StoreError(
                 .rejected,
@@ -122,6 +132,7 @@ package struct DeletionReport: Equatable, Sendable {
     package init(decoding bytes: [UInt8], key: String) throws(StoreError) {
         let root = try StoredJSON(decoding: bytes, key: key)
         coordinatorCount = try root.integer("coordinatorCount")
+        deletedMs = root.value["deletedMs"]?.int64
         for log in try root.objects("logs") {
             let start = Offset(try log.integer("start") as Int64)
             let end = Offset(try log.integer("end") as Int64)
@@ -133,10 +144,11 @@ package struct DeletionReport: Equatable, Sendable {
         for one in try root.objects("coordinators") {
             let name = TopicPartition(
                 topic: try one.string("topic"), partition: try one.integer("partition"))
-            var positions: [Position] = []
-            for position in try one.objects("positions") { positions.append(try .init(position)) }
+            let pending = one.value["pending"] == nil ? [] : try one.objects("pending")
             coordinators[name] = Coordinator(
-                leaderEpoch: try one.integer("leaderEpoch"), positions: positions)
+                leaderEpoch: try one.integer("leaderEpoch"),
+                positions: try one.objects("positions").map(Position.init),
+                pending: try pending.map(Position.init))
         }
     }
 }
@@ -178,6 +190,14 @@ extension StoreClient {
                 }
             }
         }
+    }
+
+    /// Reads the reports of a deleted topic that are not older than its catalogs.
+    package func loadDeletionReport(
+        of topic: StoreSurvey.Topic, then: @escaping Then<DeletionReport>
+    ) {
+        let written = topic.partitions.values.compactMap { $0.catalog?.version.generation }
+        loadDeletionReport(of: topic.id, since: written.max() ?? 0, then: then)
     }
 
     private func loadDeletionReport(_ key: String, then: @escaping Then<DeletionReport>) {

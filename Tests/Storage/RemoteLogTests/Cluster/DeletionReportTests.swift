@@ -25,6 +25,17 @@ import Testing
         #expect(throws: StoreError.self) { try report.encoded(limit: sample.count - 1) }
     }
 
+    @Test func keepsPendingOffsetsAndTheLatestTime() throws {
+        var later = DeletionReport()
+        later.deletedMs = 7
+        later.coordinators[.init(topic: "__consumer_offsets", partition: 7)] = .init(
+            leaderEpoch: 2, positions: [],
+            pending: [.init(group: "g", partition: 0, offset: Offset(15), metadata: "")])
+        #expect(try DeletionReport(decoding: later.encoded(), key: "k") == later)
+        later.merge(try DeletionReport(decoding: sample, key: "k"))
+        #expect(later.deletedMs == 7)
+    }
+
     @Test(arguments: [2, 3, 4] as [Int32])
     func laterReportCountsUnlessItsLeaderIsEarlier(epoch: Int32) throws {
         var report = try DeletionReport(decoding: sample, key: "k")
