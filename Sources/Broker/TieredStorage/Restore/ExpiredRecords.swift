@@ -79,7 +79,7 @@ package enum ExpiredRecords: String, CaseIterable {
         return try partitions.reduce(Int64(0)) { sum, one in
             sum.saturatingSum(
                 try expiredCount(
-                    one.segments, from: one.startOffset, one.epochs, config, nowMs: nowMs))
+                    one.expiringSegments, from: one.startOffset, one.epochs, config, nowMs: nowMs))
         }
     }
 

@@ -15,10 +15,14 @@ package struct PartitionSelection {
     /// The offsets that the deleted topic had after those in the store; `nil` if there were none,
     /// if they are unknown, or if a cut precedes them.
     package private(set) var lostOffsets: Range<Offset>?
+    /// Whether the selection ends before a stored batch with a later timestamp.
+    package private(set) var isCut = false
     /// The number of records after a cut whose batches are not later than its time.
     package private(set) var earlierRecords: Int64 = 0
     /// The first offset that was not searched for such records; `nil` if all were.
     package private(set) var unsearchedOffset: Offset?
+    /// The largest selected timestamp of each last segment that is selected in part, by key.
+    private var selectedTimestamps: [String: Int64] = [:]
 
     /// The size of the segments after a cut that are searched for earlier records, in bytes.
     private static let maxSearchedBytes = 256 << 20
@@ -44,6 +48,16 @@ package struct PartitionSelection {
     /// The offset after the last record.
     package var endOffset: Offset { segments.last?.used.upperBound ?? startOffset }
 
+    /// The segments with the timestamps by which they expire in the restored topic, whose leader
+    /// keeps only the selected batches of the last ones.
+    package var expiringSegments: [RemoteSegment] {
+        segments.map { stored in
+            var segment = stored
+            segment.maxTimestamp = selectedTimestamps[stored.key] ?? stored.maxTimestamp
+            return segment
+        }
+    }
+
     /// Returns the selection up to the first batch that has a timestamp after `timeMs`. It
     /// downloads the segment that has this batch, and later ones to count their earlier records.
     func cut(
@@ -65,6 +79,7 @@ package struct PartitionSelection {
                 guard let end else {
                     return cut(after: timeMs, from: index + 1, client, then: then)
                 }
+                kept.isCut = true
                 kept.lostOffsets = nil
                 kept.segments = segments.filter { max($0.used.lowerBound, startOffset) < end }
                 if kept.segments.count > index {
@@ -107,8 +122,8 @@ package struct PartitionSelection {
         earlierRecords += Int64(header.recordCount)
     }
 
-    /// Returns the selection with `openTransactions` set.
-    func findingOpenTransactions(_ client: StoreClient, then: @escaping StoreClient.Then<Self>) {
+    /// Returns the selection with `openTransactions` and `expiringSegments` set.
+    func inspectingEnd(_ client: StoreClient, then: @escaping StoreClient.Then<Self>) {
         var found = self
         let first = segments.lastIndex { $0.used.upperBound == $0.offsets.upperBound } ?? 0
         inParallel(Array(segments[first...]), limit: 1) { segment, done in
@@ -117,13 +132,16 @@ package struct PartitionSelection {
                     done(result.map { found.openTransactions = $0?.openTransactions ?? [:] })
                 }
             }
-            scan(segment, client, visit: { found.track($0) }, then: done)
+            scan(segment, client, visit: { found.track($0, in: segment) }, then: done)
         } then: { result in
             then(result.map { found })
         }
     }
 
-    private mutating func track(_ header: RecordBatchHeader) {
+    private mutating func track(_ header: RecordBatchHeader, in segment: RemoteSegment) {
+        if header.maxTimestamp > selectedTimestamps[segment.key] ?? RecordBatchHeader.noTimestamp {
+            selectedTimestamps[segment.key] = header.maxTimestamp
+        }
         guard header.isTransactional else { return }
         let first = openTransactions[header.producerID] ?? header.baseOffset
         openTransactions[header.producerID] = header.isControl ? nil : first

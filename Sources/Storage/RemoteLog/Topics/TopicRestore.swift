@@ -91,10 +91,7 @@ package final class TopicRestore {
 
     private func loadReport(then: @escaping StoreClient.Then<Void>) {
         guard sharesSegments else { return then(.success(())) }
-        let written = source.partitions.values.compactMap { $0.catalog?.version.generation }
-        client.loadDeletionReport(of: source.id, since: written.max() ?? 0) { [self] result in
-            then(result.map { report = $0 })
-        }
+        client.loadDeletionReport(of: source) { [self] in then($0.map { report = $0 }) }
     }
 
     private func loadDefinition(_ key: String, then: @escaping StoreClient.Then<Void>) {
@@ -122,7 +119,7 @@ package final class TopicRestore {
             result.continuing(then) { cut in
                 checkObjects(of: cut) { [self] result in
                     result.continuing(then) {
-                        cut.findingOpenTransactions(client) { [self] result in
+                        cut.inspectingEnd(client) { [self] result in
                             then(result.map { partitions[index] = $0 })
                         }
                     }

@@ -76,27 +76,36 @@ struct TopicRestoreCommand {
     private func run() throws {
         let untilMs = try options.value("--until").map(TimeArguments.dateTime) ?? .max
         let expiredRecords: ExpiredRecords? = try options.choice(ExpiredRecords.option)
+        let overrides = try configOverrides()
         let survey = try currentSurvey()
-        let source = try source(in: survey)
+        let source = try RestoreSource.choose(
+            named: sourceName, id: options.value("--topic-id"), in: survey, store)
         var random = SystemRandomNumberGenerator()
         let name = options.value("--as") ?? sourceName
         let id = KafkaUUID.random(using: &random)
         let restore: TopicRestore = try store.run { client, done in
-            let restore = TopicRestore(source, in: survey, as: name, id: id, client)
+            let restore = TopicRestore(source.topic, in: survey, as: name, id: id, client)
             restore.plan(untilMs: untilMs, isAbandoned: options.has("--abandoned")) {
                 done($0.map { restore })
             }
         }
+        let tail =
+            options.has("--abandoned")
+            ? LiveTopic.Tail() : try LiveTopic.tail(of: restore, untilMs: untilMs, cluster)
         let isWhole = !restore.report.logs.isEmpty && !options.has("--until")
         guard isWhole || restore.partitions.contains(where: { !$0.segments.isEmpty }) else {
             throw Failure(
                 "The store has no such records of topic \(sourceName).",
-                remedy: "martlet remote-storage describe lists the stored records.")
+                remedy: tail.missing.isEmpty
+                    ? "martlet remote-storage describe lists the stored records."
+                    : TopicRestoreVerdict.uploadRemedy)
         }
-        var topic = try newTopic(restore)
+        var topic = try newTopic(restore, overrides)
         try create(topic, id: id, validateOnly: true)
-        var verdict = TopicRestoreVerdict(restore, options, effectiveConfigs(of: topic, survey))
-        printPlan(restore)
+        var verdict = TopicRestoreVerdict(
+            restore, tail, options, effectiveConfigs(of: topic, survey))
+        printPlan(restore, source)
+        try verdict.checkUploads()
         try verdict.apply(expiredRecords, to: &topic)
         for warning in verdict.warnings { console.error("Warning: \(warning).") }
         try perform(restore, as: topic, verdict)
@@ -109,8 +118,16 @@ struct TopicRestoreCommand {
     {
         let offsets = RestoredOffsets(restore, options, cluster, console)
         try offsets.check()
-        guard !options.has("--dry-run") else { return }
-        try store.run { _, done in restore.write(makeFile: Self.temporaryFile, then: done) }
+        let isDryRun = options.has("--dry-run")
+        if !isDryRun {
+            try store.run { _, done in restore.write(makeFile: Self.temporaryFile, then: done) }
+            // Clients may have created the topic meanwhile, and started transactions in it.
+            try create(topic, id: restore.id, validateOnly: true)
+        }
+        let transactions = try InterruptedTransactions(in: topic.name, cluster)
+        for warning in transactions.warnings { console.error("Warning: \(warning).") }
+        guard !isDryRun else { return }
+        try transactions.abort()
         try create(topic, id: restore.id, validateOnly: false)
         let unrestoredGroups = offsets.commit()
         console.print(
@@ -146,27 +163,6 @@ struct TopicRestoreCommand {
         Set(try cluster.call { try await $0.listTopics(includingInternal: true) }.map(\.id))
     }
 
-    private func source(in survey: StoreSurvey) throws(Failure) -> StoreSurvey.Topic {
-        let all = survey.restorableTopics(named: sourceName)
-        let wanted = options.value("--topic-id")
-        let matching = all.filter { wanted == nil || $0.id.description == wanted }
-        if matching.count == 1 { return matching[0] }
-        guard !all.isEmpty else {
-            throw Failure(
-                "The remote store has no topic \(sourceName) that can be restored.",
-                remedy: "Only tiered topics are stored, and deleted ones only for "
-                    + "\(ConfigKey.martletRemoteDeletedTopicRetentionMs).")
-        }
-        let choices = all.map { topic in
-            let state = topic.isLive ? "exists" : topic.state == .deleted ? "deleted" : "excluded"
-            let segments = topic.partitions.values.flatMap { $0.catalog?.segments ?? [] }
-            return "\(topic.id) (\(state), \(Self.size(of: segments)))"
-        }
-        throw Failure(
-            "The stored topics named \(sourceName) are \(choices.joined(separator: ", ")).",
-            remedy: "Choose one with --topic-id.")
-    }
-
     private static func temporaryFile() throws(FileError) -> any StorageFile {
         let path = FileManager.default.temporaryDirectory.path + "/martlet-\(UUID())"
         let files = PosixFileSystem()
@@ -177,7 +173,20 @@ struct TopicRestoreCommand {
 
     // MARK: The new topic
 
-    private func newTopic(_ restore: TopicRestore) throws(Failure) -> NewTopic {
+    private func configOverrides() throws(Failure) -> [String: String] {
+        let overrides = ClientOptions.pairs(options.values("--topic-config"))
+        let key = ConfigKey.remoteStorageEnable.name
+        if let value = overrides[key], value.lowercased() != "true" {
+            throw Failure(
+                "--topic-config \(key)=\(value) is not possible, because a restored topic reads "
+                    + "its records from the remote store.", remedy: "Omit that config.")
+        }
+        return overrides
+    }
+
+    private func newTopic(
+        _ restore: TopicRestore, _ overrides: [String: String]
+    ) throws(Failure) -> NewTopic {
         let isCompacted = restore.partitions.contains { $0.source?.isBackup == true }
         let lossless = [
             "cleanup.policy": isCompacted ? "compact" : "delete", "retention.ms": "-1",
@@ -185,7 +194,7 @@ struct TopicRestoreCommand {
         ]
         var configs = restore.definition?.configs ?? lossless
         for key in Self.droppedConfigs { configs[key] = nil }
-        configs.merge(ClientOptions.pairs(options.values("--topic-config"))) { $1 }
+        configs.merge(overrides) { $1 }
         configs[RestoredTopic.key] =
             RestoredTopic(source: sourceName, id: restore.id, leaderEpoch: restore.leaderEpoch)
             .description
@@ -209,10 +218,12 @@ struct TopicRestoreCommand {
         guard error.kafkaError == .topicAlreadyExists else { throw error.failure }
         // The client repeats a request whose response was lost.
         if try topicIDs().contains(id) { return }
+        let count = (try? LiveTopic(topic.name, cluster))?.offsetCount
+        let content = count.map { " It has up to \(Formatting.count($0, "record"))." } ?? ""
         throw Failure(
-            "Topic \(topic.name) exists.",
-            remedy: "Choose another name with --as. If clients have created the topic again, you "
-                + "can also stop them and delete it.")
+            "Topic \(topic.name) exists.\(content)",
+            remedy: "Choose another name with --as. Deleting the topic destroys its records, so to "
+                + "reuse its name, stop its clients and save those records first.")
     }
 
     private func awaitLeaders(_ restore: TopicRestore) throws {
@@ -222,8 +233,9 @@ struct TopicRestoreCommand {
             guard end < selection.endOffset else { continue }
             throw Failure(
                 "Partition \(name) ends at offset \(end) instead of \(selection.endOffset).",
-                remedy: "Delete the topic, and check that the brokers use \(store.location) and "
-                    + "have \(ConfigKey.martletRemoteResumeEnable)=true.")
+                remedy: "Check that the brokers use \(store.location) and have "
+                    + "\(ConfigKey.martletRemoteResumeEnable)=true. Then save any records that "
+                    + "clients have written to the topic, delete it, and repeat the restore.")
         }
     }
 
@@ -252,17 +264,15 @@ struct TopicRestoreCommand {
 
     // MARK: Output
 
-    private static func size(of segments: [RemoteSegment]) -> String {
-        Formatting.bytes(segments.reduce(0) { $0 + Int64($1.size) })
-    }
-
-    private func printPlan(_ restore: TopicRestore) {
-        let size = Self.size(of: restore.partitions.flatMap(\.segments))
+    private func printPlan(_ restore: TopicRestore, _ source: RestoreSource) {
+        let size = RestoreSource.size(of: restore.partitions.flatMap(\.segments))
         let method = restore.sharesSegments ? "stay where they are" : "are copied"
         console.print(
             "Topic \(sourceName) (\(restore.source.id)) as \(restore.name): \(size) \(method).")
+        if let dating = source.dating { console.print(dating) }
         let rows = restore.partitions.map {
-            ["\($0.partition)", "\($0.startOffset)", "\($0.endOffset)", Self.size(of: $0.segments)]
+            let size = RestoreSource.size(of: $0.segments)
+            return ["\($0.partition)", "\($0.startOffset)", "\($0.endOffset)", size]
         }
         console.write("\n" + TextColumns.table(["PARTITION", "START", "END", "SIZE"], rows) + "\n")
     }

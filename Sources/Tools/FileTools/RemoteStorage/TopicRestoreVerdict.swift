@@ -11,23 +11,43 @@ import ToolSupport
 struct TopicRestoreVerdict {
     /// The maximum number of partitions or groups that one sentence names.
     private static let maxNames = 10
+    static let uploadRemedy =
+        "Upload the topic's last records with martlet remote-storage backup, which needs "
+        + "remote.log.copy.disable=false, and repeat the restore."
 
     private let restore: TopicRestore
+    private let tail: LiveTopic.Tail
     private let options: ParsedOptions
     private let configs: EffectiveTopicConfigs
     /// The warning about records that are past the retention.
     private var expiry: String?
 
     /// - Parameter configs: Those of the new topic.
-    init(_ restore: TopicRestore, _ options: ParsedOptions, _ configs: EffectiveTopicConfigs) {
+    init(
+        _ restore: TopicRestore, _ tail: LiveTopic.Tail, _ options: ParsedOptions,
+        _ configs: EffectiveTopicConfigs
+    ) {
         self.restore = restore
+        self.tail = tail
         self.options = options
         self.configs = configs
     }
 
-    /// Applies `choice` if the retention would delete restored records at once. Throws if it is
-    /// `nil` then, unless the source is live and deletes the same records.
+    /// Throws if the store lacks records from before the requested time. A copy without a time
+    /// proceeds, because the store never has all records of a topic whose producers are running.
+    func checkUploads() throws(Failure) {
+        guard options.has("--until"), !unuploaded.isEmpty else { return }
+        throw Failure(
+            "The restore would omit \(Self.list(unuploaded)), which are not uploaded yet.",
+            remedy: "\(Self.uploadRemedy) The time must be before that backup.")
+    }
+
+    /// Applies `choice`. Throws if it is `nil` and the retention would delete restored records at
+    /// once, unless the source is live and deletes the same records.
     mutating func apply(_ choice: ExpiredRecords?, to topic: inout NewTopic) throws {
+        if choice == .keep {
+            topic.configs.merge(["retention.ms": "-1", "retention.bytes": "-1"]) { $1 }
+        }
         let nowMs = Int64(Date().timeIntervalSince1970 * 1000)
         let count = try ExpiredRecords.count(in: restore.partitions, configs, nowMs: nowMs)
         guard count > 0 else { return }
@@ -37,13 +57,13 @@ struct TopicRestoreVerdict {
             + "retention.ms=\(configs.number(.retentionMs)) or "
             + "retention.bytes=\(configs.number(.retentionBytes))"
         guard choice != .keep else {
-            topic.configs.merge(["retention.ms": "-1", "retention.bytes": "-1"]) { $1 }
             expiry = "\(records), so both are set to -1"
             return
         }
         let option = ExpiredRecords.option
         expiry = "\(records), and expire at once; to keep them, restore with \(option) keep"
-        let isLikeSource = restore.source.isLive && !options.has("--topic-config")
+        let isLikeSource =
+            restore.source.isLive && !["--topic-config", "--until"].contains(where: options.has)
         guard choice == nil, !options.has("--dry-run"), !isLikeSource else { return }
         throw Failure(
             "Topic \(topic.name) would delete restored records at once: \(records).",
@@ -54,6 +74,7 @@ struct TopicRestoreVerdict {
     var warnings: [String] {
         var warnings = restore.partitions.flatMap { transactionWarnings($0) + cutWarnings($0) }
         warnings += losses.map { "\($0) were not uploaded before the deletion, and are lost" }
+        warnings += unuploaded.map { "\($0) are not uploaded yet, and are omitted" }
         warnings += doubts
         if restore.definition == nil {
             warnings.append(
@@ -76,27 +97,62 @@ struct TopicRestoreVerdict {
                 "\(restored), but \(Self.list(losses)) are lost.",
                 remedy: "Produce those records again. New records reuse their offsets.")
         }
+        guard unuploaded.isEmpty else {
+            throw Failure(
+                "\(restored), but without \(Self.list(unuploaded)), which are not uploaded yet.",
+                remedy: "\(Self.uploadRemedy) Choose another name, and if producers are running, "
+                    + "pass --until with a time before that backup.")
+        }
         // A group may never be meant to read the topic under another name.
         guard unrestoredGroups.isEmpty || restore.name != restore.source.name else {
             throw Failure(
                 "\(restored), but not the offsets of \(Self.list(unrestoredGroups)).",
                 remedy: "Stop those groups, and reset them to the offsets in the warnings.")
         }
-        let isComplete = doubts.isEmpty && unrestoredGroups.isEmpty
+        // A transaction that was open at the deletion may have committed after it.
+        let mayLackCommits =
+            restore.sharesSegments
+            && restore.partitions.contains { !$0.isCut && !$0.openTransactions.isEmpty }
+        let omitsEarlier = restore.partitions.contains { $0.earlierRecords > 0 }
+        let isComplete =
+            doubts.isEmpty && unrestoredGroups.isEmpty && !mayLackCommits && !omitsEarlier
         return isComplete ? "\(restored)." : "\(restored). It may be incomplete; see the warnings."
     }
 
     private var losses: [String] {
         restore.partitions.compactMap { selection in
-            selection.lostOffsets.map {
-                "offsets \($0.lowerBound) to \($0.upperBound - 1) of partition "
-                    + "\(selection.partition)"
-            }
+            selection.lostOffsets.map { Self.describe($0, of: selection.partition) }
+        }
+    }
+
+    private var unuploaded: [String] {
+        tail.missing.sorted { $0.key < $1.key }.map { Self.describe($0.value, of: $0.key) }
+    }
+
+    private static func describe(_ offsets: Range<Offset>, of partition: Int32) -> String {
+        "offsets \(offsets.lowerBound) to \(offsets.upperBound - 1) of partition \(partition)"
+    }
+
+    /// Describes the parts of the source that may be missing.
+    private var doubts: [String] {
+        guard !tail.unknown.isEmpty else { return deletionDoubts + pendingOffsets }
+        let names = Self.list(tail.unknown.map { "partition \($0)" })
+        return [
+            "no leader has reported the end of \(names), so any records from END on are omitted"
+        ]
+    }
+
+    private var pendingOffsets: [String] {
+        guard !options.has(RestoredOffsets.skipOption) else { return [] }
+        return restore.report.coordinators.sorted { $0.key < $1.key }.flatMap(\.value.pending).map {
+            "offset \($0.offset) of group \($0.group) in partition \($0.partition) was in an open "
+                + "transaction at the deletion, and is not restored; if that transaction commits "
+                + "or has committed, reset the group to it, or the group repeats records"
         }
     }
 
     /// Describes the parts that the deletion did not store, as with a release before 0.3.0.
-    private var doubts: [String] {
+    private var deletionDoubts: [String] {
         guard restore.sharesSegments, !options.has("--abandoned") else { return [] }
         let report = restore.report
         let unknown = restore.partitions.map(\.partition).filter { report.logs[$0] == nil }
@@ -132,7 +188,7 @@ struct TopicRestoreVerdict {
                     + "\(Formatting.count(Int(selection.earlierRecords), "record")) from before "
                     + "that time; if a producer's clock was ahead, pass a later --until")
         }
-        if let offset = selection.unsearchedOffset {
+        if let offset = selection.unsearchedOffset ?? tail.unsearched[selection.partition] {
             warnings.append(
                 "partition \(selection.partition) may have records from before that time from "
                     + "offset \(offset) on, where its segments are unreadable or were not searched")
