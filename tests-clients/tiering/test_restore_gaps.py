@@ -1,4 +1,5 @@
 """`restore-topic` names or prevents each way in which a restored topic could lack records or offsets."""
+# ruff: noqa: F811
 
 import concurrent.futures
 import datetime
@@ -85,6 +86,17 @@ def test_a_copy_names_the_tail_of_a_live_topic(node):
     text = restore(node, "--as", "copy", code=1)
     assert "without offsets 10 to 19 of partition 0, offsets 0 to 9 of partition 1" in text
     tiered.check(node, "copy", range(10))
+
+
+@pytest.mark.parametrize("policy", ["delete", "compact"])
+def test_a_copy_after_a_backup_has_no_gap(node, policy):
+    create_topic(node, TOPIC, 2, config=TIERED | {"cleanup.policy": policy})
+    producer = transaction(node)
+    producer.produce(TOPIC, "value", "key", partition=0)
+    producer.commit_transaction(120)
+    wait_for(lambda: tiered.offsets(node, TOPIC, tiered.LATEST) == [2, 0], "marker", 120, interval=0.1)
+    tiered.back_up(node)
+    assert "Warning" not in restore(node, "--as", "copy")
 
 
 def test_keep_applies_before_any_record_has_expired(node):
