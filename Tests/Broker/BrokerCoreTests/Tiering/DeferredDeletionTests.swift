@@ -94,7 +94,7 @@ import Testing
         try #require(exists(test))
         try #require(try test.node.connect().call(end, version: 3).errorCode == 0)
         test.run(seconds: 10)
-        let restored = try test.restore("t").partitions[0]
+        let restored = try test.restore("t", until: 60_000).partitions[0]
         #expect(restored.endOffset == Offset(7) && restored.openTransactions.isEmpty)
     }
 
@@ -115,7 +115,7 @@ import Testing
             return controller.deferringDeletions(in: decision).records != decision.records
         }
         #expect(isDeferred())
-        try controller.image.replay(.registerBrokerRecord(.init(brokerID: 9, brokerEpoch: 99)))
+        try controller.image.replay([.registerBrokerRecord(.init(brokerID: 9, brokerEpoch: 99))])
         #expect(!isDeferred())
     }
 }
