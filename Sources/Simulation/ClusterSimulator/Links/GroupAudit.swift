@@ -42,12 +42,14 @@ struct GroupAudit {
                 : admin.offset(of: group, at: $0).committedOffset
         }
         if try skippedOffsets().contains(offsets[1]) { return true }
+        // A reversed link keeps the offsets that only its own cluster has.
+        if site === admin.sites[0], offsets[0] >= 0, offsets[1] < 0 { return true }
         if mayHaveCommittedAtCopy(group), offsets[0] < offsets[1] { return true }
         return site.consumers[group]?.isRunning == true && offsets[0] != offsets[1]
     }
 
     /// Returns the positions from which a group would skip records that only the source has.
-    private func skippedOffsets() throws -> Range<Int64> {
+    func skippedOffsets() throws -> Range<Int64> {
         let start = try admin.logStart(of: key, at: site)
         return try admin.logStart(of: key, at: source) < start ? 0..<start : 0..<0
     }
@@ -126,11 +128,11 @@ struct GroupAudit {
     private func checkInheritedPosition(of group: String, skipped: Range<Int64>) throws {
         if mayHaveCommittedAtCopy(group) { return }
         let theirs = try admin.offset(of: group, at: source)
-        // A reversed link keeps the offsets that only this cluster has.
-        guard theirs.committedOffset != CommitHistory.none else { return }
         let found = try admin.offset(of: group, at: site)
-        if skipped.contains(theirs.committedOffset) || found.metadata != theirs.metadata
-            || !(copies(of: theirs.committedOffset) ~= found.committedOffset)
+        let offset = theirs.committedOffset
+        let expected = offset == CommitHistory.none ? offset...offset : copies(of: offset)
+        if skipped.contains(offset) || found.metadata != theirs.metadata
+            || !expected.contains(found.committedOffset)
         {
             try fail("\(group) is at \(found) instead of \(theirs)")
         }

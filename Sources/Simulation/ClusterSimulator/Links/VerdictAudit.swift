@@ -40,7 +40,7 @@ struct VerdictAudit {
 
     private func hasObstacle(_ item: LinkItem) throws -> Bool {
         switch item {
-        case .topic(let name): isLocal(name)
+        case .topic(let name): try isLocal(name) || lacksFirstRecords(name)
         case .group(let id): try groups.hasObstacle("\(id)")
         case .acls: false
         }
@@ -49,6 +49,11 @@ struct VerdictAudit {
     /// Returns whether the copy's cluster has a topic of its own under the name of a selected one.
     private func isLocal(_ topic: String) -> Bool {
         selected.contains(topic) && site.image.topics[topic] != nil && site.states[topic] == nil
+    }
+
+    /// Returns whether a copy starts later than its source. Only `LinkPlan.events` is purged.
+    private func lacksFirstRecords(_ topic: String) throws -> Bool {
+        try topic == LinkPlan.events.topic && !groups.skippedOffsets().isEmpty
     }
 
     // MARK: Topics
@@ -61,8 +66,9 @@ struct VerdictAudit {
         try audit.expect("some topics stay linked", at: site) {
             site.states.values.allSatisfy { $0.phase == .promoted }
         }
-        let named = site.verdict.settled.items.filter {
-            if case .topic = $0 { true } else { false }
+        let named = try site.verdict.settled.items.filter {
+            guard case .topic(let name) = $0 else { return false }
+            return try !lacksFirstRecords(name)
         }
         let missing = selected.filter { site.states[$0] == nil }
         try require(
