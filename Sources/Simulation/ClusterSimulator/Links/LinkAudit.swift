@@ -74,10 +74,16 @@ final class LinkAudit {
         let listed = Set(aborted ?? [])
         try require(
             listed.isSuperset(of: Self.open(in: copied))
-                && listed.isSubset(of: Self.open(in: deleted + copied))
-                && (aborted == [] || !isOrderly), at: site,
+                && listed.isSubset(of: Self.open(in: deleted + copied)), at: site,
             "\(key): the report lists \(aborted ?? []), not \(Self.open(in: copied).sorted())"
         )
+        // A producer that stays at the source can start a transaction after the last check.
+        let early = report?.aborted.first {
+            $0.partition == key.partition && $0.firstOffset < site.drainedEnds[key] ?? .max
+        }
+        try require(
+            early == nil || !isOrderly, at: site,
+            "\(key): an orderly promotion has aborted \(early as Any)")
         if aborted != [] { site.counts.count(.abortedTransaction) }
         let epochs = [site, source].map { $0.partition(key)?.leaderEpoch ?? 0 }
         try require(epochs[0] > epochs[1], at: site, "\(key) and its source have epochs \(epochs)")

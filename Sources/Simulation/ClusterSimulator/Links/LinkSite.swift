@@ -38,6 +38,8 @@ final class LinkSite {
     /// The time at which the cluster's link was requested, and each topic last entered each phase.
     var linkedNs: Int64 = 0
     private(set) var enteredNs: [String: [LinkedTopic.Phase: Int64]] = [:]
+    /// The end of each partition when its topic last entered `syncing`.
+    private(set) var drainedEnds: [PartitionKey: Int64] = [:]
     /// The stored verdict of the cluster's link.
     private(set) var verdict = LinkVerdict()
     /// The topics that were failed over because the source had deleted them.
@@ -186,6 +188,9 @@ final class LinkSite {
         world.trace.log(
             world.scheduler.now, "\(topic) is \(state.phase), report \(json ?? "missing")")
         enteredNs[topic, default: [:]][state.phase] = world.scheduler.now
+        for key in partitions where key.topic == topic && state.phase == .syncing {
+            drainedEnds[key] = end(of: key)
+        }
         for key in partitions where key.topic == topic && mayCut(topic) {
             former[key, default: []] += logs.removeValue(forKey: key)?.batches ?? []
         }
