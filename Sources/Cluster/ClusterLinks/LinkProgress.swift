@@ -90,8 +90,3 @@ struct LinkProgress {
         return Int64(sum >> 1)
     }
 }
-
-extension LinkedTopic {
-    /// Whether the offsets beyond the log's end will belong to other records than before.
-    var needsClamp: Bool { phase == .finishing || phase == .aligning && alignment == .truncate }
-}

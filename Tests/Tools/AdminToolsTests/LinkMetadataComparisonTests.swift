@@ -62,4 +62,11 @@ import Testing
         acls.promoted = ["orders"]
         #expect(acls.findings.map(\.weight) == [.note, .difference, .note, .note])
     }
+
+    @Test func expectsTheLiteralPartsOfANarrowedDenial() {
+        let whole = ACL(.deny, "User:app", .read, .topic, "*")
+        let parts = [ACLOperation.read, .write].map { ACL(.deny, "User:app", $0, .topic, "b") }
+        let acls = ACLComparison(source: [whole], copy: Set(parts), promoted: ["a"])
+        #expect(acls.findings.map(\.weight) == [.note, .note, .difference])
+    }
 }

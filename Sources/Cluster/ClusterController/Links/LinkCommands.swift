@@ -173,6 +173,8 @@ extension LinkChange {
                         + "Fail it over to keep it. Or consume the records that you need and "
                         + "delete it here, and the link copies it again.")
             }
+            next.rewindsGroups =
+                command.rewindsGroups || state.phase == .aligning && state.needsClamp
             next.alignment = .recopy
             next.alignedPartitions = []
             next.startOffsets = []

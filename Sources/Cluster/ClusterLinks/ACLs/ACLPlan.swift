@@ -13,6 +13,8 @@ struct ACLPlan {
 
     /// The source's ACLs that the link does not select.
     let omitted: [ACL]
+    /// The selected topics that an ALLOW names, and that the link does not know.
+    let unknownTopics: [String]
     /// The selected ACLs that this cluster lacks, and the link's that the source lacks.
     private let missing: [ACL]
     private let surplus: [Removal]
@@ -32,6 +34,11 @@ struct ACLPlan {
         let existing = Set(local.map(\.acl))
         let kept = Set(wanted)
         omitted = source.filter { !kept.contains($0) }
+        let named = wanted.filter { $0.resource == .topic && $0.pattern == .literal }
+            .filter { $0.permission == .allow }.map(\.name)
+        unknownTopics = Set(named).filter {
+            TopicName.flaw(of: $0) == nil && link.copies(topic: $0) && moved.topics[$0] == nil
+        }.sorted()
         missing = wanted.filter { !existing.contains($0) }
         surplus = local.filter { $0.isOwned && !kept.contains($0.acl) }.map { ($0.id, $0.acl) }
         unmatched = local.filter { link.isReverse && !$0.isOwned && !kept.contains($0.acl) }

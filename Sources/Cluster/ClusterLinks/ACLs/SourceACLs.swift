@@ -37,7 +37,7 @@ struct ACLChanges {
     var steps: [LinkStep] = []
     /// The source's ACLs that the link does not select.
     var omitted: [ACL] = []
-    /// The findings with the item `acls`.
+    /// The findings with items.
     var obstacles: [LinkFinding] = []
 }
 
@@ -60,16 +60,38 @@ extension LinkContext {
             let moved = MovedApplications(settings, image, states: states, cluster, source: source)
             let plan = ACLPlan(settings, image, source: source, moved)
             addGroups(to: plan, client, cluster) { [self] result in
-                then(
-                    result.flatMap { plan in
-                        let steps = plan.steps()
-                        let isKept = steps.isEmpty || host.controller.settings.authorization != nil
-                        let changes = ACLChanges(
-                            steps: steps, omitted: plan.omitted,
-                            obstacles: LinkFinding.keeping(plan.leftovers))
-                        return isKept ? .success(changes) : .failure(Self.noAuthorizer)
-                    })
+                switch result {
+                case .failure(let failure): then(.failure(failure))
+                case .success(let plan): conclude(plan, client, cluster, then: then)
+                }
             }
+        }
+    }
+
+    /// An ACL can reveal a topic that the source hides from the link's principal.
+    private func conclude(
+        _ plan: ACLPlan, _ client: SourceClient, _ cluster: SourceCluster,
+        then: @escaping SourceClient.Then<ACLChanges>
+    ) {
+        var changes = ACLChanges(
+            steps: plan.steps(), omitted: plan.omitted,
+            obstacles: LinkFinding.keeping(plan.leftovers))
+        guard changes.steps.isEmpty || host.controller.settings.authorization != nil else {
+            return then(.failure(Self.noAuthorizer))
+        }
+        let names = plan.unknownTopics.filter { cluster.topics[$0] == nil }
+        guard !names.isEmpty else { return then(.success(changes)) }
+        client.metadata(of: names) { result in
+            then(
+                result.map { found in
+                    for name in names {
+                        guard case .failure(let failure) = found.topic(name, copiedAs: nil),
+                            failure.kind == .denied
+                        else { continue }
+                        changes.obstacles.append(failure.about(.topic(name)))
+                    }
+                    return changes
+                })
         }
     }
 

@@ -14,6 +14,8 @@ package final class DryRun {
     private var findings: [LinkFinding] = []
     private let then: ([LinkFinding]) -> Void
 
+    private static let unusedTopic = "martlet-link-check-of-permissions"
+
     /// Starts the requests to the source.
     package static func start(
         _ settings: LinkSettings, host: any LinkHost, then: @escaping ([LinkFinding]) -> Void
@@ -61,32 +63,58 @@ package final class DryRun {
                     }
                     client.probe(preview.readable, in: cluster) { [self] failures in
                         findings += failures.map(preview.omission)
-                        checkGroups(cluster, preview)
+                        checkVisibility { [self] in checkGroups(cluster, preview) }
                     }
                 }
             }
         }
     }
 
+    /// Only a principal that may describe all topics learns that an unused name does not exist.
+    private func checkVisibility(then: @escaping () -> Void) {
+        let alternatives = TopicSelection.alternatives(of: requested.values["topics"] ?? ".*")
+        guard alternatives.contains(where: { TopicName.flaw(of: $0) != nil }) else { return then() }
+        client.metadata(of: [Self.unusedTopic]) { [self] result in
+            let topic = result.flatMap { $0.topic(Self.unusedTopic, copiedAs: nil) }
+            if case .failure(let failure) = topic, failure.kind == .denied {
+                add(
+                    .omitted,
+                    "The link's principal may describe only some of the source's topics. Others "
+                        + "that match topics are skipped unnoticed. Name them in topics, or grant "
+                        + "it DESCRIBE on all topics.")
+            }
+            then()
+        }
+    }
+
     private func checkGroups(_ cluster: SourceCluster, _ topics: TopicPreview) {
-        guard requested.copiesGroups else { return checkACLs(cluster) }
+        guard requested.copiesGroups else { return checkGroupList(cluster) }
         GroupPreview(context, client, cluster, topics: topics.copies).run { [self] found in
             findings += found
-            let request = DescribeClusterRequest(includeClusterAuthorizedOperations: true)
-            client.sendOptional(request, errorCode: \.errorCode) { [self] result in
-                let effect =
-                    "groups that the link's principal may not describe are skipped unnoticed."
-                switch result {
-                case .failure(let failure):
-                    note(
-                        failure,
-                        "Check that it grants DESCRIBE on the cluster. Without that, \(effect)")
-                case .success(let response):
-                    if ACLOperation.describe.isAmong(response.clusterAuthorizedOperations) { break }
-                    add(.denied, "Without DESCRIBE on the source cluster, \(effect)")
-                }
-                checkACLs(cluster)
+            checkGroupList(cluster)
+        }
+    }
+
+    /// A promotion requests no groups, but repeats this finding as a note.
+    private func checkGroupList(_ cluster: SourceCluster) {
+        guard requested.copiesGroups || context.settings.copiesGroups else {
+            return checkACLs(cluster)
+        }
+        let request = DescribeClusterRequest(includeClusterAuthorizedOperations: true)
+        client.sendOptional(request, errorCode: \.errorCode) { [self] result in
+            let effect = "groups that the link's principal may not describe are skipped unnoticed."
+            switch result {
+            case .failure(let failure):
+                note(
+                    failure, "Check that it grants DESCRIBE on the cluster. Without that, \(effect)"
+                )
+            case .success(let response):
+                if ACLOperation.describe.isAmong(response.clusterAuthorizedOperations) { break }
+                add(
+                    requested.copiesGroups ? .denied : .omitted,
+                    "Without DESCRIBE on the source cluster, \(effect)")
             }
+            checkACLs(cluster)
         }
     }
 

@@ -3,7 +3,7 @@ import KafkaText
 import KafkaWire
 
 /// The state of `GroupCopier` between rounds. Losing it only makes a promotion wait longer,
-/// except for `shareOffsets`.
+/// except for `moves` and `shareOffsets`.
 final class GroupMemory {
     /// One position of one group.
     struct Key: Hashable {
@@ -22,6 +22,8 @@ final class GroupMemory {
     var sightings: UTF8Dictionary<[TopicPartition: Sighting]> = [:]
     /// The copied offsets that the source lacked in the last round.
     var missing: Set<Key> = []
+    /// For each offset that a client has committed here, the source's when that was first seen.
+    var moves: [Key: Int64] = [:]
     /// The start offsets that the link has given to share groups.
     var shareOffsets: UTF8Dictionary<[TopicPartition: CopiedOffset]> = [:]
     /// When the current promotion found each group without a pending first offset (monotonic ms).

@@ -7,6 +7,8 @@ enum GroupOmission: Hashable {
     case rejected(LinkFinding.Kind, message: String)
     /// A client has committed here, and the source's offset is ahead.
     case committedInBoth
+    /// A client has committed here, and the source's offset has changed since but is behind.
+    case usedInBoth
     case membersHere
     case transactionHere
     case membersAtSource
@@ -28,7 +30,7 @@ enum GroupOmission: Hashable {
     var kind: LinkFinding.Kind {
         switch self {
         case .rejected(let kind, _): kind
-        case .committedInBoth, .membersHere, .shareAhead, .shareDeleted: .conflict
+        case .committedInBoth, .usedInBoth, .membersHere, .shareAhead, .shareDeleted: .conflict
         case .transactionHere, .membersAtSource, .transactionAtSource, .recentCommit: .waiting
         case .skippedRecords, .onlyHere, .unlinkedState, .shareProgress: .omitted
         }
@@ -53,6 +55,10 @@ enum GroupOmission: Hashable {
             "The group has committed offsets for \(topics) in this cluster, and those at the "
                 + "source are ahead, so it would repeat records. Let it catch up here, or delete "
                 + "its offsets here so that the link copies them again."
+        case .usedInBoth:
+            "The group has committed offsets for \(topics) in this cluster, and lower ones at the "
+                + "source since, so it could skip records. Unless it has really moved, delete its "
+                + "offsets here so that the link copies them again."
         case .membersHere:
             "The group's offsets are not copied: it has members in this cluster. Its offsets for "
                 + "\(topics) differ at the source. Stop those members until they are copied."

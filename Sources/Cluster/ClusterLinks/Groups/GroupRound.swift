@@ -49,9 +49,14 @@ final class GroupRound {
         topics[offset.partition.topic]?.state.generation == offset.origin
     }
 
+    /// Returns whether a client has committed a stored offset while its topic was linked.
+    func isCommittedHere(_ offset: CopiedOffset) -> Bool {
+        topics[offset.partition.topic]?.state.generation == 0 &- offset.origin
+    }
+
     /// Returns whether a stored offset is older than the topic's current link.
     func isInherited(_ offset: CopiedOffset) -> Bool {
-        topics[offset.partition.topic]?.state.generation.magnitude != offset.origin.magnitude
+        !isCopied(offset) && !isCommittedHere(offset)
     }
 
     /// Returns this cluster's offset for the same group and partition.

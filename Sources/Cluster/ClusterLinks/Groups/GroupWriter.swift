@@ -16,6 +16,9 @@ struct GroupWriter {
     private static let maxOffsets = 2000
 
     func write(_ fetched: [GroupReader.Fetched], then: @escaping () -> Void) {
+        memory.moves = memory.moves.filter { key, _ in
+            round.stored[key.group.string]?[key.partition].map(round.isCommittedHere) == true
+        }
         let all = fetched.flatMap { differences(of: $0.group, $0.found) }
         let topics = Set(all.map(\.source.partition.topic)).sorted().compactMap { round.topics[$0] }
         guard !topics.isEmpty else {
@@ -48,7 +51,14 @@ struct GroupWriter {
                 continue
             }
             offset.origin = topic.state.generation
-            if let local, local.origin == -offset.origin, local.offset >= offset.offset { continue }
+            if let local, round.isCommittedHere(local) {
+                let first = memory.moves[.init(offset)] ?? offset.offset
+                memory.moves[.init(offset)] = first
+                if first != offset.offset, local.offset > offset.offset {
+                    round.omit(offset, .usedInBoth)
+                }
+                if local.offset >= offset.offset { continue }
+            }
             guard local != offset || topic.state.phase == .syncing else { continue }
             differences.append(.init(group: group, source: offset, lag: found.lags[name]))
         }

@@ -15,8 +15,8 @@ import NodeStatus
 ///
 /// - Records are appended only in `ready(.fetch)`, which a divergence leaves until a comparison
 ///   has matched. Otherwise a source that was truncated would continue another history here.
-/// - Where topic IDs or leader epochs cannot reveal another history, every interruption counts as a
-///   divergence, and the comparison includes the last records (`TailComparison`).
+/// - Topic IDs and leader epochs cannot reveal every other history. So each interruption counts as
+///   a divergence, and the comparison includes the last records (`TailComparison`).
 /// - A cut starts only in `comparing` and is followed by another comparison, so no records are
 ///   removed, or kept, on the evidence of bounds that describe an earlier log.
 /// - Only a new revision or local leader epoch ends `stopped`. Neither new metadata nor a
@@ -54,8 +54,8 @@ final class CopiedPartition {
     private var firstCopy = FirstCopy.complete
     /// Whether the source has shown that it keeps no leader epochs for some of the log.
     private var sourceLacksEpochs = false
-    /// Whether the last fetch identified the topic only by its name, as before Kafka 3.1.
-    private var isFetchedByName = false
+    /// Whether the source has rejected the offset or the epoch of the last fetch.
+    private var isRejected = false
     /// If the next batch is too large, the time of the next attempt (monotonic ms).
     private var oversizedUntilMs: Int64?
     /// The timestamp of the last copied batch, and the last time at the source's end (ms).
@@ -127,16 +127,11 @@ final class CopiedPartition {
 
     private var startOffset: Offset { Offset(state.startOffset(of: name.partition)) }
 
-    /// Whether a fetch could continue another history at the source without an error.
-    private var lacksEvidence: Bool {
-        end > .zero
-            && (state.sourceTopicID == .zero || isFetchedByName || sourceLacksEpochs
-                || lastEpoch == .none && context.host.read(leader, \.hasRecords) == true)
-    }
+    private var hasRecords: Bool { context.host.read(leader, \.hasRecords) == true }
 
     /// Whether the last records must be compared before the next fetch.
     private var isInDoubt: Bool {
-        !continuity.holds(at: copy.source, context.host.now.monotonicMs) && lacksEvidence
+        !continuity.holds(at: copy.source, context.host.now.monotonicMs) && hasRecords
     }
 
     // MARK: The source's leader
@@ -240,22 +235,19 @@ final class CopiedPartition {
     func isAt(_ offset: Offset) -> Bool { offset == end }
 
     /// Applies the partition's part of a response.
-    func receive(_ data: FetchResponse.PartitionData, _ records: RawSpan, isByName: Bool) {
+    func receive(_ data: FetchResponse.PartitionData, _ records: RawSpan) {
         guard case .ready(.fetch, _) = copy else {
             preconditionFailure("\(name) cannot take records while it is \(copy)")
         }
         let error = KafkaError(code: data.errorCode)
-        if error == .offsetOutOfRange || data.divergingEpoch.endOffset >= 0 {
+        isRejected = error == .offsetOutOfRange || data.divergingEpoch.endOffset >= 0
+        if isRejected {
             note(.rejected)
             return apply(.diverged)
         }
         guard error == .none else { return suspend(LinkFinding(error, "\(name)", "Fetch")) }
         let scan = BatchScan(records, after: end)
-        let hadEvidence = !lacksEvidence
-        isFetchedByName = isByName
         sourceLacksEpochs = sourceLacksEpochs || scan.lacksEpoch
-        // The interruptions so far were not followed by a comparison.
-        if hadEvidence, lacksEvidence { return apply(.diverged) }
         status.sourceEndOffset = max(0, data.highWatermark)
         if !records.isEmpty { append(records, scan) }
         firstCopy.advance(to: end, sourceEnd: Offset(data.highWatermark))
@@ -344,7 +336,7 @@ final class CopiedPartition {
                     compareLater(nil)
                     break
                 }
-                if lacksEvidence, alignment.action == .proceed {
+                if hasRecords, alignment.action == .proceed {
                     return compareTail(alignment, with: source, then: then)
                 }
                 perform(alignment, then: then)
@@ -407,8 +399,12 @@ final class CopiedPartition {
         case .proceed:
             apply(.matched(isAligning: state.phase == .aligning))
             status.problem = nil
+            // A slow comparison is no interruption.
+            if let source = copy.source {
+                continuity.requested(at: source, context.host.now.monotonicMs)
+            }
             // A fetch that fails again must back off.
-            if state.phase != .aligning, !isNew { apply(.suspended) }
+            if state.phase != .aligning, !isNew, isRejected { apply(.suspended) }
         case .skip(let range): skip(range, of: alignment, then: then)
         case .cut(let cut):
             apply(.cutStarted)

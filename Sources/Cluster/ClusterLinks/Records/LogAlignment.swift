@@ -62,7 +62,7 @@ struct LogAlignment {
             if isPurged { return .cut(.restart(at: sourceStart, setsAside: false)) }
             return followsExpiry ? .skip(end..<sourceStart) : .stop(expired)
         }
-        // Without epochs, no earlier record is known to be the source's.
+        // The epochs have failed, so no earlier record is known to be the source's.
         if let difference { return permission == .truncate ? restart : .stop(replaced(difference)) }
         let hasOtherEpoch = sourceEpoch != .none && sourceEpoch < lastEpoch
         let agreed = min(sourceEnd, sharedEnd, end)
@@ -94,7 +94,7 @@ struct LogAlignment {
         LinkFinding(
             .diverged, "\(partition)",
             "The source has another record at offset \(offset) than the copy, as after an unclean "
-                + "election, or after its topic was deleted and created again. Fail the topic "
+                + "election, a restore of its disks, or a recreation of its topic. Fail the topic "
                 + "over, or truncate the partition, which sets its whole copy aside.")
     }
 

@@ -168,7 +168,7 @@ final class SourceFetcher {
                 let key = TopicPartition(topic: name, partition: data.partitionIndex)
                 guard let partition = waiting.removeValue(forKey: key) else { continue }
                 let range = if case .inFrame(let range) = data.records { range } else { 0..<0 }
-                partition.receive(data, bytes.extracting(range), isByName: !topic.topic.isEmpty)
+                partition.receive(data, bytes.extracting(range))
                 if case .records = partition.need { continue }
                 interrupted()
             }

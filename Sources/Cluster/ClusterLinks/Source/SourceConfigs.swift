@@ -88,6 +88,7 @@ extension SourceConfigs {
         var configs: [String: String] = [:]
         var differences: [String] = []
         var losesRecords = false
+        var obstacles: [LinkFinding] = []
         for (key, value) in retention(of: topic) {
             guard let current = local.value(named: key), current != value else { continue }
             let keepsAll = CopiedConfigs.keepsAll(current, of: value)
@@ -98,17 +99,27 @@ extension SourceConfigs {
             let isRequired = topic == TopicName.schemas && value == .list(["compact"])
             if isRequired || isLinks && !keepsAll && CopiedConfigs.keepsAll(value, of: current) {
                 configs[key] = value.description
+            } else if isLinks, !isCompacted, current.list?.contains("compact") == true {
+                obstacles.append(Self.compaction(of: topic, source: value))
             } else if !keepsAll || own[key] != nil || isOverride(key) {
                 differences.append("\(key)=\(current.description) (source: \(value.description))")
                 losesRecords = losesRecords || !keepsAll
             }
         }
-        guard !differences.isEmpty else { return (configs, []) }
+        guard !differences.isEmpty else { return (configs, obstacles) }
         let message =
             "With retention=own, the copy keeps \(differences.joined(separator: ", ")). "
             + (losesRecords ? "It may delete records that the source keeps. " : "")
             + "If the source's value is intended, set it here with martlet configs."
-        return (configs, [LinkFinding(.omitted, topic, message)])
+        return (configs, obstacles + [LinkFinding(.omitted, topic, message)])
+    }
+
+    private static func compaction(of topic: String, source: ConfigValue) -> LinkFinding {
+        let message =
+            "The copy is still compacted, but the source keeps all records of a key. If "
+            + "cleanup.policy=\(source.description) is intended, set it here with martlet configs, "
+            + "and then run martlet link recopy --force --topics \(topic)."
+        return LinkFinding(.omitted, topic, message).about(.topic(topic), in: [topic])
     }
 
     private func isOverride(_ key: String) -> Bool {

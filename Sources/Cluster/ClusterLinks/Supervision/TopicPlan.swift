@@ -66,6 +66,21 @@ struct TopicPlan {
                 fail(name, error, isLinked: own != nil)
             }
         }
+        if link.isReverse { noteLocalTopics() }
+    }
+
+    /// Notes the selected topics that the source may have deleted before the reversal.
+    private mutating func noteLocalTopics() {
+        let image = controller.image
+        for name in image.topics.names
+        where link.selects(topic: name) && !cluster.isReserved(name) && name != TopicName.schemas
+            && cluster.topics[name] == nil && !image.isLinked(name)
+        {
+            let message =
+                "Only this cluster has the topic. If it was deleted at the source on purpose, "
+                + "delete it here too, or the next reversal brings it back."
+            notes.append(LinkFinding(.omitted, name, message))
+        }
     }
 
     fileprivate mutating func fail(_ name: String, _ failure: LinkFinding, isLinked: Bool) {
@@ -139,7 +154,8 @@ struct TopicPlan {
         if !link.followsRetention {
             let changes = configs.laterRetention(of: local.name, state, link, in: controller)
             step.configs.merge(changes.configs) { $1 }
-            notes += changes.findings
+            obstacles += changes.findings.filter { $0.item != nil }
+            notes += changes.findings.filter { $0.item == nil }
         }
         if !step.configs.isEmpty || step.partitions > local.partitions.count { steps.append(step) }
         let replicas = local.partitions.map(\.replicas.count).max() ?? 0

@@ -98,7 +98,13 @@ extension LinkSession {
             let isFailing = topic.reported.contains { $0.problem != nil } || options.has("--force")
             if action == .truncate ? !stopped.isEmpty : isFailing {
                 let partitions = action == .truncate ? stopped : []
-                try send([:], LinkCommand(action, topics: [topic.name], partitions: partitions))
+                var command = LinkCommand(action, topics: [topic.name], partitions: partitions)
+                // A source that was rolled back counts as unavailable.
+                let replaced: [LinkFinding.Kind?] = [.diverged, .unavailable]
+                command.rewindsGroups =
+                    action == .recopy
+                    && topic.reported.contains { replaced.contains($0.problem?.kind) }
+                try send([:], command)
             } else if topic.state.phase != .aligning {
                 continue
             }

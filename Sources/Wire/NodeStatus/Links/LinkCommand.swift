@@ -33,6 +33,8 @@ package struct LinkCommand: Equatable, Sendable {
     package var partitions: [Int32]
     /// For `promote`, the items that it may leave behind.
     package var accepted: [LinkItem]
+    /// For `recopy`, whether the source may have other records at the offsets of the old copy.
+    package var rewindsGroups = false
 
     package init(
         _ action: Action, topics: [String] = [], partitions: [Int32] = [], accepted: [LinkItem] = []
@@ -49,6 +51,7 @@ package struct LinkCommand: Equatable, Sendable {
             "action": .string(action.rawValue), "topics": .array(topics.map(JSONValue.string)),
             "partitions": .integers(partitions),
             "accepted": accepted.isEmpty ? nil : .array(accepted.map { .string("\($0)") }),
+            "rewindsGroups": rewindsGroups ? .boolean(true) : nil,
         ]).description
     }
 
@@ -60,6 +63,7 @@ package struct LinkCommand: Equatable, Sendable {
         self.init(
             action, topics: fields.texts("topics"), partitions: fields.numbers("partitions"),
             accepted: fields.texts("accepted").compactMap(LinkItem.init))
+        rewindsGroups = fields.flag("rewindsGroups")
         let counts = [
             ("topics", topics.count), ("partitions", partitions.count),
             ("accepted", accepted.count),

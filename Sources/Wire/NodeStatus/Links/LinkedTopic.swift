@@ -57,6 +57,8 @@ package struct LinkedTopic: Equatable, Sendable {
     package var alignment: Alignment?
     /// The partitions that `aligning` applies to; empty for all.
     package var alignedPartitions: [Int32] = []
+    /// Whether the last `recopy` moves the groups back to the start of the new copy.
+    package var rewindsGroups = false
     /// The number of partitions at the promotion. Later ones share no records with the source.
     package var sharedPartitions: Int32?
     /// In `syncing`, the sum of the source's end offsets.
@@ -80,6 +82,12 @@ package struct LinkedTopic: Equatable, Sendable {
         self.phase = phase
         self.sourceClusterID = sourceClusterID
         self.sourceTopicID = sourceTopicID
+    }
+
+    /// Whether the offsets beyond the log's end will belong to other records than before.
+    package var needsClamp: Bool {
+        let isCut = alignment == .truncate || alignment == .recopy && rewindsGroups
+        return phase == .finishing || phase == .aligning && isCut
     }
 
     /// Returns the offset at which a partition's copy starts, unless the source starts later.
@@ -106,6 +114,7 @@ package struct LinkedTopic: Equatable, Sendable {
             "syncedMs": .integer(syncedMs), "startOffsets": .integers(startOffsets),
             "alignment": alignment.map { .string($0.rawValue) },
             "alignedPartitions": .integers(alignedPartitions),
+            "rewindsGroups": rewindsGroups ? .boolean(true) : nil,
             "sharedPartitions": sharedPartitions.map { .integer($0) },
             "drainedEnds": drainedEnds.map { .integer($0) }, "isForced": .boolean(isForced),
             "producerIDLimit": .integer(producerIDLimit),
@@ -130,6 +139,7 @@ package struct LinkedTopic: Equatable, Sendable {
         startOffsets = fields.numbers("startOffsets")
         alignment = fields.choice("alignment")
         alignedPartitions = fields.numbers("alignedPartitions")
+        rewindsGroups = fields.flag("rewindsGroups")
         sharedPartitions = fields.number("sharedPartitions")
         drainedEnds = fields.number("drainedEnds")
         isForced = fields.flag("isForced")

@@ -148,7 +148,9 @@ struct ACLComparison {
         let extra = copy.subtracting(source).map { acl in
             let isOwn = !isReverse && !principals.contains(UTF8Key(acl.principal))
             let isRevoked = acl.permission == .allow && hasMoved(acl)
-            return Self.finding(acl, only: .copy, isExpected: isOwn || isRevoked)
+            // The link narrows a DENY that also covers moved applications.
+            let isPart = acl.pattern == .literal && source.contains { $0.implies(acl) }
+            return Self.finding(acl, only: .copy, isExpected: isOwn || isRevoked || isPart)
         }
         return (missing + extra).sorted { UTF8Key($0.subject) < UTF8Key($1.subject) }
     }
@@ -161,5 +163,13 @@ struct ACLComparison {
             + "\(acl.resource.name) \(acl.name) (\(acl.pattern.name))"
         return VerificationFinding(
             isExpected ? .note : .difference, .acl, subject, "only \(side.location).")
+    }
+}
+
+extension ACL {
+    /// Returns whether this ACL has the effect of a literal one on that one's resource.
+    fileprivate func implies(_ literal: ACL) -> Bool {
+        covers(literal.name)
+            && ACL(permission, principal, operation, resource, literal.name, host: host) == literal
     }
 }

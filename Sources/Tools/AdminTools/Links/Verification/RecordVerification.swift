@@ -111,7 +111,7 @@ final class RecordVerification {
         if index < pair.state.startOffsets.count {
             one.firstSelected = pair.state.startOffsets[index]
         }
-        one.isCompacted = pair.source.has(policy: "compact") || pair.copy.has(policy: "compact")
+        one.isCompacted = pair.source.has(policy: "compact")
         let retentionMs = pair.copy.number("retention.ms")
         if pair.copy.has(policy: "delete"), pair.copy.number("retention.bytes") >= 0 {
             one.expiryMs = 0
