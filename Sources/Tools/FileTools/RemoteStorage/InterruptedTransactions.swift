@@ -1,6 +1,7 @@
 import KafkaText
 import KafkaWire
 import MartletClient
+import RemoteLog
 import ToolSupport
 
 /// The open transactions that have written to a deleted topic whose name a restore reuses.
@@ -11,11 +12,22 @@ struct InterruptedTransactions {
     private let topic: String
     private let cluster: AdminSession
     private var ids: [String] = []
+    /// The producers that had an open transaction at the deletion, and that no coordinator lists.
+    private var unlisted: [ProducerID] = []
 
-    /// - Parameter topic: The name of the restored topic, which does not exist yet.
-    init(in topic: String, _ cluster: AdminSession) throws {
-        self.topic = topic
+    /// - Parameter restore: The restore, whose topic does not exist yet.
+    init(of restore: TopicRestore, _ cluster: AdminSession) throws {
+        topic = restore.name
         self.cluster = cluster
+        let producers = Set(
+            restore.partitions.filter { !$0.isCut }.flatMap(\.openTransactions.keys))
+        if restore.name == restore.source.name, !producers.isEmpty {
+            // The list omits the transactional IDs that the caller may not describe.
+            let listed = try cluster.call {
+                try await $0.listTransactions(producers: producers.sorted())
+            }
+            unlisted = producers.subtracting(listed.map(\.producerID)).sorted()
+        }
         let open = try cluster.call { try await $0.listTransactions(states: ["Ongoing"]) }
             .map(\.transactionalID)
         let described = try cluster.call { await $0.describeTransactions(exactIDs: open) }
@@ -32,10 +44,17 @@ struct InterruptedTransactions {
 
     /// The warnings to print with the plan.
     var warnings: [String] {
-        ids.map {
+        let fenced = ids.map {
             "transactional ID \($0) still has an open transaction in the deleted topic \(topic), "
                 + "so the restore aborts all of it and fences its producer"
         }
+        let unfenced = unlisted.map {
+            "the transactional ID of producer \($0) was not found, so the producer is not fenced, "
+                + "and could commit its open transaction without its earlier records in topic "
+                + "\(topic); stop that producer, or restore with the DESCRIBE and WRITE "
+                + "permissions on its transactional ID"
+        }
+        return fenced + unfenced
     }
 
     /// Aborts the transactions at their coordinators, so that their commits fail.

@@ -23,9 +23,17 @@ struct LiveTopic {
     /// The offsets of the partitions whose leader has reported them.
     private var offsets: [Int32: Range<Offset>] = [:]
 
-    /// Returns `nil` if the cluster does not describe a topic with this name.
+    /// Returns `nil` if the cluster does not describe a topic with this name. Throws if the
+    /// caller may not describe it.
     init?(_ name: String, _ cluster: AdminSession) throws {
         let described = try cluster.call { try await $0.describeTopics([name]) }
+        if case .failure(let error)? = described[name],
+            error.kafkaError == .topicAuthorizationFailed
+        {
+            throw Failure(
+                "The end of topic \(name) cannot be read without the DESCRIBE permission on it.",
+                remedy: "Grant that permission, and repeat the restore.")
+        }
         guard case .success(let topic)? = described[name] else { return nil }
         self.cluster = cluster
         id = topic.id

@@ -16,6 +16,11 @@ struct RestoredOffsets {
         var offsets: [TopicPartition: CommittedOffset] = [:]
 
         var name: String { isShareGroup ? "share group \(id)" : "group \(id)" }
+
+        var offsetList: String {
+            offsets.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value.offset)" }
+                .joined(separator: ", ")
+        }
     }
 
     static let skipOption = "--skip-offsets"
@@ -52,12 +57,16 @@ struct RestoredOffsets {
         groups = byID.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    /// Throws if the topic gets its old name and a group has members. They would start to read
-    /// without their offsets, which the coordinator accepts only for an empty group.
+    /// Prints all offsets, so that the groups can be reset if the command is interrupted.
+    func printPlan() {
+        for group in groups { console.print("Offsets of \(group.name): \(group.offsetList)") }
+    }
+
+    /// Throws if the topic gets its old name, and a group has members or denies the commit. The
+    /// members would start to read without their offsets, which only an empty group accepts.
     func check() throws {
-        guard !groups.isEmpty else { return }
-        console.print("Groups with offsets: \(TopicRestoreVerdict.list(groups.map(\.id))).")
-        guard restore.name == restore.source.name else { return }
+        guard !groups.isEmpty, restore.name == restore.source.name else { return }
+        try checkPermissions()
         let listed = try cluster.call { try await $0.listGroups() }
         let active = Set(
             listed.filter { !["Empty", "Dead"].contains($0.state) }.map { UTF8Key($0.id) })
@@ -70,6 +79,33 @@ struct RestoredOffsets {
                 + "ones do.")
     }
 
+    /// Commits to a partition that cannot exist, because a coordinator authorizes that first.
+    private func checkPermissions() throws(Failure) {
+        let partition = TopicPartition(topic: restore.name, partition: .max)
+        let probe = [partition: CommittedOffset(Offset.zero, metadata: "")]
+        var denied: [String] = []
+        for group in groups {
+            var code: KafkaError?
+            do {
+                let results = try cluster.call { try await $0.alterGroupOffsets(group.id, probe) }
+                if case .failure(let error)? = results[partition] { code = error.kafkaError }
+            } catch {
+                code = (error as? ClientError)?.kafkaError
+                // An unavailable coordinator must not prevent the restore of the records.
+                guard code == .groupAuthorizationFailed else { break }
+            }
+            if code == .groupAuthorizationFailed { denied.append(group.name) }
+            let topic = "topic \(restore.name)"
+            if code == .topicAuthorizationFailed, !denied.contains(topic) { denied.append(topic) }
+        }
+        guard !denied.isEmpty else { return }
+        throw Failure(
+            "The offsets cannot be restored without the READ permission on "
+                + "\(TopicRestoreVerdict.list(denied)).",
+            remedy: "Grant that permission, or pass \(Self.skipOption) to let all groups start as "
+                + "new ones do.")
+    }
+
     /// Commits the offsets, and returns the groups for which that failed. It prints their offsets.
     func commit() -> [String] {
         let deadline = Deadline(milliseconds: Self.metadataTimeoutMs)
@@ -78,8 +114,7 @@ struct RestoredOffsets {
                 try commit(group, until: deadline)
                 return nil
             } catch {
-                let offsets = group.offsets.sorted { $0.key < $1.key }
-                    .map { "\($0.key)=\($0.value.offset)" }.joined(separator: ", ")
+                let offsets = group.offsetList
                 console.error(
                     "Warning: the offsets of \(group.name) are not restored (\(offsets)): \(error)")
                 return group.name

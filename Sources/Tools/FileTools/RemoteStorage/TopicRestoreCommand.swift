@@ -117,6 +117,8 @@ struct TopicRestoreCommand {
         throws
     {
         let offsets = RestoredOffsets(restore, options, cluster, console)
+        offsets.printPlan()
+        console.flush()
         try offsets.check()
         let isDryRun = options.has("--dry-run")
         if !isDryRun {
@@ -124,7 +126,7 @@ struct TopicRestoreCommand {
             // Clients may have created the topic meanwhile, and started transactions in it.
             try create(topic, id: restore.id, validateOnly: true)
         }
-        let transactions = try InterruptedTransactions(in: topic.name, cluster)
+        let transactions = try InterruptedTransactions(of: restore, cluster)
         for warning in transactions.warnings { console.error("Warning: \(warning).") }
         guard !isDryRun else { return }
         try transactions.abort()
@@ -133,6 +135,7 @@ struct TopicRestoreCommand {
         console.print(
             "Created topic \(topic.name). Waiting for its leaders, which continue without this "
                 + "command and log problems as remote-resume-failed.")
+        console.flush()
         try awaitLeaders(restore)
         console.print(try verdict.conclusion(unrestoredGroups: unrestoredGroups))
     }
