@@ -4,6 +4,7 @@
 import concurrent.futures
 import datetime
 import re
+import subprocess
 import time
 
 import confluent_kafka
@@ -11,7 +12,7 @@ import pytest
 from confluent_kafka import TopicPartition
 
 import tiered
-from martlet_server import wait_for
+from martlet_server import BINARY, wait_for
 from share_queues import create_topic, martlet
 from test_backup_verdicts import TIERED, commit, committed, consumer, delete, node, settings, write_at  # noqa: F401
 from test_topic_restore import TOPIC, restore
@@ -177,6 +178,33 @@ def test_a_deletion_waits_for_offsets_in_an_open_transaction(node, tmp_path):
     if not is_in_time and "offset 90 of group billing" in text:
         pytest.skip("the machine is too busy to commit within the wait of the deletion")
     assert "Warning" not in text and committed(node, "billing")[0][0] == 90
+
+
+def test_the_offsets_are_printed_before_the_topic_exists(node):
+    create_topic(node, TOPIC, 2, config=TIERED)
+    tiered.write(node, TOPIC, range(50), 2)
+    for number in range(11):
+        commit(node, f"g{number}", [number, 40])
+    delete(node)
+    lines = {f"Offsets of group g{number}: {TOPIC}-0={number}, {TOPIC}-1=40" for number in range(11)}
+    assert lines <= set(restore(node, "--dry-run").splitlines())
+    command = [BINARY, "remote-storage", "restore-topic", "--bootstrap-server", node.bootstrap, "--topic", TOPIC]
+    with subprocess.Popen(command + node.command()[2:], stdout=subprocess.PIPE, text=True) as process:
+        try:
+            wait_for(lambda: TOPIC in martlet(node, "topics", "--list").stdout.split(), "topic", 120)
+        finally:
+            process.kill()
+        assert lines <= set(process.stdout.read().splitlines())
+
+
+def test_a_period_of_zero_spares_an_earlier_deletion(node):
+    create_topic(node, TOPIC, config=TIERED)
+    tiered.write(node, TOPIC, range(50))
+    delete(node)
+    martlet(node, "configs", "--alter", "--entity-type", "brokers", "--entity-default",
+            "--add-config", "martlet.remote.deleted.topic.retention.ms=0")
+    assert PLAIN_SUCCESS in restore(node)
+    tiered.check(node, TOPIC, range(50))
 
 
 def test_namesakes_are_dated_and_ordered_by_their_deletion(node):

@@ -9,7 +9,8 @@ extension Controller {
         let configs = topicConfigs(of: topic)
         var config = LogConfig(
             configs, producerIDExpirationMs: brokerConfigs.number(.producerIDExpirationMs))
-        let isFrozen = configs.flag(.martletReadOnly) || configs.flag(.martletRemoteDeleting)
+        let isFrozen =
+            configs.flag(.martletReadOnly) || configs.numberIfSet(.martletRemoteDeleting) != nil
         config.access = access(to: topic, isFrozen: isFrozen)
         guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
         let store = if case .readOnly = mode { stores.source } else { stores.own }

@@ -100,7 +100,7 @@ package protocol TierController: AnyObject {
     /// Binds a read-only topic to its source, if this node is still the active controller.
     func bind(_ topic: ReadOnlyTopic, to id: KafkaUUID, partitions: Int)
     /// Deletes a marked topic, if this node is still the active controller.
-    func completeDeletion(of id: KafkaUUID)
+    func completeDeletion(of id: KafkaUUID, isBackedUp: Bool)
     /// Stops the node after a fatal error.
     func failNode(_ reason: String)
 }

@@ -41,7 +41,7 @@ extension BrokerConfigs {
         "martlet.remote.deleted.topic.retention.ms", "martlet.remote.resume.enable",
         "martlet.disk.min.free.bytes", "martlet.remote.new.topics", "martlet.repair.accepted.loss",
         "martlet.scrub.bytes.per.second", "martlet.scrub.interval.ms", "martlet.scrub.request",
-        "martlet.replica.slow.ms", "martlet.tombstone.grace.ms",
+        "martlet.replica.slow.ms", "martlet.tombstone.grace.ms", "martlet.remote.grace.periods",
         "martlet.links.deleted.topics", "martlet.remote.recovery.point.interval.ms",
         "martlet.remote.owner", "martlet.remote.upload.interval.ms", "max.connection.creation.rate",
         "max.connections", "max.connections.per.ip", "max.connections.per.ip.overrides",

@@ -114,7 +114,8 @@ import Testing
         // `TieringRuleTests` covers the keys that depend on a remote store.
         let taken = Set(
             Self.taken.map(\.key)
-                + ["history", "new.topics", "owner"].map { "martlet.remote.\($0)" })
+                + ["grace.periods", "history", "new.topics", "owner"].map { "martlet.remote.\($0)" }
+        )
         var cluster = try TestCluster()
         for definition in BrokerConfigs.all where !definition.isReadOnly {
             let key = definition.name

@@ -299,9 +299,9 @@ public final class NodeController {
     }
 
     /// Deletes a marked topic, if this node is still the active controller.
-    package func completeDeletion(of id: KafkaUUID) {
+    package func completeDeletion(of id: KafkaUUID, isBackedUp: Bool) {
         guard let active = role.writable else { return }
-        active.write(active.decider.completeDeletion(of: id))
+        active.write(active.decider.completeDeletion(of: id, isBackedUp: isBackedUp))
         runUntilIdle()
     }
 

@@ -47,7 +47,7 @@ extension ClusterBackup {
                         !partition.removingReplicas.contains($0)
                     }
                     return Partition(replicas: kept, leaderEpoch: partition.leaderEpoch)
-                })
+                }, graceMs: image.markedGraceMs(of: topic.name))
         }
     }
 
@@ -58,9 +58,8 @@ extension ClusterBackup {
             let resource = "\(type.description.lowercased()) \(name)"
             return omitted.append("the config \(config.name) of \(resource)")
         }
-        guard type != .topic, ![OwnerConfig.key, HistoryConfig.key].contains(config.name) else {
-            return
-        }
+        let state = [OwnerConfig.key, HistoryConfig.key, ConfigKey.martletRemoteGracePeriods.name]
+        guard type != .topic, !state.contains(config.name) else { return }
         records.append(.configRecord(config))
     }
 

@@ -109,6 +109,7 @@ final class MetadataBackups {
 
     private func run(_ writer: BackupWriter, _ backup: ClusterBackup, of host: any TierHost) {
         writer.retention.graceMs = context.number(.martletRemoteDeletedTopicRetentionMs)
+        writer.retention.unsavedGraceMs = host.image.unsavedGraceMs
         writer.retention.sweepIntervalMs = context.number(.remoteLogManagerTaskIntervalMs)
             .saturatingProduct(Self.maxIdleIntervals)
         writer.update(to: backup) { [self] result in

@@ -86,7 +86,7 @@ final class DeferredDeletions {
         let isForced = controller.topicConfigs(of: topic.name).flag(.remoteLogCopyDisable)
         let limitMs = min(
             controller.gracePeriodMs(of: topic.name), isForced ? Self.forcedWaitMs : .max)
-        guard nowMs - seen.ms < limitMs else { return complete(topic.id) }
+        guard nowMs - seen.ms < limitMs else { return complete(topic.id, markedAt: seen.offset) }
         if nowMs - seen.ms >= Self.firstWarningMs, nowMs >= deletion.nextWarningMs {
             deletion.nextWarningMs = nowMs + Self.warningIntervalMs
             let reason =
@@ -117,7 +117,7 @@ final class DeferredDeletions {
                 let unsaved = backups.covers(offset) ? nil : "no metadata backup has its configs"
                 let missing = gap(in: report, of: topic, isForced: isForced) ?? unsaved
                 guard let obstacle = missing ?? awaitedOffsets(in: report, deletion) else {
-                    return complete(id)
+                    return complete(id, markedAt: offset)
                 }
                 deletion.obstacle = obstacle
             }
@@ -149,7 +149,10 @@ final class DeferredDeletions {
         return missing.map { "no leader of \($0.name) has stored the offsets of its groups" }
     }
 
-    private func complete(_ id: KafkaUUID) {
-        context.effects.controllerJobs.append { $0.completeDeletion(of: id) }
+    private func complete(_ id: KafkaUUID, markedAt offset: Offset) {
+        let isBackedUp = backups.covers(offset)
+        context.effects.controllerJobs.append {
+            $0.completeDeletion(of: id, isBackedUp: isBackedUp)
+        }
     }
 }

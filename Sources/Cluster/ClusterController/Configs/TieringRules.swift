@@ -7,7 +7,9 @@ import KafkaWire
 extension Controller {
     private static let enableKey = ConfigKey.remoteStorageEnable
     private static let sourceKey = ConfigKey.martletRemoteSourceTopic
-    private static let stateKeys = ["martlet.remote.owner", "martlet.remote.history"]
+    private static let stateKeys = [
+        "martlet.remote.owner", "martlet.remote.history", ConfigKey.martletRemoteGracePeriods.name,
+    ]
     private static let deletingKey = ConfigKey.martletRemoteDeleting
     private static let newTopicsKey = ConfigKey.martletRemoteNewTopics
 

@@ -10,8 +10,25 @@ extension SupportedFeatures {
 
 extension MetadataImage {
     /// Returns whether a topic is read-only until its deletion completes.
-    package func isDeleting(_ topic: String) -> Bool {
-        configs[.topic(topic)].flagIfSet(.martletRemoteDeleting) == true
+    package func isDeleting(_ topic: String) -> Bool { markedGraceMs(of: topic) != nil }
+
+    /// Returns the grace period with which a topic's deletion was requested, in ms; `nil` if the
+    /// topic is not marked.
+    package func markedGraceMs(of topic: String) -> Int64? {
+        configs[.topic(topic)].numberIfSet(.martletRemoteDeleting)
+    }
+
+    /// The grace periods of the last topics whose mark no metadata backup was known to have, in ms.
+    package var unsavedGraceMs: [KafkaUUID: Int64] {
+        var periods: [KafkaUUID: Int64] = [:]
+        for fields in unsavedPeriods.map({ $0.split(separator: ":") }) where fields.count == 2 {
+            if let id = KafkaUUID(String(fields[0])) { periods[id] = Int64(fields[1]) }
+        }
+        return periods
+    }
+
+    fileprivate var unsavedPeriods: [String] {
+        configs[.allBrokers].listIfSet(.martletRemoteGracePeriods) ?? []
     }
 }
 
@@ -20,6 +37,8 @@ extension Controller {
     /// The longest delay of a DeleteTopics response, in ms. It is below the default timeout of
     /// clients and of forwarded requests.
     private static let maxResponseDelayMs: Int64 = 20_000
+    /// The maximum length of `martlet.remote.grace.periods`. A config has at most 32,767 bytes.
+    private static let maxUnsavedPeriods = 500
 
     /// Returns the decision of `deleteTopics`, in which the topics that have a grace period are
     /// only marked. The caller must have a remote store.
@@ -36,23 +55,39 @@ extension Controller {
             }
             guard !image.isDeleting(name) else { continue }
             let key = ConfigKey.martletRemoteDeleting.name
-            marks.append(.configRecord(ConfigRecord(.topic(name), key, "true")))
+            let period = "\(gracePeriodMs(of: name))"
+            marks.append(.configRecord(ConfigRecord(.topic(name), key, period)))
         }
         return Decision(decision.response, records: marks + records(removing: removed))
     }
 
-    /// Returns the time for which the store would keep a topic after its deletion, in ms.
+    /// Returns the time for which the store would keep a topic after its deletion, in ms. A marked
+    /// topic keeps the period of its mark, unless the configured one is positive and lower.
     package func gracePeriodMs(of topic: String) -> Int64 {
+        let configuredMs = brokerConfigs.number(.martletRemoteDeletedTopicRetentionMs)
+        if let markedMs = image.markedGraceMs(of: topic) {
+            return configuredMs > 0 ? min(markedMs, configuredMs) : markedMs
+        }
         let isUploaded =
             TopicName.backedUp.contains(topic) || topicConfigs(of: topic).flag(.remoteStorageEnable)
         guard isUploaded, !TopicName.isInternal(topic) else { return 0 }
-        return brokerConfigs.number(.martletRemoteDeletedTopicRetentionMs)
+        return configuredMs
     }
 
     /// Deletes a marked topic. The decision is empty if there is none with this ID.
-    package func completeDeletion(of id: KafkaUUID) -> Decision<Void> {
-        let isMarked = image.topics[id].map { image.isDeleting($0.name) } == true
-        return Decision((), records: records(removing: isMarked ? [id] : []))
+    ///
+    /// - Parameter isBackedUp: Whether a metadata backup has the mark. Otherwise the cluster's
+    ///   configs keep the grace period.
+    package func completeDeletion(of id: KafkaUUID, isBackedUp: Bool) -> Decision<Void> {
+        guard let name = image.topics[id]?.name, image.isDeleting(name) else {
+            return Decision((), records: [])
+        }
+        guard !isBackedUp else { return Decision((), records: records(removing: [id])) }
+        let periods = image.unsavedPeriods + ["\(id):\(gracePeriodMs(of: name))"]
+        let record = ConfigRecord(
+            .allBrokers, ConfigKey.martletRemoteGracePeriods.name,
+            periods.suffix(Self.maxUnsavedPeriods).joined(separator: ","))
+        return Decision((), records: [.configRecord(record)] + records(removing: [id]))
     }
 
     private func records(removing ids: [KafkaUUID]) -> [MetadataRecord] {

@@ -85,6 +85,7 @@ extension ClusterBackup.Topic {
         return .members([
             "name": .string(name), "id": .string(id.description),
             "configs": .object(JSONObject(sorted)), "partitions": .array(partitions.map(\.json)),
+            "graceMs": graceMs.map { .integer($0) },
         ])
     }
 
@@ -92,6 +93,7 @@ extension ClusterBackup.Topic {
         self.init(
             name: try object.string("name"), id: try object.uuid("id"), configs: [:], partitions: []
         )
+        graceMs = object.value["graceMs"]?.int64
         guard let members = object.value["configs"]?.object?.members else {
             throw object.invalid("configs")
         }

@@ -11,14 +11,18 @@ package struct ClusterBackup: Equatable, Sendable {
         package var configs: [String: String]
         /// The partitions, by index.
         package var partitions: [Partition]
+        /// The grace period in ms with which the topic's deletion was requested, if it was.
+        package var graceMs: Int64?
 
         package init(
-            name: String, id: KafkaUUID, configs: [String: String], partitions: [Partition]
+            name: String, id: KafkaUUID, configs: [String: String], partitions: [Partition],
+            graceMs: Int64? = nil
         ) {
             self.name = name
             self.id = id
             self.configs = configs
             self.partitions = partitions
+            self.graceMs = graceMs
         }
     }
 

@@ -12,6 +12,8 @@ package final class TopicRetention {
 
     /// `martlet.remote.deleted.topic.retention.ms`.
     package var graceMs: Int64 = 0
+    /// The grace periods of deleted topics that the last backup may lack, in ms.
+    package var unsavedGraceMs: [KafkaUUID: Int64] = [:]
     /// The minimum time between two searches for a topic's unused shared segments, in ms.
     package var sweepIntervalMs: Int64 = 0
     private let client: StoreClient
@@ -25,24 +27,28 @@ package final class TopicRetention {
         self.generation = generation
     }
 
-    /// Records a topic's deletion, and starts its grace period if one is configured.
+    /// The longest period that remains for any deleted topic, in ms.
+    private var limitMs: Int64 { graceMs > 0 ? graceMs : .max }
+
+    /// Records a topic's deletion, and starts the grace period with which it was requested. The
+    /// configured period applies to a topic that was deleted without a mark.
     ///
     /// - Parameter backup: The last backup before the deletion.
     func recordDeletion(
         of id: KafkaUUID, in backup: ClusterBackup?, _ objects: ClusterObjects,
         then: @escaping StoreClient.Then<Void>
     ) {
-        guard graceMs > 0 else {
+        let topic = backup?.topics.first { $0.id == id }
+        let periodMs = min(unsavedGraceMs[id] ?? topic?.graceMs ?? graceMs, limitMs)
+        guard periodMs > 0 else {
             return client.recordDeletion(of: id, generation: generation, then: then)
         }
         // A rollback of the disks can revive a topic whose period had started.
         let earlier = (objects.retained[id]?.graces ?? []).map(RetainedTopic.Entry.grace)
-        let start = { [client, graceMs] in
-            client.put(.grace(ms: graceMs), of: id, replacing: earlier, then: then)
+        let start = { [client] in
+            client.put(.grace(ms: periodMs), of: id, replacing: earlier, then: then)
         }
-        guard let backup, let topic = backup.topics.first(where: { $0.id == id }) else {
-            return start()
-        }
+        guard let backup, let topic else { return start() }
         var single = ClusterBackup(
             clusterID: backup.clusterID, metadataOffset: backup.metadataOffset)
         single.topics = [topic]
@@ -101,8 +107,7 @@ package final class TopicRetention {
                 return countDown(record.pendings, { .pending(ms: $0) }, of: id, then: counted)
             }
             ended.remove(id)
-            let limit = graceMs > 0 ? graceMs : .max
-            countDown(record.graces, { .grace(ms: $0) }, of: id, limit: limit, then: counted)
+            countDown(record.graces, { .grace(ms: $0) }, of: id, limit: limitMs, then: counted)
         } then: { result in
             then(result.map { ended })
         }

@@ -38,6 +38,11 @@ extension BrokerConfigs {
             "Milliseconds that a deleted topic's objects stay in the store, so that it can be "
                 + "restored. The active controller's value applies."),
         implemented(
+            "martlet.remote.grace.periods", .list, nil, .any, .low, .clusterWide,
+            "Grace periods of the last topics that were deleted without a metadata backup, as "
+                + "`ID:MILLISECONDS`. Only the controller sets it."
+        ).hidden,
+        implemented(
             "martlet.remote.resume.enable", .boolean, "true", .any, .low, .clusterWide,
             "Whether a leader that has lost its log continues after the uploaded records, and "
                 + "waits for the store to do so. Otherwise it starts at offset 0."),

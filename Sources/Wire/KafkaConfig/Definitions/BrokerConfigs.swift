@@ -27,7 +27,7 @@ public enum BrokerConfigs {
         "leader.replication.throttled.rate", "follower.replication.throttled.rate",
         "martlet.internal.topics", "martlet.remote.history", "martlet.remote.owner",
         "martlet.links.deleted.topics", "martlet.repair.accepted.loss", "martlet.scrub.request",
-        "replica.alter.log.dirs.io.max.bytes.per.second",
+        "martlet.remote.grace.periods", "replica.alter.log.dirs.io.max.bytes.per.second",
     ]
 
     /// Keys of TLS stores that may change dynamically only with a listener prefix.

@@ -152,9 +152,9 @@ public enum TopicConfigs {
                 + "can be set only when the topic is created."
         ).hidden,
         implemented(
-            "martlet.remote.deleting", .boolean, "false", .any, .low, .resource,
-            "Whether the topic is read-only, and is deleted as soon as the remote store has its "
-                + "last records. Only the controller sets it."
+            "martlet.remote.deleting", .long, nil, .any, .low, .resource,
+            "Grace period in milliseconds of a topic that is read-only, and is deleted as soon as "
+                + "the remote store has its last records. Only the controller sets it."
         ).hidden,
         implemented(
             "martlet.read.only", .boolean, "false", .any, .medium, .resource,

@@ -19,7 +19,6 @@ extension ConfigKey<Bool> {
     public static var martletConnectEnabled: Self { Self("martlet.connect.enabled") }
     public static var martletGatewayReadOnly: Self { Self("martlet.gateway.read.only") }
     public static var martletReadOnly: Self { Self("martlet.read.only") }
-    public static var martletRemoteDeleting: Self { Self("martlet.remote.deleting") }
     public static var martletRemoteNewTopics: Self { Self("martlet.remote.new.topics") }
     public static var martletRemoteResumeEnable: Self { Self("martlet.remote.resume.enable") }
     public static var martletShareFairnessEnable: Self { Self("martlet.share.fairness.enable") }
@@ -382,6 +381,7 @@ extension ConfigKey<Int64?> {
     public static var logRollJitterMs: Self { Self("log.roll.jitter.ms") }
     public static var logRollMs: Self { Self("log.roll.ms") }
     public static var martletMemoryMax: Self { Self("martlet.memory.max") }
+    public static var martletRemoteDeleting: Self { Self("martlet.remote.deleting") }
     public static var numNetworkThreads: Self { Self("num.network.threads") }
     public static var numReplicaAlterLogDirsThreads: Self { Self("num.replica.alter.log.dirs.threads") }
     public static var saslLoginConnectTimeoutMs: Self { Self("sasl.login.connect.timeout.ms") }
@@ -545,5 +545,6 @@ extension ConfigKey<[String]?> {
     public static var martletGatewayAllowedOrigins: Self { Self("martlet.gateway.allowed.origins") }
     public static var martletInternalTopics: Self { Self("martlet.internal.topics") }
     public static var martletLinksDeletedTopics: Self { Self("martlet.links.deleted.topics") }
+    public static var martletRemoteGracePeriods: Self { Self("martlet.remote.grace.periods") }
     public static var martletRepairAcceptedLoss: Self { Self("martlet.repair.accepted.loss") }
 }

@@ -55,17 +55,41 @@ import Testing
         #expect(try test.restore("t", as: "b", until: 1).partitions[0].lostOffsets == nil)
     }
 
-    @Test(arguments: ["forced", "0", "expired"])
+    @Test(arguments: ["forced", "1", "0", "expired"])
     func waitEndsWithoutAResponseOfTheStore(cause: String) throws {
         let test = try node()
         test.stores.holds = { _ in true }
         try test.delete("t", expecting: .requestTimedOut)
         if cause == "forced" { try test.alter(Self.forced) }
-        if cause == "0" { try test.alterBrokers(Self.graceKey, "0") }
+        if Int(cause) != nil { try test.alterBrokers(Self.graceKey, cause) }
         test.run(seconds: 580)
-        #expect(exists(test) == (cause == "expired"))
+        #expect(exists(test) == ["0", "expired"].contains(cause))
         test.run(seconds: 30)
         #expect(!exists(test))
+    }
+
+    @Test(arguments: ["waiting", "deleted", "forced"], ["0", "1"])
+    func onlyAPositivePeriodChangesARequestedDeletion(state: String, period: String) throws {
+        let test = try node()
+        test.stores.fails = { state != "deleted" || $0.writes("retained/") ? TestStores.down : nil }
+        let request = DeleteTopicsRequest(topics: [.init(name: "t")], timeoutMs: 0)
+        _ = try test.node.connect().send(request, version: 6)
+        test.run(seconds: 1)
+        if state == "forced" { try test.alter(Self.forced) }
+        test.run(seconds: 10)
+        try #require(exists(test) == (state == "waiting"))
+        try test.alterBrokers(Self.graceKey, period)
+        try test.kill()
+        test.run(seconds: 10)
+        test.stores.fails = { _ in nil }
+        test.run(seconds: 200)
+        try #require(!exists(test))
+        if period == "1" {
+            #expect(try test.bucket.survey().restorableTopics(named: "t").isEmpty)
+        } else {
+            let end = try test.restore("t").partitions[0].endOffset
+            #expect(end == Offset(state == "forced" ? 4 : 5))
+        }
     }
 
     @Test func markCannotBeSetOrRemoved() throws {
@@ -78,10 +102,10 @@ import Testing
             ])
             return try test.node.connect().call(request).responses[0].errorCode
         }
-        #expect(try alter(to: "true") == KafkaError.invalidConfig.rawValue)
+        #expect(try alter(to: "1") == KafkaError.invalidConfig.rawValue)
         test.stores.fails = { _ in TestStores.down }
         try test.delete("t", expecting: .requestTimedOut)
-        #expect(try alter(to: "false") == KafkaError.invalidConfig.rawValue)
+        #expect(try alter(to: "0") == KafkaError.invalidConfig.rawValue)
     }
 
     @Test func transactionThatEndsInTimeIsRestoredWhole() throws {
