@@ -85,7 +85,8 @@ import Testing
         test.run(seconds: 200)
         try #require(!exists(test))
         if period == "1" {
-            #expect(try test.bucket.survey().restorableTopics(named: "t").isEmpty)
+            let survey = try #require(test.stores.own).survey()
+            #expect(survey.restorableTopics(named: "t").isEmpty)
         } else {
             let end = try test.restore("t").partitions[0].endOffset
             #expect(end == Offset(state == "forced" ? 4 : 5))
