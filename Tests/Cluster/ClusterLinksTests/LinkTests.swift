@@ -174,6 +174,18 @@ import Testing
         #expect(broker.controller.image.topics["orders"]?[0]?.leaderEpoch == 6000)
     }
 
+    @Test func aFailoverReleasesALocalTopicWhoseCopyHasNotBegun() throws {
+        let broker = try copied()
+        var state = try #require(broker.state)
+        state.phase = .aligning
+        state.alignment = .requireEmpty
+        try broker.controller.image.replay([
+            .configRecord(ConfigRecord(.topic("orders"), "martlet.link.state", state.json))
+        ])
+        #expect(broker.command(.failover) == .none && broker.state == nil)
+        #expect(broker.configured.links["east"]?.verdict.settled.items == [.topic("orders")])
+    }
+
     @Test(arguments: [Int32(1), 2])
     func aFailoverMarksItsEndIfAReplicaIsAbsent(replicas: Int32) throws {
         let broker = try copied()

@@ -72,7 +72,7 @@ extension LinkChange {
         case .create: break
         case .delete: try delete(link, try self.topics([], of: link))
         case .promote: try promote(topics, of: link, isWhole: isWhole, command.accepted)
-        case .failover: failOver(topics, of: link, isWhole: isWhole)
+        case .failover: try failOver(topics, of: link, isWhole: isWhole)
         case .cancel:
             let waiting = topics.filter(\.state.phase.awaitsSource)
             if link.mode == .promote, !waiting.isEmpty { set("mode", to: nil, inLink: link.name) }
@@ -110,13 +110,22 @@ extension LinkChange {
         for key in link.values.keys.sorted() { set(key, to: nil, inLink: link.name) }
     }
 
-    private mutating func failOver(_ topics: Topics, of link: LinkSettings, isWhole: Bool) {
+    private mutating func failOver(
+        _ topics: Topics, of link: LinkSettings, isWhole: Bool
+    ) throws(DecisionFailure) {
         let copies = topics.filter { $0.state.phase.isCopy && $0.state.phase != .stopping }
+        // A local topic that was still being checked may hold this cluster's own records.
+        let uncopied = copies.filter { $0.state.alignment == .requireEmpty }.map(\.topic)
         if !copies.isEmpty || isWhole && link.mode == .copy {
-            abandonOpenItems(of: link, with: Set(copies.map(\.topic.name)), isWhole: isWhole)
+            abandonOpenItems(
+                of: link, with: Set(copies.map(\.topic.name)), uncopied: uncopied.map(\.name),
+                isWhole: isWhole)
         }
         if isWhole { set("mode", to: "failover", inLink: link.name) }
-        for (topic, state) in copies { enter(.stopping, state, of: topic.name) }
+        for topic in uncopied { try release(topic) }
+        for (topic, state) in copies where state.alignment != .requireEmpty {
+            enter(.stopping, state, of: topic.name)
+        }
     }
 
     private mutating func promote(

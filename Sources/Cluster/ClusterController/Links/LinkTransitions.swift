@@ -129,13 +129,17 @@ extension LinkChange {
         case .expired where state.phase.copies:
             let known = image.linkReport(of: topic.name) ?? LinkReport(setAside: [])
             store(known.adding(expired: step.report?.expired ?? []), of: topic.name)
-        case .release where state.alignment == .requireEmpty:
-            store(nil, of: topic.name)
-            set(ConfigKey.martletLinkReport.name, to: nil, inTopic: topic.name)
-            try raiseEpochs(of: topic, by: 1)
+        case .release where state.alignment == .requireEmpty: try release(topic)
         case .advance: try advance(topic, state, step, link)
         default: throw Self.outdated
         }
+    }
+
+    /// Takes a topic out of its link before anything was copied into it.
+    mutating func release(_ topic: TopicImage) throws(DecisionFailure) {
+        store(nil, of: topic.name)
+        set(ConfigKey.martletLinkReport.name, to: nil, inTopic: topic.name)
+        try raiseEpochs(of: topic, by: 1)
     }
 
     private mutating func update(

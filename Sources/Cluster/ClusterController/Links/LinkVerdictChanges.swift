@@ -51,12 +51,20 @@ extension LinkChange {
     }
 
     /// Records the items that a failover of some topics leaves behind.
-    mutating func abandonOpenItems(of link: LinkSettings, with topics: Set<String>, isWhole: Bool) {
+    ///
+    /// - Parameter uncopied: those of `topics` whose copy had not begun.
+    mutating func abandonOpenItems(
+        of link: LinkSettings, with topics: Set<String>, uncopied: [String], isWhole: Bool
+    ) {
         var verdict = link.verdict
         let concerned = verdict.open.listed.filter {
             isWhole || $0.concerns(topics, isWhole: false)
         }
-        verdict.settle(LinkVerdict.Items(concerned, unlisted: verdict.open.unlisted))
+        let omitted = uncopied.map {
+            LinkFinding(.omitted, $0, "Its copy had not begun. The local topic is unchanged.")
+                .about(.topic($0), in: [])
+        }
+        verdict.settle(LinkVerdict.Items(concerned + omitted, unlisted: verdict.open.unlisted))
         store(verdict, of: link)
     }
 

@@ -3,8 +3,8 @@ import KafkaRecords
 import KafkaWire
 import NodeStatus
 
-/// Fetches the last copied records again and compares them with the copy. An old source has no topic
-/// IDs or leader epochs, and one that returns from a snapshot uses its epochs again.
+/// Fetches the last copied records again and compares them with the copy. An old source has no
+/// topic IDs or leader epochs, and one that returns from a snapshot uses its epochs again.
 ///
 /// If compaction has left no offset in a window at which both sides have a record, the comparison
 /// continues with a larger window before it.
