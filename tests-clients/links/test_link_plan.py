@@ -160,7 +160,8 @@ def test_the_dry_run_lists_what_would_be_lost(source, destination):
     one(findings, "retention=own")
 
     findings = dry_run(link, source, retention="own", groups="app", **{"topics": "(?!stock).*"})
-    assert not [finding for finding in findings if "item" in finding or "retention=own" in finding["message"]]
+    assert [finding["item"] for finding in findings if "item" in finding] == ["topic:secret"]
+    assert not [finding for finding in findings if "retention=own" in finding["message"]]
     one(findings, "__heartbeat: It matches topics, but the default of topics.exclude")
     one(findings, "omits these ACLs of User:auditor: ALLOW READ on GROUP audit")
     findings = dry_run(link, source, "--topics", "orders", code=1, **{"replication.factor": 2})

@@ -141,6 +141,22 @@ import Testing
             broker.report?.setAside.map { [$0.start, $0.end] } == [[cause == .diverged ? 3 : 0, 5]])
     }
 
+    @Test func aRecopyForgetsTheSourcesEarlierTombstoneLifetime() throws {
+        let broker = try copied()
+        broker.source.isDown = true
+        broker.run(ms: 3000)
+        broker.source.configs = ["cleanup.policy": "compact", "delete.retention.ms": "1"]
+        broker.source.end = 7
+        try broker.source.append(4)
+        broker.source.isDown = false
+        broker.run(ms: 20_000)
+        #expect(broker.problem == .compacted)
+        broker.source.configs["delete.retention.ms"] = "60000"
+        #expect(broker.command(.recopy, topics: ["orders"]) == .none)
+        broker.run(ms: 8000)
+        #expect(broker.problem == nil && broker.replica?.log.logEndOffset == Offset(11))
+    }
+
     /// The log has the offsets 0 to 9, of which those below 4 are only in the remote store.
     @Test(arguments: [(Int64(0), Int64(4), true), (0, 3, false), (12, 12, false)])
     func cutsOnlyLocalRecords(sourceStart: Int64, sourceEnd: Int64, isCut: Bool) {

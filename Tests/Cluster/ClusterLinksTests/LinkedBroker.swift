@@ -221,6 +221,7 @@ struct ScriptedSource {
     var epoch = Int32(0)
     var isDown = false
     var isCompacted = false
+    var configs = ["retention.ms": "77"]
     var batches: [(offset: Int64, epoch: Int32, bytes: [UInt8])] = []
 
     /// Appends batches, which belong to an open transaction if they have a producer.
@@ -271,7 +272,7 @@ struct ScriptedSource {
             ])
         case is DescribeConfigsRequest:
             return DescribeConfigsResponse(results: [
-                .init(resourceName: "orders", configs: [.init(name: "retention.ms", value: "77")])
+                .init(resourceName: "orders", configs: configs.map { .init(name: $0, value: $1) })
             ])
         default:
             return MetadataResponse(

@@ -408,6 +408,8 @@ final class CopiedPartition {
         case .skip(let range): skip(range, of: alignment, then: then)
         case .cut(let cut):
             apply(.cutStarted)
+            // The source's earlier configs cannot affect a copy that starts again.
+            if case .restart = cut, state.phase == .aligning { tombstones = TombstoneLifetime() }
             if let step = context.announcement(of: cut, in: alignment.local, by: leader, state) {
                 return context.submit([step]) { [self, generation] failures in
                     guard generation == self.generation else { return then() }

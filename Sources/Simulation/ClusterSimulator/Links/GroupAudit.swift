@@ -113,12 +113,12 @@ struct GroupAudit {
         guard isFinal else { return try checkEarlierCopy(found, of: group) }
         let history = source.commits[group] ?? CommitHistory()
         let possible = history.positions(sinceNs: syncingNs)
-        guard let copied = possible.first(where: { isCopy(found, of: $0, in: group) }) else {
-            try fail("\(group) is at \(found) instead of \(possible)")
-        }
+        let copied = possible.filter { isCopy(found, of: $0, in: group) }
+        if copied.isEmpty { try fail("\(group) is at \(found) instead of \(possible)") }
         // A link cannot notice a consumer that is silent for the quiet period.
-        if copied != CommitHistory.none,
-            !history.mayHaveKept(copied, forNs: LinkPlan.quietMs * 1_000_000)
+        let quietNs = LinkPlan.quietMs * 1_000_000
+        if !copied.contains(CommitHistory.none),
+            !copied.contains(where: { history.mayHaveKept($0, forNs: quietNs) })
         {
             try fail("\(group) is at \(copied), and has gone on committing at the source")
         }
@@ -160,7 +160,8 @@ struct GroupAudit {
 
     /// Returns the possible copies of a group's offset. One below the log's start moves up to it.
     func copies(of offset: Int64) -> ClosedRange<Int64> {
-        let starts = [site.logs[key]?.start, source.deletable[key]]
+        let current = site.read(key, on: site.leader(of: key), \.log.logStartOffset.rawValue)
+        let starts = [current, site.logs[key]?.start, source.deletable[key]]
         return offset...max(offset, starts.compactMap { $0 }.max() ?? 0)
     }
 
