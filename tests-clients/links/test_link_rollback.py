@@ -359,6 +359,23 @@ def test_append_times_are_not_replaced(old, new, tmp_path):
     assert contents(old, "orders") == contents(new, "orders")
 
 
+@needs_kafka_2_8
+def test_an_old_message_format_is_rejected_in_kafka_2_8(new, tmp_path):
+    with ZooKeeperKafka(tmp_path / "kafka", size=1) as old:
+        create_topic(old, "orders", config={"message.format.version": "0.10.2"})
+        migrate(old, new)
+        produce(new, "orders", named("b", 2))
+        operator = Operator(tmp_path, old, new)
+        operator.run(END_LINK + CONFIGURE)
+        with operator.mirror():
+            operator.rejects("message.format.version=0.10.2")
+            operator.run(
+                "martlet configs --bootstrap-server $OLD --alter --topic orders"
+                " --add-config message.format.version=0.11.0")
+            operator.run(WAIT)
+        assert contents(old, "orders") == contents(new, "orders")
+
+
 def test_unreadable_promotion_points_repeat_no_records(old, new_cluster, tmp_path):
     new = new_cluster(1, "new", cluster_id=OTHER_CLUSTER_ID, **ALONE, **{
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -70,7 +70,7 @@ package struct ACLRestrictions: Equatable, Sendable {
 extension LinkChange {
     /// Records an ALLOW that the link removes, or a DENY that it adds.
     mutating func noteRestriction(_ acl: ACL, in link: LinkSettings) {
-        // Martlet 0.2.0 does not run a link that has an unknown key. The first copy is no change.
+        // Martlet 0.2.0 does not run a link that has an unknown key. The first copy is omitted.
         guard controller.storesLinkVerdicts, link.isDiscovered else { return }
         var restrictions = ACLRestrictions(json: link.values[ACLRestrictions.key])
         restrictions.add(acl, nowMs: nowMs)

@@ -25,6 +25,36 @@ extension LinkContext {
     }
 }
 
+extension ACLPlan {
+    /// Returns the findings of a dry run.
+    ///
+    /// - Parameter isFollowing: whether the link has already copied the source's ACLs once.
+    func preview(isFollowing: Bool) -> [LinkFinding] {
+        var findings = LinkFinding.omitting(omitted)
+        if !overreaching.isEmpty {
+            let message =
+                "These ACLs of the source, and their later removal, also apply to topics here that "
+                + "the link does not copy: \(LinkFinding.list(overreaching)). To prevent that, "
+                + "narrow them at the source, or set acls=none."
+            findings.append(LinkFinding(.conflict, "ACLs", message))
+        }
+        if !foreignDenials.isEmpty {
+            let message =
+                "This cluster has ACLs for the link's topics that the source lacks: "
+                + "\(LinkFinding.list(foreignDenials)). Remove those that would lock an "
+                + "application out."
+            findings.append(LinkFinding(.conflict, "ACLs", message))
+        }
+        if isFollowing, hasRestrictions {
+            let message =
+                "The source has taken away permissions that still apply here. The link copies that "
+                + "within sync.interval.ms."
+            findings.append(LinkFinding(.waiting, "ACLs", message).about(.acls))
+        }
+        return findings
+    }
+}
+
 extension LinkFinding {
     /// The number of one principal's ACLs that a finding names.
     private static let maxNamedACLs = 10
@@ -32,14 +62,17 @@ extension LinkFinding {
     /// Returns the finding for the ACLs that only a reversed link's own cluster has, if any.
     static func keeping(_ acls: [ACL]) -> [LinkFinding] {
         guard !acls.isEmpty else { return [] }
+        let message =
+            "This cluster has ACLs that the source lacks: \(list(acls)). Remove those that were "
+            + "revoked there, and add the others at the source."
+        return [LinkFinding(.omitted, "ACLs", message).about(.acls)]
+    }
+
+    fileprivate static func list(_ acls: [ACL]) -> String {
         let names = acls.map { "\($0.summary) for \($0.principal)" }.sorted()
         let more = names.count - maxNamedACLs
-        let message =
-            "This cluster has ACLs that the source lacks: "
-            + names.prefix(maxNamedACLs).joined(separator: ", ")
+        return names.prefix(maxNamedACLs).joined(separator: ", ")
             + (more > 0 ? ", and \(more) more" : "")
-            + ". Remove those that were revoked there, and add the others at the source."
-        return [LinkFinding(.omitted, "ACLs", message).about(.acls)]
     }
 
     /// Returns a finding for each principal that has ACLs which `acls=selected` omits.

@@ -21,6 +21,10 @@ struct ACLPlan {
     private let existing: Set<ACL>
     /// In a reversed link, this cluster's own selected ACLs that the source lacks.
     private let unmatched: [ACL]
+    /// The selected ACLs that also cover topics of this cluster that are not the link's.
+    let overreaching: [ACL]
+    /// This cluster's own DENY ACLs for the link's topics, which the source lacks.
+    let foreignDenials: [ACL]
     /// The progress of the applications. It needs the groups that `groupACLs` cover.
     var moved: MovedApplications
 
@@ -43,6 +47,13 @@ struct ACLPlan {
         surplus = local.filter { $0.isOwned && !kept.contains($0.acl) }.map { ($0.id, $0.acl) }
         unmatched = local.filter { link.isReverse && !$0.isOwned && !kept.contains($0.acl) }
             .map(\.acl).filter(isSelected)
+        let others = image.topics.names.filter {
+            moved.topics[$0] == nil && !TopicName.isInternal($0) && !link.copies(topic: $0)
+        }
+        overreaching = wanted.filter { $0.isTopicPattern && others.contains(where: $0.covers) }
+        foreignDenials = local.filter { !$0.isOwned && !kept.contains($0.acl) }.map(\.acl).filter {
+            $0.resource == .topic && $0.permission == .deny && !moved.covered(by: $0).isEmpty
+        }
         self.existing = existing
         self.moved = moved
     }
@@ -61,6 +72,14 @@ struct ACLPlan {
 
     /// Returns the steps. No state in between allows more than the old or the new ACLs.
     func steps() -> [LinkStep] {
+        let (restrictions, relaxations) = changes()
+        return restrictions + relaxations
+    }
+
+    /// Whether the source has taken away a permission that this cluster is about to lose too.
+    var hasRestrictions: Bool { !changes().restrictions.isEmpty }
+
+    private func changes() -> (restrictions: [LinkStep], relaxations: [LinkStep]) {
         var denials: [ACL] = []
         var withheld: [ACL] = []
         for acl in missing where acl.permission == .deny {
@@ -74,8 +93,8 @@ struct ACLPlan {
         let lifted = unwanted.filter {
             $0.acl.permission == .deny && stage(of: $0.acl, isRestriction: false) == .following
         }
-        return additions(denials) + unwanted.filter { $0.acl.permission == .allow }.flatMap(revoke)
-            + additions(grants) + lifted.map(Self.removal)
+        let revocations = unwanted.filter { $0.acl.permission == .allow }.flatMap(revoke)
+        return (additions(denials) + revocations, additions(grants) + lifted.map(Self.removal))
     }
 
     /// Returns the stage of the least advanced application that an ACL applies to.

@@ -61,7 +61,7 @@ struct MovedApplications {
         guard acl.resource == .topic else {
             return acl.resource == .group ? groups.filter { acl.covers($0.name) } : []
         }
-        guard acl.pattern == .prefixed || acl.name == ACL.wildcard else {
+        guard acl.isTopicPattern else {
             return topics[acl.name].map { [(acl.name, $0)] } ?? []
         }
         return sorted.filter { acl.covers($0.name) }
@@ -102,4 +102,9 @@ struct MovedApplications {
 extension ACL {
     /// The principal that matches all users.
     static let anyUser = "User:*"
+
+    /// Whether the ACL can cover more than one topic.
+    var isTopicPattern: Bool {
+        resource == .topic && (pattern == .prefixed || name == Self.wildcard)
+    }
 }

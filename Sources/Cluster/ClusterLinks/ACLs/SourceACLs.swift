@@ -35,8 +35,8 @@ extension SourceClient {
 /// The result of a comparison of both clusters' ACLs.
 struct ACLChanges {
     var steps: [LinkStep] = []
-    /// The source's ACLs that the link does not select.
-    var omitted: [ACL] = []
+    /// `nil` if the link or the source has no ACLs.
+    var plan: ACLPlan?
     /// The findings with items.
     var obstacles: [LinkFinding] = []
 }
@@ -74,8 +74,7 @@ extension LinkContext {
         then: @escaping SourceClient.Then<ACLChanges>
     ) {
         var changes = ACLChanges(
-            steps: plan.steps(), omitted: plan.omitted,
-            obstacles: LinkFinding.keeping(plan.leftovers))
+            steps: plan.steps(), plan: plan, obstacles: LinkFinding.keeping(plan.leftovers))
         guard changes.steps.isEmpty || host.controller.settings.authorization != nil else {
             return then(.failure(Self.noAuthorizer))
         }

@@ -114,6 +114,24 @@ package final class DryRun {
                     requested.copiesGroups ? .denied : .omitted,
                     "Without DESCRIBE on the source cluster, \(effect)")
             }
+            checkGroupPattern(cluster)
+        }
+    }
+
+    private func checkGroupPattern(_ cluster: SourceCluster) {
+        let link = requested.copiesGroups ? requested : context.settings
+        guard let pattern = link.values["groups"], pattern != ".*" else {
+            return checkACLs(cluster)
+        }
+        client.groups(in: cluster) { [self] listed, failures in
+            for alternative in TopicSelection.alternatives(of: pattern) where failures.isEmpty {
+                let matches = TopicSelection.matcher(alternative)
+                if listed.contains(where: { matches($0.id) }) { continue }
+                add(
+                    .omitted,
+                    "'\(alternative)' in groups matches no group of the source."
+                        + TopicSelection.hint(for: alternative))
+            }
             checkACLs(cluster)
         }
     }
@@ -127,7 +145,8 @@ package final class DryRun {
             case .success(let changes):
                 let count = changes.steps.count { $0.action == .addACL }
                 if count > 0 { add(.selected, "\(count) ACLs would be copied.") }
-                findings += changes.obstacles + LinkFinding.omitting(changes.omitted)
+                findings += changes.obstacles
+                findings += changes.plan?.preview(isFollowing: context.settings.isDiscovered) ?? []
             }
             checkUsers()
         }

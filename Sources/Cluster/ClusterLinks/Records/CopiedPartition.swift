@@ -399,7 +399,7 @@ final class CopiedPartition {
         case .proceed:
             apply(.matched(isAligning: state.phase == .aligning))
             status.problem = nil
-            // A slow comparison is no interruption.
+            // A slow comparison does not count as an interruption.
             if let source = copy.source {
                 continuity.requested(at: source, context.host.now.monotonicMs)
             }

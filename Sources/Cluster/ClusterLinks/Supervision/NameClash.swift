@@ -82,7 +82,8 @@ struct NameClash {
         }
         return local.name == TopicName.schemas
             ? "This cluster has its own schemas, whose IDs would clash with the source's. "
-                + "Delete the topic, or set schemas=false."
+                + "Set schemas=false, unless no record here uses them. Only then delete the topic, "
+                + "because their IDs would then name the source's schemas."
             : "A local topic has this name. Add it to topics.exclude, or delete it if you need "
                 + "none of its records."
     }

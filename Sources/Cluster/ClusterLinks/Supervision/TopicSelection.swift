@@ -36,6 +36,7 @@ struct TopicSelection {
         let isDefault = link.values["topics.exclude"] == nil
         let expected = isDefault ? Set(excluded).subtracting(named).sorted() : named
         return expected.map(exclusion) + Self.alternatives(of: pattern).compactMap(mismatch)
+            + listedExclusions
     }
 
     /// The alternatives that are names of topics, but not of one that the source has listed.
@@ -75,7 +76,7 @@ struct TopicSelection {
         return LinkFinding(
             .omitted, alternative,
             "'\(alternative)' in topics matches no topic of the source. Correct it, or grant the "
-                + "link's principal DESCRIBE on the topic.")
+                + "link's principal DESCRIBE on the topic." + Self.hint(for: alternative))
     }
 
     private func isMatched(_ alternative: String) -> Bool {
@@ -83,7 +84,21 @@ struct TopicSelection {
             || cluster.topics.keys.contains(where: Self.matcher(alternative))
     }
 
-    private static func matcher(_ alternative: String) -> (String) -> Bool {
+    /// The alternatives of `topics.exclude` that are lists, and so exclude nothing.
+    private var listedExclusions: [LinkFinding] {
+        Self.alternatives(of: link.values["topics.exclude"] ?? "")
+            .filter { $0.contains(",") && !isMatched($0) }.map {
+                let message = "'\($0)' in topics.exclude matches no topic of the source."
+                return LinkFinding(.omitted, $0, message + Self.hint(for: $0))
+            }
+    }
+
+    /// Returns a sentence for an alternative that looks like a list, or nothing.
+    static func hint(for alternative: String) -> String {
+        alternative.contains(",") ? " It is a regular expression, so separate names with |." : ""
+    }
+
+    static func matcher(_ alternative: String) -> (String) -> Bool {
         let pattern = try? JavaBacktrackingPattern(alternative)
         return { pattern?.matches($0) == true }
     }

@@ -79,6 +79,10 @@ struct MirrorRollback {
         return states.filter { $0.cluster == cluster }.map(\.topic)
     }
 
+    /// A config of Apache Kafka before 4.0, and the starts of its values for formats 0 and 1.
+    private static let formatKey = "message.format.version"
+    private static let oldFormats = ["0.8.", "0.9.", "0.10."]
+
     /// Returns why a rollback cannot make remote topics equal to their source topics, by topic.
     func obstacles(of topics: [String]) async throws(ClientError) -> [String: String] {
         guard settings.isRollback, !topics.isEmpty else { return [:] }
@@ -101,6 +105,12 @@ struct MirrorRollback {
                     found[topic] =
                         "it has \(key)=LogAppendTime in cluster \(settings.target), which would "
                         + "replace the timestamps. Set CreateTime there until the clients return"
+                } else if let format = entries.first(where: { $0.name == Self.formatKey })?.value,
+                    Self.oldFormats.contains(where: format.hasPrefix)
+                {
+                    found[topic] =
+                        "it has \(Self.formatKey)=\(format) in cluster \(settings.target), which "
+                        + "lacks headers and idempotent writes. Set 0.11.0 or later there"
                 }
             } catch {
                 found[topic] = error.report(

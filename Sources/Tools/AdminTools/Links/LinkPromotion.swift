@@ -82,16 +82,27 @@ struct LinkPromotion {
         try checkRunning(link)
         let groups = link.openItems.listed.filter(\.isOfGroup)
         try reject(blocking(findings.filter { !$0.isOfGroup } + groups, link), "")
+        let outage = findings.first { $0.kind == .unavailable }
+        guard let outage, link.topics.contains(where: \.state.phase.copies) else { return }
+        throw Failure("Link \(session.name) cannot be promoted without its source. \(outage)")
     }
 
     /// Examines the source, and throws if a topic or the ACLs would be left behind. Only their
     /// coordinators can judge the groups, in the last copy.
+    ///
+    /// No restriction of the ACLs is copied during a promotion, so it waits for the earlier ones.
     private func preflight(_ link: LinkOverview) throws -> [LinkFinding] {
         let starts = link.topics.contains { $0.state.phase == .copying }
         guard !link.isPaused, starts || isWhole && link.values["mode"] == nil else { return [] }
-        // The supervisor makes the same checks, so an unreachable source only delays the result.
-        let findings = try session.examine(link.values.merging(["groups": ""]) { $1 })
-        try reject(blocking(findings.filter { !$0.isOfGroup }, link), "Nothing was changed.")
+        var findings: [LinkFinding] = []
+        let remedy = { (_: LinkOverview?) in "Nothing was changed. " + acceptance(of: [.acls]) }
+        _ = try session.wait(remedy: remedy) { _ in
+            // The supervisor makes the same checks, so an unreachable source only delays them.
+            findings = try session.examine(link.values.merging(["groups": ""]) { $1 })
+            try reject(blocking(findings.filter { !$0.isOfGroup }, link), "Nothing was changed.")
+            let uncopied = findings.first { $0.kind == .waiting && $0.item == .acls }
+            return accepted.contains(.acls) ? nil : uncopied?.message
+        }
         return LinkFinding.merged(findings.map { (0, $0) })
     }
 

@@ -87,7 +87,8 @@ package struct LinkFinding: Error, Equatable, Sendable, CustomStringConvertible 
     package func concerns(_ promoted: Set<String>, isWhole: Bool) -> Bool {
         guard let item else { return false }
         guard topics.isEmpty else { return topics.contains(where: promoted.contains) }
-        if case .topic = item { return isWhole }
+        // The records of any topic may need the schemas.
+        if case .topic = item { return isWhole || item == .schemas }
         return true
     }
 

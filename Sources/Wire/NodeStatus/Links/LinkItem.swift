@@ -11,6 +11,9 @@ package enum LinkItem: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The source's ACLs.
     case acls
 
+    /// The source's schemas.
+    package static let schemas = LinkItem.topic("_schemas")
+
     package var description: String {
         switch self {
         case .topic(let name): "topic:\(name)"

@@ -173,7 +173,9 @@ package struct LinkSettings: Sendable {
         var patterns: [String: JavaBacktrackingPattern] = [:]
         for key in ["topics", "topics.exclude", "groups"] {
             let text = parsed[key]?.text ?? ""
-            do { patterns[key] = try JavaBacktrackingPattern(text) } catch {
+            // A group's ID can contain line ends, which `.` must match.
+            let flags = key == "groups" ? "(?s)" : ""
+            do { patterns[key] = try JavaBacktrackingPattern(flags + text) } catch {
                 throw .invalidValue(
                     name: key, value: text, reason: "Invalid regular expression: \(error)")
             }
