@@ -4,18 +4,30 @@
 import concurrent.futures
 import datetime
 import re
+import shutil
 import subprocess
 import time
 
 import confluent_kafka
 import pytest
 from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
 
 import tiered
 from martlet_server import BINARY, wait_for
 from share_queues import create_topic, martlet
-from test_backup_verdicts import TIERED, commit, committed, consumer, delete, node, settings, write_at  # noqa: F401
-from test_topic_restore import TOPIC, restore
+from test_backup_verdicts import (  # noqa: F401
+    TIERED,
+    await_deletion,
+    commit,
+    committed,
+    consumer,
+    delete,
+    node,
+    settings,
+    write_at,
+)
+from test_topic_restore import TOPIC, remote_storage, restore
 
 pytestmark = pytest.mark.slow
 PLAIN_SUCCESS = f"Restored topic {TOPIC}.\n"
@@ -225,3 +237,86 @@ def test_namesakes_are_dated_and_ordered_by_their_deletion(node):
 def test_a_restored_topic_cannot_be_untiered(node):
     assert "remote.storage.enable=false is not possible" in restore(
         node, "--topic-config", "remote.storage.enable=false", code=1)
+
+
+def await_grace_period(node):
+    """The command waits until the store has recorded the deletion."""
+    restore(node, "--dry-run")
+
+
+def test_offsets_from_before_a_restore_of_the_cluster_are_no_plain_success(node):
+    create_topic(node, TOPIC, config=TIERED)
+    tiered.write(node, TOPIC, range(50))
+    commit(node, "billing", [10])
+    tiered.back_up(node)
+    commit(node, "billing", [50])
+    delete(node)
+    await_grace_period(node)
+    node.kill()
+    shutil.rmtree(node.folder / "data")
+    remote_storage(node, "restore")
+    node.start(120)
+    assert "Warning" not in restore(node, "--dry-run", "--skip-offsets")
+    text = restore(node)
+    assert "the cluster was restored or rolled back after the deletion" in text and PLAIN_SUCCESS not in text
+
+
+def test_verify_checks_a_topic_in_its_grace_period(node, tmp_path):
+    create_topic(node, TOPIC, config=TIERED)
+    tiered.write(node, TOPIC, range(50))
+    delete(node)
+    await_grace_period(node)
+    assert "Checked 1 segment" in remote_storage(node, "verify", "--deep", "--topic", TOPIC)
+    [segment] = (tmp_path / "store").glob(f"{TOPIC}-*/**/*.log")
+    damaged = bytearray(segment.read_bytes())
+    damaged[-1] ^= 1
+    segment.write_bytes(damaged)
+    assert "corrupt" in remote_storage(node, "verify", "--deep", "--topic", TOPIC, code=1)
+    segment.unlink()
+    assert "missing" in remote_storage(node, "verify", "--topic", TOPIC, code=1)
+    assert "earlier time" not in restore(node, code=1)
+
+
+def test_uploaded_records_without_a_catalog_are_not_called_lost(node, tmp_path):
+    create_topic(node, TOPIC, config=TIERED)
+    tiered.write(node, TOPIC, range(50))
+    tiered.back_up(node)
+    partitions = tmp_path / "store/martlet/partitions"
+    earlier = {path: path.read_bytes() for path in partitions.rglob("*") if path.is_file()}
+    tiered.write(node, TOPIC, range(50, 100))
+    delete(node)
+    await_grace_period(node)
+    for path in partitions.rglob("*"):
+        if path.is_file() and path.parent.name != "deletion":
+            path.unlink()
+    for path, content in earlier.items():
+        path.write_bytes(content)
+    text = restore(node, code=1)
+    assert "without offsets 50 to 99 of partition 0, because the store is incomplete" in text and "lost" not in text
+
+
+def test_offsets_beyond_the_size_of_one_report_are_restored(new_server, settings):
+    node = new_server(**settings | {"offsets.topic.num.partitions": 10})
+    node.start(120)
+    partitions, groups, metadata = 100, [f"g{number}" for number in range(45)], "m" * 4000
+    create_topic(node, TOPIC, partitions, config=TIERED)
+    for group in groups:
+        client = consumer(node, group)
+        offsets = [TopicPartition(TOPIC, one, 0, metadata) for one in range(partitions)]
+        client.commit(offsets=offsets, asynchronous=False)
+        client.close()
+    delete(node)
+    assert PLAIN_SUCCESS in restore(node)
+    for group in groups:
+        assert committed(node, group, partitions) == [(0, metadata)] * partitions
+
+
+def test_turning_tiering_off_ends_a_waiting_deletion(node, tmp_path):
+    create_topic(node, TOPIC, config=TIERED)
+    tiered.write(node, TOPIC, range(50))
+    (tmp_path / "store").rename(tmp_path / "away")
+    (tmp_path / "store").write_text("not a directory")
+    admin = AdminClient({"bootstrap.servers": node.bootstrap, "log_level": 0})
+    assert admin.delete_topics([TOPIC], operation_timeout=1)[TOPIC].exception(120)
+    tiered.configure(node, TOPIC, {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
+    await_deletion(node)

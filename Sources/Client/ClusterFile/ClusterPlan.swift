@@ -192,7 +192,9 @@ package struct ClusterPlan: Sendable {
         var keys = keys.sorted().filter {
             !ClusterSpec.isState($0) && (owner != .broker(nil) || $0 != "min.insync.replicas")
         }
-        for key in Self.retentionKeys.map({ "log." + $0 }) where keys.contains(key) {
+        let gracePeriod = ConfigKey.martletRemoteDeletedTopicRetentionMs.name
+        for key in Self.retentionKeys.map({ "log." + $0 }) + [gracePeriod] where keys.contains(key)
+        {
             keys.removeAll { $0 == key }
             warnings.append("The \(key) of \(owner) applies to all topics, and is not pruned.")
         }

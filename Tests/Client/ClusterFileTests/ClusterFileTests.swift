@@ -80,6 +80,13 @@ private func fault(_ yaml: String) -> String {
         plan.changes.map { (["\($0.sign) \($0.subject)"] + $0.details).joined(separator: "; ") }
     }
 
+    @Test func pruningSparesTheGracePeriodOfDeletedTopics() throws {
+        let current = try spec(
+            "brokers: [{id: default, configs: {martlet.remote.deleted.topic.retention.ms: 1}}]")
+        let pruned = try plan(current, "brokers: [{id: default}]") { $0.pruning = [.configs] }
+        #expect(pruned.changes.isEmpty && pruned.warnings.count == 1)
+    }
+
     @Test func pruningSparesInternalStateAndTheUser() throws {
         var current = try spec(
             """

@@ -83,7 +83,9 @@ final class DeferredDeletions {
         let controller = context.host.controller
         let seen = deletion.seen ?? (ms: nowMs, offset: context.host.imageOffset)
         deletion.seen = seen
-        let isForced = controller.topicConfigs(of: topic.name).flag(.remoteLogCopyDisable)
+        let isForced =
+            !controller.isUploaded(topic.name)
+            || controller.topicConfigs(of: topic.name).flag(.remoteLogCopyDisable)
         let limitMs = min(
             controller.gracePeriodMs(of: topic.name), isForced ? Self.forcedWaitMs : .max)
         guard nowMs - seen.ms < limitMs else { return complete(topic.id, markedAt: seen.offset) }

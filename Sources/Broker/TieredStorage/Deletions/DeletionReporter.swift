@@ -21,7 +21,7 @@ final class DeletionReporter {
     private var report = DeletionReport()
     /// The last report that the store is known to have.
     private var stored: (report: DeletionReport, generation: Int32)?
-    /// The key of that report, which the next one replaces.
+    /// The keys of that report's parts, which the next one replaces.
     private var keys: [String] = []
     private var sequence: Int64 = 0
     private var isBusy = false
@@ -105,22 +105,30 @@ final class DeletionReporter {
             !current.logs.isEmpty || !current.coordinators.isEmpty,
             stored?.report != current || stored?.generation != generation
         else { return then(.success(())) }
-        sequence += 1
-        let key = DeletionReport.key(
-            of: topicID, generation: generation, brokerEpoch: context.host.brokerEpoch,
-            sequence: sequence)
-        let client = context.scheduler.client()
+        var written: [String] = []
+        inParallel(current.parts(), limit: 1) { [self] part, done in
+            sequence += 1
+            let key = DeletionReport.key(
+                of: topicID, generation: generation, brokerEpoch: context.host.brokerEpoch,
+                sequence: sequence)
+            written.append(key)
+            put(part, as: key, then: done)
+        } then: { [self] result in
+            result.continuing(then) {
+                stored = (current, generation)
+                context.scheduler.client().deleteIfAny(exchange(&keys, with: written), then: then)
+            }
+        }
+    }
+
+    private func put(_ part: DeletionReport, as key: String, then: @escaping StoreClient.Then<Void>)
+    {
         let encode: @Sendable () -> Result<[UInt8], StoreError> = {
-            Result { () throws(StoreError) in try current.encoded() }
+            Result { () throws(StoreError) in try part.encoded() }
         }
         context.scheduler.inBackground(encode) { [self] result in
             result.continuing(then) { bytes in
-                client.put(key, [.bytes(bytes)]) { [self] result in
-                    result.continuing(then) {
-                        stored = (current, generation)
-                        client.deleteIfAny(exchange(&keys, with: [key]), then: then)
-                    }
-                }
+                context.scheduler.client().put(key, [.bytes(bytes)], then: then)
             }
         }
     }

@@ -68,10 +68,12 @@ extension Controller {
         if let markedMs = image.markedGraceMs(of: topic) {
             return configuredMs > 0 ? min(markedMs, configuredMs) : markedMs
         }
-        let isUploaded =
-            TopicName.backedUp.contains(topic) || topicConfigs(of: topic).flag(.remoteStorageEnable)
-        guard isUploaded, !TopicName.isInternal(topic) else { return 0 }
-        return configuredMs
+        return isUploaded(topic) && !TopicName.isInternal(topic) ? configuredMs : 0
+    }
+
+    /// Returns whether a topic's records go to the remote store.
+    package func isUploaded(_ topic: String) -> Bool {
+        TopicName.backedUp.contains(topic) || topicConfigs(of: topic).flag(.remoteStorageEnable)
     }
 
     /// Deletes a marked topic. The decision is empty if there is none with this ID.

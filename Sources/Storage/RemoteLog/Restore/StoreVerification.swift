@@ -70,7 +70,7 @@ package final class StoreVerification {
     /// Returns the unusable objects of the segments in `survey`, without reading it again.
     package func damage(in survey: StoreSurvey, then: @escaping StoreClient.Then<[Finding]>) {
         inParallel(selected(survey), limit: Self.parallelTopics) { [self] topic, done in
-            check(topic, then: done)
+            check(topic, in: survey, then: done)
         } then: { [self] result in
             then(result.map { suspects.filter { $0.kind != .orphaned } })
         }
@@ -86,20 +86,16 @@ package final class StoreVerification {
     }
 
     private func selected(_ survey: StoreSurvey) -> [StoreSurvey.Topic] {
-        survey.sortedTopics.filter {
-            // The objects of a deleted topic are not orphans during its grace period.
-            let isRetained = !$0.isLive && survey.objects.retained[$0.id]?.graceMs ?? 0 > 0
-            return !isRetained && topics?.contains($0.id) ?? true
-        }
+        survey.sortedTopics.filter { topics?.contains($0.id) ?? true }
     }
 
     private func finish(_ survey: StoreSurvey) -> Report {
         var referenced = Set<String>()
-        for catalog in survey.sortedTopics.flatMap(\.liveCatalogs) {
+        for catalog in survey.sortedTopics.flatMap(survey.neededCatalogs) {
             referenced.formUnion(catalog.referencedKeys)
         }
         for topic in selected(survey) {
-            for (index, partition) in topic.partitions where topic.isLive {
+            for (index, partition) in topic.partitions where survey.isNeeded(topic) {
                 guard let damage = partition.damage else { continue }
                 let prefix = BucketLayout(topicID: topic.id, partition: index).catalogsPrefix
                 report.findings.append(Finding(damage, key: prefix))
@@ -108,7 +104,9 @@ package final class StoreVerification {
         report.findings += Self.clusterFindings(survey) + survey.damagedPoints
         report.findings += survey.shortfalls(in: topics)
         for layout in uncataloged {
-            guard let topic = survey.topics[layout.topicID], topic.isLive else { continue }
+            guard let topic = survey.topics[layout.topicID], survey.isNeeded(topic) else {
+                continue
+            }
             let partition = topic.partitions[layout.partition]
             guard partition?.catalog == nil, partition?.damage == nil else { continue }
             let detail = "the partition has segments but no catalog"
@@ -144,10 +142,13 @@ package final class StoreVerification {
         return findings
     }
 
-    private func check(_ topic: StoreSurvey.Topic, then: @escaping StoreClient.Then<Void>) {
+    private func check(
+        _ topic: StoreSurvey.Topic, in survey: StoreSurvey, then: @escaping StoreClient.Then<Void>
+    ) {
+        let catalogs = survey.neededCatalogs(of: topic)
         var sizes: [String: Int] = [:]
         // A topic that was restored from a deleted one uses that topic's objects.
-        let named = topic.liveCatalogs.flatMap { $0.segments + $0.abandoned.flatMap(\.segments) }
+        let named = catalogs.flatMap { $0.segments + $0.abandoned.flatMap(\.segments) }
         let prefixes = Set(topic.prefixes + named.map { "\($0.key.prefix { $0 != "/" })/" })
             .sorted()
         inParallel(prefixes, limit: prefixes.count) { [self] prefix, done in
@@ -161,8 +162,8 @@ package final class StoreVerification {
         } then: { [self] result in
             result.continuing(then) {
                 let own = sizes.keys.filter { key in topic.prefixes.contains { key.hasPrefix($0) } }
-                findOrphans(among: own.sorted(), of: topic)
-                let segments = topic.liveCatalogs.flatMap { catalog in
+                findOrphans(among: own.sorted(), of: topic, in: survey)
+                let segments = catalogs.flatMap { catalog in
                     (catalog.segments + catalog.abandoned.flatMap(\.segments)).map {
                         (segment: $0, start: catalog.logStartOffset)
                     }
@@ -177,9 +178,11 @@ package final class StoreVerification {
         }
     }
 
-    private func findOrphans(among keys: [String], of topic: StoreSurvey.Topic) {
-        var referenced = Set<String>()
-        for catalog in topic.liveCatalogs { referenced.formUnion(catalog.referencedKeys) }
+    private func findOrphans(
+        among keys: [String], of topic: StoreSurvey.Topic, in survey: StoreSurvey
+    ) {
+        let referenced = Set(survey.neededCatalogs(of: topic).flatMap(\.referencedKeys))
+        let isNeeded = survey.isNeeded(topic)
         for key in keys where !referenced.contains(key) {
             let parsed = BucketLayout.parse(key)
             if topic.isLive, case .claim? = parsed?.entry { continue }
@@ -191,9 +194,11 @@ package final class StoreVerification {
                 report.unadoptedObjects += 1
                 continue
             }
-            if topic.isLive, let index, partition?.catalog == nil, key.hasSuffix(".rsm-manifest") {
+            if isNeeded, let index, partition?.catalog == nil, key.hasSuffix(".rsm-manifest") {
                 uncataloged.insert(BucketLayout(topicID: topic.id, partition: index))
             }
+            // The objects of a deleted topic are not orphans during its grace period.
+            if isNeeded, !topic.isLive { continue }
             let reason =
                 switch topic.state {
                 case .deleted: "its topic was deleted"
@@ -315,10 +320,18 @@ extension StoreVerification.Finding {
 extension StoreSurvey.Topic {
     /// Whether the topic belongs to the cluster.
     package var isLive: Bool { state != .deleted && state != .unknown }
+}
 
-    fileprivate var liveCatalogs: [Catalog] {
-        let sorted = isLive ? partitions.sorted { $0.key < $1.key }.map(\.value) : []
-        return sorted.compactMap(\.catalog) + sorted.flatMap(\.pinned)
+extension StoreSurvey {
+    /// Returns whether a topic belongs to the cluster, or can still be restored.
+    fileprivate func isNeeded(_ topic: Topic) -> Bool {
+        topic.isLive || objects.retained[topic.id]?.graceMs ?? 0 > 0
+    }
+
+    fileprivate func neededCatalogs(of topic: Topic) -> [Catalog] {
+        guard isNeeded(topic) else { return [] }
+        let sorted = topic.partitions.sorted { $0.key < $1.key }.map(\.value)
+        return sorted.compactMap(\.catalog) + (topic.isLive ? sorted.flatMap(\.pinned) : [])
     }
 }
 

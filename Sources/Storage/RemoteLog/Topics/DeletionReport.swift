@@ -68,6 +68,27 @@ package struct DeletionReport: Equatable, Sendable {
         deletedMs = [deletedMs, later.deletedMs].compactMap { $0 }.max()
     }
 
+    /// Returns reports that merge into this one, and whose positions have at most `maxBytes` each
+    /// unless they are one coordinator's. The last has the logs, so it vouches for the others.
+    package func parts(maxBytes: Int = StoredJSON.maxBytes / 4) -> [DeletionReport] {
+        var empty = DeletionReport()
+        empty.coordinatorCount = coordinatorCount
+        empty.deletedMs = deletedMs
+        var parts = [empty]
+        var bytes = 0
+        for (name, coordinator) in coordinators.sorted(by: { $0.key < $1.key }) {
+            let size = (coordinator.positions + coordinator.pending).reduce(0) { $0 + $1.size }
+            if bytes > 0, bytes + size > maxBytes {
+                parts.append(empty)
+                bytes = 0
+            }
+            parts[parts.count - 1].coordinators[name] = coordinator
+            bytes += size
+        }
+        parts[parts.count - 1].logs = logs
+        return parts
+    }
+
     // MARK: Keys
 
     /// Returns the prefix of a topic's reports. They are removed with its catalogs.
@@ -154,6 +175,12 @@ package struct DeletionReport: Equatable, Sendable {
 }
 
 extension DeletionReport.Position {
+    /// The size of the names and numbers of a position's members, in bytes.
+    private static let overhead = 80
+
+    /// The approximate size of `json`, in bytes.
+    fileprivate var size: Int { Self.overhead + group.utf8.count + metadata.utf8.count }
+
     fileprivate var json: JSONValue {
         [
             "group": .string(group), "partition": .integer(partition),

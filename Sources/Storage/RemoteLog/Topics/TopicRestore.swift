@@ -24,6 +24,8 @@ package final class TopicRestore {
     package private(set) var definition: ClusterBackup.Topic?
     /// The log ends and positions that the source's deletion stored. `plan` sets them.
     package private(set) var report = DeletionReport()
+    /// Whether the cluster was restored or rolled back after `report` was stored. `plan` sets it.
+    package private(set) var isReportInherited = false
     /// The records to restore, by partition. `plan` sets them.
     package private(set) var partitions: [PartitionSelection] = []
     private let client: StoreClient
@@ -91,7 +93,19 @@ package final class TopicRestore {
 
     private func loadReport(then: @escaping StoreClient.Then<Void>) {
         guard sharesSegments else { return then(.success(())) }
-        client.loadDeletionReport(of: source) { [self] in then($0.map { report = $0 }) }
+        client.loadDeletionReport(of: source.id, since: generation) { [self] result in
+            result.continuing(then) { current in
+                report = current
+                guard current == DeletionReport() else { return then(.success(())) }
+                client.loadDeletionReport(of: source) { [self] result in
+                    then(
+                        result.map { earlier in
+                            report = earlier
+                            isReportInherited = earlier != DeletionReport()
+                        })
+                }
+            }
+        }
     }
 
     private func loadDefinition(_ key: String, then: @escaping StoreClient.Then<Void>) {
@@ -144,10 +158,12 @@ package final class TopicRestore {
         client.missing(among: selection.segments, orArchived: true) { result in
             result.continuing(then) { missing in
                 guard let first = missing.first else { return then(.success(())) }
+                let isFirst = first.key == selection.segments.first?.key
                 let reason =
                     "offsets \(first.used.lowerBound) to \(first.used.upperBound - 1) of partition "
                     + "\(selection.partition) are in \(first.key), whose objects are missing, "
-                    + "short or archived; recover them, or restore up to an earlier time"
+                    + "short or archived; recover them"
+                    + (isFirst ? "" : ", or restore up to an earlier time")
                 then(.failure(StoreError(.notFound, reason)))
             }
         }

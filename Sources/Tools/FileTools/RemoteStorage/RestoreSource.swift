@@ -4,7 +4,7 @@ import KafkaWire
 import RemoteLog
 import ToolSupport
 
-/// A stored topic that `restore-topic` can restore, with the times that tell namesakes apart.
+/// A stored topic that `restore-topic` can restore, with the times that distinguish namesakes.
 struct RestoreSource {
     let topic: StoreSurvey.Topic
     /// In ms since 1970; `nil` unless a deletion has recorded it.

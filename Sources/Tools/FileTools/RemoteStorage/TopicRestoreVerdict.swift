@@ -74,6 +74,7 @@ struct TopicRestoreVerdict {
     var warnings: [String] {
         var warnings = restore.partitions.flatMap { transactionWarnings($0) + cutWarnings($0) }
         warnings += losses.map { "\($0) were not uploaded before the deletion, and are lost" }
+        warnings += absences.map { "\($0) were uploaded, but no catalog in the store has them" }
         warnings += unuploaded.map { "\($0) are not uploaded yet, and are omitted" }
         warnings += doubts
         if restore.definition == nil {
@@ -92,6 +93,13 @@ struct TopicRestoreVerdict {
     /// - Parameter unrestoredGroups: The groups whose offsets could not be committed.
     func conclusion(unrestoredGroups: [String]) throws(Failure) -> String {
         let restored = "Restored topic \(restore.name)"
+        guard absences.isEmpty else {
+            throw Failure(
+                "\(restored), but without \(Self.list(absences + losses)), because the store is "
+                    + "incomplete.",
+                remedy: "Keep clients away from the topic. Complete the store, and repeat the "
+                    + "restore under another name.")
+        }
         guard losses.isEmpty else {
             throw Failure(
                 "\(restored), but \(Self.list(losses)) are lost.",
@@ -119,10 +127,15 @@ struct TopicRestoreVerdict {
         return isComplete ? "\(restored)." : "\(restored). It may be incomplete; see the warnings."
     }
 
-    private var losses: [String] {
-        restore.partitions.compactMap { selection in
-            selection.lostOffsets.map { Self.describe($0, of: selection.partition) }
-        }
+    /// The records that the deletion did not upload, and the uploaded ones that the store lacks.
+    private var losses: [String] { gaps(isUploaded: false) }
+    private var absences: [String] { gaps(isUploaded: true) }
+
+    private func gaps(isUploaded: Bool) -> [String] {
+        restore.partitions.filter { restore.report.logs[$0.partition]?.isFinal == isUploaded }
+            .compactMap { selection in
+                selection.lostOffsets.map { Self.describe($0, of: selection.partition) }
+            }
     }
 
     private var unuploaded: [String] {
@@ -167,6 +180,14 @@ struct TopicRestoreVerdict {
             report != DeletionReport() && report.coordinators.count >= report.coordinatorCount
         if !hasAllGroups, !options.has(RestoredOffsets.skipOption) {
             doubts.append("the deletion did not record the offsets of all groups")
+        }
+        let hasOffsets = report.coordinators.values.contains { !$0.positions.isEmpty }
+        if restore.isReportInherited, hasOffsets, !options.has(RestoredOffsets.skipOption) {
+            doubts.append(
+                "the cluster was restored or rolled back after the deletion; if it returned to a "
+                    + "time before the deletion, reset the groups to that time with martlet "
+                    + "consumer-groups --reset-offsets --to-datetime before they start, or they "
+                    + "skip records whose results were lost")
         }
         return doubts
     }

@@ -36,6 +36,18 @@ import Testing
         #expect(later.deletedMs == 7)
     }
 
+    @Test func partsMergeIntoTheWholeAndEndWithTheLogs() throws {
+        var report = try DeletionReport(decoding: sample, key: "k")
+        #expect(report.parts() == [report])
+        let position = DeletionReport.Position(
+            group: "g", partition: 0, offset: .zero, metadata: "")
+        report.coordinators[.init(topic: "z", partition: 0)] = .init(
+            leaderEpoch: 0, positions: [position])
+        let parts = report.parts(maxBytes: 1)
+        #expect(parts.count > 1 && parts.dropLast().allSatisfy(\.logs.isEmpty))
+        #expect(parts.reduce(into: DeletionReport()) { $0.merge($1) } == report)
+    }
+
     @Test(arguments: [2, 3, 4] as [Int32])
     func laterReportCountsUnlessItsLeaderIsEarlier(epoch: Int32) throws {
         var report = try DeletionReport(decoding: sample, key: "k")
