@@ -130,5 +130,6 @@ def test_time_is_shared(node):
     limit(node, "--entity-type", "clients", "--entity-name", "slow", request_percentage=0.1)
     settings = {"bootstrap.servers": node.bootstrap}
     produce(settings | {"client.id": "other"}, "warm")
-    assert produce(settings | {"client.id": "slow"})[1] > 0
+    # On a fast machine, one round takes less time than the quota.
+    wait_for(lambda: produce(settings | {"client.id": "slow"})[1] > 0, "a throttle time")
     assert produce(settings | {"client.id": "other"})[1] == 0
