@@ -73,7 +73,11 @@ class Guarded:
         """The error of a record's delivery; `None` once it is there."""
         outcome = []
         producer = confluent_kafka.Producer(self.librdkafka(user, **{"message.timeout.ms": 10_000}))
-        producer.produce(topic, value, on_delivery=lambda error, _: outcome.append(error))
+        try:
+            producer.produce(topic, value, on_delivery=lambda error, _: outcome.append(error))
+        except confluent_kafka.KafkaException as denied:
+            # The topic's metadata can arrive before the record is queued.
+            return denied.args[0]
         assert producer.flush(30) == 0
         return outcome[0]
 

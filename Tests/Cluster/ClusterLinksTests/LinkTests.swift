@@ -191,7 +191,8 @@ import Testing
     }
 
     @Test func aFailoverReleasesALocalTopicWhoseCopyHasNotBegun() throws {
-        let broker = try copied()
+        let broker = try LinkedBroker(storesVerdicts: true)
+        broker.run(ms: 5000)
         var state = try #require(broker.state)
         state.phase = .aligning
         state.alignment = .requireEmpty

@@ -26,11 +26,15 @@ final class LinkedBroker: LinkHost {
     private var timers: [(atMs: Int64, body: () -> Void)] = []
     private var random = SplitMix64(seed: 1)
 
-    init(_ settings: [String: String] = [:], nextProducerID: Int64 = 0) throws {
+    init(
+        _ settings: [String: String] = [:], nextProducerID: Int64 = 0, storesVerdicts: Bool = false
+    ) throws {
         var broker = RegisterBrokerRecord()
         broker.brokerID = 1
         broker.fenced = false
-        broker.features = [.init(name: SupportedFeatures.links, maxSupportedVersion: 1)]
+        let features =
+            [SupportedFeatures.links] + (storesVerdicts ? [SupportedFeatures.linkVerdicts] : [])
+        broker.features = features.map { .init(name: $0, maxSupportedVersion: 1) }
         try controller.image.replay(
             BootstrapRecords.records(at: .latestProduction) + [
                 .registerBrokerRecord(broker),
