@@ -64,6 +64,7 @@ def test_every_acknowledged_record_is_in_the_log_or_set_aside_and_reported(new_c
     assert "payments-0: producer" in output and "from offset 0" in output and "May be lost" in output, output
     points = {one["partition"]: one["start"] for one in link.topic("orders")["report"]["uncopied"]}
     assert "orders" in link.finding("source-written")["subject"]
+    assert "Only at the source" in link.run("describe")
     progress()
     for load in loads:
         load.ending.set()

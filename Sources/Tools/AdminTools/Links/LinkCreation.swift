@@ -180,7 +180,7 @@ extension LinkSession {
         if var found = link, found.topics.allSatisfy({ $0.state.phase == .promoted }) {
             unchecked = try checkSource(of: &found)
             link = found
-            guard found.lateWrites.isEmpty || options.has("--force") else {
+            guard found.overtakenTopics.isEmpty || options.has("--force") else {
                 show(found, LinkText(found).verdict)
                 throw Failure(
                     "Link \(name) was not deleted, because its source has records that this "
@@ -219,9 +219,15 @@ extension LinkOverview {
     /// The age of a copy from which a failed request is no longer a passing fault, in ms.
     private static let failingMs: Int64 = 5000
 
+    /// The promoted topics whose source has late records. A failover has accepted that loss.
+    var overtakenTopics: [String] {
+        let forced = Set(failedOver.map(\.name))
+        return lateWrites.map(\.subject).filter { !forced.contains($0) }
+    }
+
     /// Whether the link does not do its work, or its source has late records.
     fileprivate var needsOperator: Bool {
-        guard topics.allSatisfy(\.stopped.isEmpty), lateWrites.isEmpty else { return true }
+        guard topics.allSatisfy(\.stopped.isEmpty), overtakenTopics.isEmpty else { return true }
         return condition == "failing"
             && (findings.contains(where: \.kind.isRejection)
                 || topics.lagMs ?? .max >= Self.failingMs)

@@ -57,8 +57,7 @@ struct LinkPromotion {
         }
         let link = session.select(from: last)
         session.showPromotion(link, notes: notes)
-        let forced = Set(link.failedOver.map(\.name))
-        let late = link.lateWrites.map(\.subject).filter { !forced.contains($0) }
+        let late = link.overtakenTopics
         guard late.isEmpty else {
             throw Failure(
                 "The source has accepted records for \(Formatting.list(late)) since the promotion.")
