@@ -27,10 +27,10 @@ extension LinkContext {
 
 extension ACLPlan {
     /// Returns the findings of a dry run.
-    ///
-    /// - Parameter isFollowing: whether the link has already copied the source's ACLs once.
-    func preview(isFollowing: Bool) -> [LinkFinding] {
+    func preview(_ link: LinkSettings, _ image: MetadataImage) -> [LinkFinding] {
         var findings = LinkFinding.omitting(omitted)
+        let overreaching = overreaching(link, image)
+        let foreignDenials = foreignDenials
         if !overreaching.isEmpty {
             let message =
                 "These ACLs of the source, and their later removal, also apply to topics here that "
@@ -45,7 +45,7 @@ extension ACLPlan {
                 + "application out."
             findings.append(LinkFinding(.conflict, "ACLs", message))
         }
-        if isFollowing, hasRestrictions {
+        if link.isDiscovered, hasRestrictions {
             let message =
                 "The source has taken away permissions that still apply here. The link copies that "
                 + "within sync.interval.ms."
@@ -69,7 +69,10 @@ extension LinkFinding {
     }
 
     fileprivate static func list(_ acls: [ACL]) -> String {
-        let names = acls.map { "\($0.summary) for \($0.principal)" }.sorted()
+        list(names: acls.map { "\($0.summary) for \($0.principal)" }.sorted())
+    }
+
+    private static func list(names: [String]) -> String {
         let more = names.count - maxNamedACLs
         return names.prefix(maxNamedACLs).joined(separator: ", ")
             + (more > 0 ? ", and \(more) more" : "")
@@ -81,13 +84,10 @@ extension LinkFinding {
         return principals.sorted { $0.key < $1.key }.map { principal, own in
             // The ACLs of other topics and groups are the least likely to be missed.
             let names = own.map { ($0.resource == .cluster ? 0 : 1, $0.summary) }.sorted(by: <)
-            let more = names.count - maxNamedACLs
             return LinkFinding(
                 .omitted, principal.string,
-                "acls=selected omits these ACLs of \(principal): "
-                    + names.prefix(maxNamedACLs).map(\.1).joined(separator: ", ")
-                    + (more > 0 ? ", and \(more) more" : "")
-                    + ". Create those that are needed here, or set acls=all.")
+                "acls=selected omits these ACLs of \(principal): \(list(names: names.map(\.1))). "
+                    + "Create those that are needed here, or set acls=all.")
         }
     }
 }

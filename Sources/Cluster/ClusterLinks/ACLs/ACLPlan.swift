@@ -21,10 +21,9 @@ struct ACLPlan {
     private let existing: Set<ACL>
     /// In a reversed link, this cluster's own selected ACLs that the source lacks.
     private let unmatched: [ACL]
-    /// The selected ACLs that also cover topics of this cluster that are not the link's.
-    let overreaching: [ACL]
-    /// This cluster's own DENY ACLs for the link's topics, which the source lacks.
-    let foreignDenials: [ACL]
+    /// The source's selected ACLs, and this cluster's own that are not among them.
+    private let wanted: [ACL]
+    private let foreign: [ACL]
     /// The progress of the applications. It needs the groups that `groupACLs` cover.
     var moved: MovedApplications
 
@@ -45,15 +44,9 @@ struct ACLPlan {
         }.sorted()
         missing = wanted.filter { !existing.contains($0) }
         surplus = local.filter { $0.isOwned && !kept.contains($0.acl) }.map { ($0.id, $0.acl) }
-        unmatched = local.filter { link.isReverse && !$0.isOwned && !kept.contains($0.acl) }
-            .map(\.acl).filter(isSelected)
-        let others = image.topics.names.filter {
-            moved.topics[$0] == nil && !TopicName.isInternal($0) && !link.copies(topic: $0)
-        }
-        overreaching = wanted.filter { $0.isTopicPattern && others.contains(where: $0.covers) }
-        foreignDenials = local.filter { !$0.isOwned && !kept.contains($0.acl) }.map(\.acl).filter {
-            $0.resource == .topic && $0.permission == .deny && !moved.covered(by: $0).isEmpty
-        }
+        foreign = local.filter { !$0.isOwned && !kept.contains($0.acl) }.map(\.acl)
+        unmatched = link.isReverse ? foreign.filter(isSelected) : []
+        self.wanted = wanted
         self.existing = existing
         self.moved = moved
     }
@@ -68,6 +61,21 @@ struct ACLPlan {
             (acl.resource != .topic || !moved.covered(by: acl).isEmpty)
                 && stage(of: acl, isRestriction: false) != .moved
         }
+    }
+
+    /// This cluster's own DENY ACLs for the link's topics, which the source lacks.
+    var foreignDenials: [ACL] {
+        foreign.filter {
+            $0.resource == .topic && $0.permission == .deny && !moved.covered(by: $0).isEmpty
+        }
+    }
+
+    /// Returns the selected ACLs that also cover topics of this cluster that are not the link's.
+    func overreaching(_ link: LinkSettings, _ image: MetadataImage) -> [ACL] {
+        let others = image.topics.names.filter {
+            moved.topics[$0] == nil && !TopicName.isInternal($0) && !link.copies(topic: $0)
+        }
+        return wanted.filter { $0.isTopicPattern && others.contains(where: $0.covers) }
     }
 
     /// Returns the steps. No state in between allows more than the old or the new ACLs.

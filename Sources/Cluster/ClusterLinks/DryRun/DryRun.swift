@@ -146,7 +146,7 @@ package final class DryRun {
                 let count = changes.steps.count { $0.action == .addACL }
                 if count > 0 { add(.selected, "\(count) ACLs would be copied.") }
                 findings += changes.obstacles
-                findings += changes.plan?.preview(isFollowing: context.settings.isDiscovered) ?? []
+                findings += changes.plan?.preview(context.settings, context.image) ?? []
             }
             checkUsers()
         }

@@ -131,7 +131,7 @@ struct GroupWriter {
             let source = difference.source
             let stored = round.stored(source)
             let copy = source.offset < 0 ? source : source.clamped(to: log)
-            if stored?.origin == -source.origin {
+            if let stored, round.isCommittedHere(stored) {
                 round.omit(source, .committedInBoth)
             } else if copy != stored {
                 let shard = CoordinatorPartition.of(source.group, partitions: count)
