@@ -36,11 +36,20 @@ package enum TableConfigs {
         implemented(
             "martlet.table.partition.by", .string, nil, .any, .low, .resource,
             "The table's partitioning, such as `region,day(placed),bucket(id,16)`; empty for none. "
-                + "The default is `day(_kafka_timestamp)` for `append`, and otherwise none."),
+                + "Without it, an existing table keeps its partitioning, and a new table gets "
+                + "`day(_kafka_timestamp)` for `append`, and otherwise none."),
         implemented(
             "martlet.table.errors", .string, "table", .oneOf(["table", "stop"]), .low, .resource,
             "What a record that cannot become a row does: `table` writes it to "
                 + "`NAMESPACE_errors.TABLE`, and `stop` stops the table."),
+        implemented(
+            "martlet.table.retention.wait.ms", .long, "604800000", .atLeast(0), .medium, .resource,
+            "Milliseconds by which retention and compaction are delayed at most for records that "
+                + "the table has not committed. 0 turns the delay off."),
+        implemented(
+            "martlet.table.request", .string, nil, .nonEmptyString, .low, .resource,
+            "The rebuild, replay or resumption that `martlet tables` has requested from the "
+                + "table's writer. Only that command sets it."),
     ].map(\.hidden)
 
     /// A node's keys, apart from those under the three prefixes.

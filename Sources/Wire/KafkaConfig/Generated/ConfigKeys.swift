@@ -227,6 +227,7 @@ extension ConfigKey<Int64> {
     public static var martletShareRetryBackoffMs: Self { Self("martlet.share.retry.backoff.ms") }
     public static var martletTableCommitIntervalMs: Self { Self("martlet.table.commit.interval.ms") }
     public static var martletTableMemoryMax: Self { Self("martlet.table.memory.max") }
+    public static var martletTableRetentionWaitMs: Self { Self("martlet.table.retention.wait.ms") }
     public static var martletTombstoneGraceMs: Self { Self("martlet.tombstone.grace.ms") }
     public static var martletUnauthenticatedConnectionsMax: Self { Self("martlet.unauthenticated.connections.max") }
     public static var maxCompactionLagMs: Self { Self("max.compaction.lag.ms") }
@@ -440,6 +441,7 @@ extension ConfigKey<String> {
     public static var martletTableMode: Self { Self("martlet.table.mode") }
     public static var martletTableName: Self { Self("martlet.table.name") }
     public static var martletTablePartitionBy: Self { Self("martlet.table.partition.by") }
+    public static var martletTableRequest: Self { Self("martlet.table.request") }
     public static var martletTableWarehouse: Self { Self("martlet.table.warehouse") }
     public static var maxConnectionsPerIPOverrides: Self { Self("max.connections.per.ip.overrides") }
     public static var messageTimestampType: Self { Self("message.timestamp.type") }
