@@ -210,7 +210,8 @@ def normalized(records: list[Record], positions: set[str]) -> dict[str, list[Rec
     for record in records:
         headers = [
             [name, parsed(value and re.sub("[-0-9a-f]{36}", "*", value) if name.endswith(".runId") else value)]
-            for name, value in record["headers"]]
+            # Debezium does not mark the rows of a custom SELECT.
+            for name, value in record["headers"] if name != "__martlet.snapshot.partial"]
         topics.setdefault(record["topic"], []).append(
             {"key": parsed(record["key"]), "value": parsed(record["value"]), "headers": headers})
     return topics

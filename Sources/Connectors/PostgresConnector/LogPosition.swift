@@ -1,3 +1,4 @@
+import ChangeCapture
 import ConnectCore
 import PostgresWire
 
@@ -23,6 +24,8 @@ struct LogPosition: Sendable, Equatable {
     /// A hash of the table include and exclude lists of the task that stored the offset, which
     /// shows whether they have changed since.
     var tableFilterHash: String?
+    /// The text of the `CopyLedger`; nil if no table is copied.
+    var copies: String?
     /// Whether Debezium stored the offset.
     private(set) var isFromDebezium = false
 
@@ -43,6 +46,7 @@ struct LogPosition: Sendable, Equatable {
         lastCommit = offset["lsn_commit"]?.integer.map { LSN(UInt64(bitPattern: $0)) }
         flushLimit = offset["lsn_flush_limit"]?.integer.map { LSN(UInt64(bitPattern: $0)) }
         tableFilterHash = offset["table_filter"]?.string
+        copies = offset[CopyLedger.offsetKey]?.string
         isFromDebezium = offset["messageType"] != nil
         transaction = offset["txId"]?.integer.map { UInt32(truncatingIfNeeded: $0) }
         time = offset["ts_usec"]?.integer ?? 0
@@ -65,6 +69,7 @@ struct LogPosition: Sendable, Equatable {
         if let transaction { entries.append(.init("txId", .int64(Int64(transaction)))) }
         if event > 0 { entries.append(.init("event", .int64(Int64(event)))) }
         if let visible { entries.append(.init("visible", .string(visible.description))) }
+        if let copies { entries.append(.init(.string(CopyLedger.offsetKey), .string(copies))) }
         if let isSnapshotDone {
             entries.append(.init("snapshot", "INITIAL"))
             entries.append(.init("last_snapshot_record", .boolean(isSnapshotDone)))

@@ -30,6 +30,8 @@ final class LogReader {
     private let logger: Logger
     private let task: TaskContext
     private var snapshot: IncrementalSnapshot?
+    /// Nil unless tables are copied.
+    private let copies: TableCopies?
     /// Builds the transaction metadata; nil unless `provide.transaction.metadata` is enabled.
     private var events: TransactionEvents?
     /// Messages that have been received and not yet processed.
@@ -81,7 +83,9 @@ final class LogReader {
         messages = MessageRecords(settings.capture)
         source = SourceFields(records: changes.records, database: settings.database)
         relations = try await StreamedRelations(settings, control, changes.log)
+        copies = TableCopies(changes, stream: log, control, after: position)
         self.position = position
+        self.position.copies = copies?.states.ledger.text
         self.position.isSnapshotDone = nil
         self.position.tableFilterHash = settings.tableFilterHash
         resumePosition = position.isSnapshotDone == nil && position.event > 0 ? position : nil
@@ -114,13 +118,20 @@ final class LogReader {
         var found: [SourceRecord] = []
         var isReplyRequested = false
         try snapshot?.checkRun()
+        if isCopyDue {
+            try await withCopies(&found) { try await $0.work() }
+            return found
+        }
         if let due = nextPublicationCheck, due <= .now {
             try await publication.checkWhileStreaming()
             nextPublicationCheck = .now + .milliseconds(settings.publicationCheckMs)
         }
         if pending.isEmpty { try await receive() }
         var size = 0
-        while size < RowBatch.maxBytes, let message = pending.popFirst() {
+        copies?.lookedUpBytes = 0
+        while size + (copies?.lookedUpBytes ?? 0) < RowBatch.maxBytes, size == 0 || !isCopyDue,
+            let message = pending.popFirst()
+        {
             size += message.body.count
             switch message.kind {
             case .copyData:
@@ -149,6 +160,22 @@ final class LogReader {
             sendStatus(isReply: isReplyRequested)
         }
         return found
+    }
+
+    private var isCopyDue: Bool { !isInTransaction && copies?.isDue == true }
+
+    /// Lets the copied tables act at the current position, and emits their records.
+    private func withCopies(
+        _ found: inout [SourceRecord], _ act: (TableCopies) async throws -> Void
+    ) async throws {
+        guard let copies else { return }
+        copies.states.position = position
+        try await act(copies)
+        for (record, ledger) in copies.states.ledger.takeOutput() {
+            position.copies = ledger
+            send([record], &found)
+        }
+        position.copies = copies.states.ledger.text
     }
 
     /// Waits a few seconds for messages, and reports a server that no longer sends any. The
@@ -224,11 +251,18 @@ final class LogReader {
     private func take(
         _ message: LogicalMessage, at place: LSN, _ found: inout [SourceRecord]
     ) async throws {
+        if let copies, let change = StreamedChange(message), copies.owns(change.relation) {
+            return try await takeCopied(change, at: place, &found)
+        }
         switch message {
         case .begin(let transaction, let time): begin(transaction, time, at: place, &found)
-        case .commit(let end): commit(end, &found)
+        case .commit(let end):
+            try await withCopies(&found) { try await $0.lookUp(all: true) }
+            commit(end, &found)
         case .origin(let name, let commit): source.origin = (name, commit)
-        case .relation(let relation): try await relations.register(relation)
+        case .relation(let relation):
+            let table = try await relations.register(relation)
+            try await withCopies(&found) { $0.register(relation, of: table) }
         case .insert(let id, let row):
             guard isNew(place) else { return }
             if id == relations.signalTable { try await takeSignal(row, isDeleted: false, &found) }
@@ -253,6 +287,7 @@ final class LogReader {
                 records.delete(relation.format, try relation.row(old.row), source: $0)
             }
         case .truncate(let ids):
+            try await withCopies(&found) { $0.truncate(ids) }
             guard isNew(place) else { return }
             try await takeTruncation(ids, &found)
         case .message(let isTransactional, let prefix, let content):
@@ -274,6 +309,22 @@ final class LogReader {
             }
         case .other: break
         }
+    }
+
+    /// Handles a change of a copied table. Its keys are collected even if the previous run has
+    /// passed the change, because that run may have stopped before it looked them up.
+    private func takeCopied(_ change: StreamedChange, at place: LSN, _ found: inout [SourceRecord])
+        async throws
+    {
+        _ = isNew(place)
+        guard let copies, !skips else { return }
+        copies.states.position = position
+        let result = copies.take(change) { source.value(at: position, of: $0) }
+        guard var made = result?.records else {
+            return try await withCopies(&found) { try await $0.lookUp(all: false) }
+        }
+        count(&made, in: result?.table)
+        if !isSent { send(made, &found) }
     }
 
     /// Emits the records of all truncated tables as one change, so that a restart omits none.
@@ -298,6 +349,7 @@ final class LogReader {
         position.event = 0
         skips = position.visible?.contains(transaction) ?? false
         snapshot?.note(transaction: UInt64(transaction))
+        copies?.begin(transaction)
         source.origin = nil
         guard events != nil else { return }
         position.place = place
@@ -318,6 +370,8 @@ final class LogReader {
         self.end = max(self.end, end)
         if let visible = position.visible, end >= visible.end { position.visible = nil }
         resumePosition = nil
+        copies?.states.pass(end)
+        position.copies = copies?.states.ledger.text
         guard let events, !skips else { return }
         send([events.end(id: transactionID, time: position.time)], &found)
     }
@@ -336,7 +390,7 @@ final class LogReader {
             return try await take((id, row[1].string ?? "", row[2].string), &found)
         }
         let here = signalPosition
-        found += try await snapshot?.takeDeleted(id: id, at: here) ?? []
+        found += Self.withoutCopied(try await snapshot?.takeDeleted(id: id, at: here) ?? [])
     }
 
     private func take(
@@ -345,11 +399,17 @@ final class LogReader {
         let here = signalPosition
         let settings = settings
         let control = control
-        found +=
-            try await snapshot?.take(id: signal.id, type: signal.type, data: signal.data, at: here)
-        {
-            try await settings.coverage(control).captured
-        } ?? []
+        let made = try await snapshot?.take(
+            id: signal.id, type: signal.type, data: signal.data, at: here
+        ) {
+            try await settings.coverage(control).captured.filter { !settings.capture.isCopied($0) }
+        }
+        found += Self.withoutCopied(made ?? [])
+    }
+
+    /// Drops the rows of a snapshot that was in progress when its table became a copied one.
+    private static func withoutCopied(_ records: [SourceRecord]) -> [SourceRecord] {
+        records.filter { !$0.record.isOfCopiedTable }
     }
 
     private var signalPosition: IncrementalSnapshot.Position {

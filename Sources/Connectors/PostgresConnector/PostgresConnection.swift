@@ -142,6 +142,9 @@ final class PostgresConnection: Sendable {
 
     func send(_ bytes: [UInt8]) { socket.write(bytes) }
 
+    /// Lets `receive` return at this interval even if no message has arrived.
+    func wake(every interval: Duration) { socket.wakeReader(every: interval) }
+
     /// Returns the received messages, or none after a few idle seconds.
     func receive() async throws -> [ServerMessage] {
         if let failure = input.withLock({ $0.failure }) { throw failure }

@@ -32,7 +32,7 @@ struct PostgresSource: SourceConnector {
         retries = RetryPolicy(settings.capture)
         self.task = task
         watch = ResponseWatch(task, of: "the database")
-        records = ChangeRecords(settings.capture)
+        records = ChangeRecords(settings.capture, connector: task.id.connector)
         signalTopic = try settings.capture.signalTopic.map {
             try SignalTopic($0, log) { task.report($0, of: SignalTopic.subject) }
         }

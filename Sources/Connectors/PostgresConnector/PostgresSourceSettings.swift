@@ -43,6 +43,7 @@ struct PostgresSourceSettings: ConnectorSettings {
     var publication: String
     var publishesViaRoot: Bool
     var publicationCheckMs: Int
+    var tableCheckMs: Int
 
     /// The settings that other databases share.
     private(set) var capture = Self.defaultCapture
@@ -80,6 +81,7 @@ struct PostgresSourceSettings: ConnectorSettings {
         case publication = "publication.name"
         case publishesViaRoot = "publish.via.partition.root"
         case publicationCheckMs = "martlet.publication.check.interval.ms"
+        case tableCheckMs = "martlet.table.check.interval.ms"
     }
 
     mutating func take(_ config: [String: String]) {
@@ -190,6 +192,9 @@ struct PostgresSourceSettings: ConnectorSettings {
             "The interval in milliseconds between checks for tables that are missing from the "
                 + "publication; 0 checks only at startup."
         ),
+        .init(
+            "martlet.table.check.interval.ms", default: "5000", allowed: .between(200, 86_400_000),
+            "The interval in milliseconds between checks of the definitions of copied tables."),
     ]
 
     private static let publicationAutocreateModeKey = TypedKey(

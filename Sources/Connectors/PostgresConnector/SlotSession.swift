@@ -16,6 +16,8 @@ struct SlotSession {
     private let confirmed: LSN
     /// Whether the stored offset is after a complete snapshot, and the slot continues from it.
     private let canResume: Bool
+    /// Whether the slot lacks changes after the stored offset, which no copy then survives.
+    private let hasGap: Bool
     private let snapshotName: String?
 
     private var settings: PostgresSourceSettings { changes.settings }
@@ -40,6 +42,7 @@ struct SlotSession {
             throw RetriableError("the slot \(settings.slot) is active for another connection")
         }
         canResume = try Self.canResume(changes, slot)
+        hasGap = changes.start.map { SlotGap(slot, after: $0) != nil } ?? false
         publication = Publication(settings, control, changes.log)
         let lateTables = try await publication.update() + changes.lateTables.take()
         // Fail if non-empty tables were published only now although the table filters are
@@ -131,6 +134,8 @@ struct SlotSession {
     func follow(after position: LogPosition) async throws -> LogReader {
         var position = position
         position.flushLimit = max(position.processed, confirmed)
+        // Keep the topics of invalid copies, so that a table that was dropped is reported.
+        if hasGap || !canResume { position.copies = position.copies.map(CopyLedger.invalidating) }
         let reader = try await LogReader(changes, log, control, publication, after: position)
         guard try await ReplicationSlot.read(settings, control)?.confirmed == confirmed else {
             throw RetriableError(

@@ -36,9 +36,12 @@ struct SnapshotReader: SnapshotSource {
         position = try await Self.position(connection)
         position.flushLimit = slotPosition ?? position.place
         position.tableFilterHash = settings.tableFilterHash
+        position.copies = changes.start?.copies.map(CopyLedger.invalidating)
         types = try await PostgresTypes(connection)
         let captured = try await settings.coverage(connection).captured
-        tables = settings.capture.filters.snapshotOrder(of: captured)[...]
+        tables =
+            settings.capture.filters.snapshotOrder(of: captured)
+            .filter { !changes.settings.capture.isCopied($0) }[...]
         guard settings.locksTables, !tables.isEmpty else { return }
         try await connection.query(
             """
@@ -102,7 +105,8 @@ struct SnapshotReader: SnapshotSource {
         let converted: [TableFormat.Row] = try rows.compactMap { row in
             try failures.converting("a row of the snapshot", log) { try format.row(row) }
         }
-        return RowBatch(format.format, converted)
+        let statement = settings.capture.filters.snapshotStatement(for: format.format.table)
+        return RowBatch(format.format, converted, isPartial: statement != nil)
     }
 
     private func fetch() -> RowStream {
@@ -114,19 +118,30 @@ struct SnapshotReader: SnapshotSource {
         let format = try await RelationFormat.selecting(
             table, known, connection, settings, types, log)
         format.format.warnOfUnmaskedColumns()
-        var list = format.selectList(known)
-        let rows: String
-        if let statement = settings.capture.filters.snapshotStatement(for: table) {
+        try await connection.declareRows(
+            format.selectList(known), from: try await table.fromClause(connection),
+            replacedBy: settings.capture.filters.snapshotStatement(for: table))
+        return format
+    }
+}
+
+extension PostgresConnection {
+    /// Declares the cursor `rows` for columns of a table.
+    ///
+    /// - Parameter statement: a SELECT that replaces the table. Columns that it lacks are NULL.
+    func declareRows(_ columns: [String], from table: String, replacedBy statement: String?)
+        async throws
+    {
+        var list = columns
+        var rows = table
+        if let statement {
             // The line break keeps a trailing SQL comment from hiding the closing parenthesis.
             rows = "(\(statement)\n) AS selected"
-            let result = try await connection.select("SELECT * FROM \(rows) LIMIT 0")
+            let result = try await select("SELECT * FROM \(rows) LIMIT 0")
             let available = UTF8Set(result.columns.map(\.name.asName))
             list = list.map { available.contains($0) ? $0 : "NULL" }
-        } else {
-            rows = try await table.fromClause(connection)
         }
-        try await connection.query(
+        try await query(
             "DECLARE rows NO SCROLL CURSOR FOR SELECT \(list.joined(separator: ", ")) FROM \(rows)")
-        return format
     }
 }

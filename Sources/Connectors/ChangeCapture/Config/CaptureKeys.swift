@@ -6,7 +6,8 @@ package enum CaptureKeys {
     /// Returns the keys, for a connector's `otherKeys`. Connection keys are not among them.
     package static func all(_ dialect: CaptureDialect) -> [PluginKey] {
         topicKeys(dialect) + filterKeys(dialect) + recordKeys(dialect) + snapshotKeys(dialect)
-            + retryKeys + signalKeys + SignalTopic.keys + unsupportedKeys + irrelevantKeys
+            + retryKeys + signalKeys + SignalTopic.keys + CopySettings.keys + unsupportedKeys
+            + irrelevantKeys
     }
 
     /// Returns `topic.naming.strategy`, whose default depends on the kind of database.

@@ -46,6 +46,7 @@ package final class CaptureSettings: Sendable {
     /// The maximum number of rows in a chunk of an incremental snapshot.
     package let chunkRows: Int
     package let watermarks: Watermarks
+    package let copies: CopySettings
     /// The keys that cannot be applied. A connector with errors must not start.
     package let errors: [(key: String, error: String)]
     private let skipped: [ChangeOperation]
@@ -87,6 +88,7 @@ package final class CaptureSettings: Sendable {
         chunkRows = Int(values[CaptureKeys.incrementalSnapshotChunkSize])
         watermarks = values[CaptureKeys.watermarks]
         skipped = Self.skippedOperations(&values)
+        copies = CopySettings(&values, snapshotMode)
         errors = values.errors
     }
 

@@ -21,9 +21,12 @@ package final class ChangeRecords: Sendable {
     package let partition: ConnectMap
     /// The headers that identify the connector and this run; empty if they are disabled.
     package let contextHeaders: [ConnectHeader]
+    /// The connector's name, for the markers of copied tables.
+    let connector: String
 
-    package init(_ settings: CaptureSettings) {
+    package init(_ settings: CaptureSettings, connector: String = "") {
         self.settings = settings
+        self.connector = connector
         partition = ["server": .string(settings.names.prefix)]
         let context: KeyValuePairs<String, String> = [
             "connectorLogicalName": settings.names.prefix, "taskId": "0",
@@ -62,7 +65,7 @@ package final class ChangeRecords: Sendable {
         let skipsLogEvents = settings.dialect.skipsLogEvents
         if settings.skips(.update) { return [] }
         guard let old, old.key != new.key else {
-            if settings.skipsUnchanged, old?.value == new.value { return [] }
+            if settings.skipsUnchanged, !format.isCopied, old?.value == new.value { return [] }
             return [change(.update, format, before: old, after: new, source, contextHeaders)]
         }
         var records: [ConnectRecord] = []
@@ -95,14 +98,15 @@ package final class ChangeRecords: Sendable {
         _ headers: [ConnectHeader]
     ) -> [ConnectRecord] {
         let record = change(.delete, format, before: old, after: nil, source, headers)
-        guard settings.emitsTombstones else { return [record] }
+        guard settings.emitsTombstones, !format.isCopied else { return [record] }
         return [
             record,
             ConnectRecord(topic: format.topic, key: record.key, value: .null, headers: headers),
         ]
     }
 
-    private func change(
+    /// Returns a record with an envelope.
+    func change(
         _ operation: ChangeOperation, _ format: TableFormat, before: TableFormat.Row?,
         after: TableFormat.Row?, _ source: ConnectValue, _ headers: [ConnectHeader]
     ) -> ConnectRecord {
@@ -114,9 +118,15 @@ package final class ChangeRecords: Sendable {
                 source, .null, .string(operation.rawValue), .int64(now / 1000), .int64(now),
                 .int64(now * 1000),
             ])
-        return ConnectRecord(
+        var record = ConnectRecord(
             topic: format.topic, key: (after ?? before)?.key ?? .null,
             value: .init(format.envelope, .struct(envelope)), headers: headers)
+        if format.isCopied {
+            // Markers apply to all keys, so the table's records need one order.
+            record.partition = 0
+            record.headers.append(ConnectHeader(CopyMarker.tableHeader, text: ""))
+        }
+        return record
     }
 
     // MARK: Heartbeats

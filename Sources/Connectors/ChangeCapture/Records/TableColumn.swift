@@ -29,6 +29,15 @@ package struct TableColumn: Sendable {
         self.isRequired = isRequired || !schema.isOptional
     }
 
+    /// The column with an optional field that has no default, so that a null stays a null.
+    var unconstrained: TableColumn {
+        var schema = schema
+        schema.isOptional = true
+        schema.defaultValue = .null
+        return TableColumn(
+            index: index, name: name, type: type, schema: schema, zero: zero, comment: comment)
+    }
+
     /// The schema parameters for `column.propagate.source.type`.
     var typeParameters: [ConnectSchema.Parameter] {
         let values: [(String, String?)] = [

@@ -24,6 +24,9 @@ package final class TableFormat: Sendable {
     package let envelope: ConnectSchema
     /// The schema of record keys; nil if the table has no key.
     package let keySchema: ConnectSchema?
+    /// Whether the table is copied (ADR 86). Its fields are then optional and have no defaults, and
+    /// no value is ever replaced by another.
+    package let isCopied: Bool
     private let rowSchema: ConnectSchema
     private let fields: [Field]
     private let keyFields: [Field]
@@ -36,17 +39,21 @@ package final class TableFormat: Sendable {
     ///   - columns: the columns in the order of their fields, including excluded ones.
     ///   - primaryKey: the key's columns, unless `message.key.columns` selects others.
     ///   - ancestors: the partitioned tables above the table, whose masks and exclusions apply too.
+    ///   - copiedTopic: replaces the table's own topic, and marks the table as copied.
     /// - Throws: `DataError` if two columns have the same field name, or a default is invalid.
     package init(
         _ table: TableName, columns: [TableColumn], primaryKey: [String],
-        ancestors: [TableName] = [], _ settings: CaptureSettings, _ log: Logger
+        ancestors: [TableName] = [], copiedTopic: String? = nil, _ settings: CaptureSettings,
+        _ log: Logger
     ) throws(DataError) {
         self.table = table
         self.log = log
         failures = settings.conversionFailures
         let names = settings.names
         let filters = settings.filters
-        topic = names.topic(of: table)
+        topic = copiedTopic ?? names.topic(of: table)
+        isCopied = copiedTopic != nil || settings.isCopied(table)
+        let columns = isCopied ? columns.map(\.unconstrained) : columns
         var keyFields: [Field] = []
         for name in filters.messageKey(of: table, columns: columns.map(\.name)) ?? primaryKey {
             guard let column = columns.first(where: { $0.name.hasSameBytes(as: name) }) else {
@@ -87,6 +94,16 @@ package final class TableFormat: Sendable {
             ])
     }
 
+    /// Returns the format for the markers of a copied table whose columns are not known.
+    package static func withoutColumns(_ topic: String, _ settings: CaptureSettings, _ log: Logger)
+        -> TableFormat
+    {
+        do throws(DataError) {
+            return try TableFormat(
+                TableName(""), columns: [], primaryKey: [], copiedTopic: topic, settings, log)
+        } catch { preconditionFailure("a schema without fields must be valid: \(error)") }
+    }
+
     private static func schema(
         of column: TableColumn, adding parameters: [ConnectSchema.Parameter]
     ) throws(DataError) -> ConnectSchema {
@@ -117,6 +134,14 @@ package final class TableFormat: Sendable {
         fields.contains { $0.column.index == index }
             || keyFields.contains { $0.column.index == index }
     }
+
+    /// Returns the schema of the column at this index of a row; nil if values do not contain it.
+    package func schema(ofColumnAt index: Int) -> ConnectSchema? {
+        fields.first { $0.column.index == index }?.schema
+    }
+
+    /// Whether a mask changes the values of any column.
+    package var hasMasks: Bool { fields.contains { $0.mask != nil } }
 
     /// Logs the columns that match a mask and are nevertheless sent unchanged, as in Debezium.
     package func warnOfUnmaskedColumns() {
@@ -171,7 +196,9 @@ package final class TableFormat: Sendable {
 
     private func handle(_ error: DataError, in field: Field, isKey: Bool) throws(DataError) {
         let problem = "cannot convert a value of \(table).\(field.column.name): \(error)"
-        guard failures != .fail, !field.column.isRequired, !isKey else { throw DataError(problem) }
+        guard failures != .fail, !field.column.isRequired, !isKey, !isCopied else {
+            throw DataError(problem)
+        }
         if failures == .warn { log.warning("\(problem). The field is null") }
     }
 }

@@ -20,8 +20,11 @@ package struct RowBatch: Sendable {
 
     package let format: TableFormat
     package let rows: [TableFormat.Row]
+    /// Whether a custom SELECT or a filter may omit rows of the table.
+    let isPartial: Bool
 
-    package init(_ format: TableFormat, _ rows: [TableFormat.Row]) {
+    package init(_ format: TableFormat, _ rows: [TableFormat.Row], isPartial: Bool = false) {
+        self.isPartial = isPartial
         self.format = format
         self.rows = rows
     }
@@ -33,6 +36,7 @@ package struct InitialSnapshot<Source: SnapshotSource> {
         let format: TableFormat
         let row: TableFormat.Row
         let isFirstInTable: Bool
+        let isPartial: Bool
     }
 
     package private(set) var source: Source
@@ -61,7 +65,9 @@ package struct InitialSnapshot<Source: SnapshotSource> {
         for row in batch.rows {
             let isSameTable = held?.format.table == batch.format.table
             if let held { found.append(record(held, mark(held, isLast: !isSameTable), offset)) }
-            held = HeldRow(format: batch.format, row: row, isFirstInTable: !isSameTable)
+            held = HeldRow(
+                format: batch.format, row: row, isFirstInTable: !isSameTable,
+                isPartial: batch.isPartial)
         }
         return found
     }
@@ -73,8 +79,11 @@ package struct InitialSnapshot<Source: SnapshotSource> {
 
     private func record(_ held: HeldRow, _ mark: SnapshotMark, _ offset: ConnectMap) -> SourceRecord
     {
-        SourceRecord(
-            records.read(held.format, held.row, source: source.source(of: held.format.table, mark)),
-            sourcePartition: records.partition, sourceOffset: offset)
+        let fields = source.source(of: held.format.table, mark)
+        var record = records.read(held.format, held.row, source: fields)
+        if held.isPartial {
+            record.headers.append(ConnectHeader(CopyMarker.partialSnapshotHeader, text: ""))
+        }
+        return SourceRecord(record, sourcePartition: records.partition, sourceOffset: offset)
     }
 }

@@ -62,6 +62,7 @@ struct Publication {
         let added = coverage.additions(after: removed)
         try await alter(dropping: removed, adding: added)
         let late = try await existing(added.isEmpty ? [] : coverage.unpublished, onlyWritten: true)
+            .filter { !coverage.isCopied($0) }
         for table in late {
             log.warning(
                 """
@@ -153,12 +154,14 @@ struct Publication {
         let missed = try await existing(unpublished, onlyWritten: true)
         guard !missed.isEmpty else { return }
         guard settings.publications == .filtered else { throw failure(unpublished: missed) }
-        throw failure(addedLate: missed)
+        let late = missed.filter { !coverage.isCopied($0) }
+        guard late.isEmpty else { throw failure(addedLate: late) }
     }
 
     /// Detects tables that were missing from the publication only between two checks.
     private func checkRepairedGaps(_ coverage: PublicationCoverage) async throws {
         let readded = try await existing(coverage.readded(since: previousTables), onlyWritten: true)
+            .filter { !coverage.isCopied($0) }
         guard readded.isEmpty else {
             throw RunFailure(
                 "\(Self.names(readded)) was dropped from the publication \(name) and added again, "
@@ -166,7 +169,8 @@ struct Publication {
                     + "further changes, and run an incremental snapshot for the existing rows")
         }
         var late: [TableName] = []
-        for table in coverage.newlyListed(since: previousTables) {
+        for table in coverage.newlyListed(since: previousTables)
+        where !coverage.isCopied(table.name) {
             if try await wasWrittenBeforeListing(table) { late.append(table.name) }
         }
         guard late.isEmpty else { throw failure(addedLate: late) }

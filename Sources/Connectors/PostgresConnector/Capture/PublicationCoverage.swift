@@ -111,6 +111,28 @@ struct PublicationCoverage {
         }.map(\.name)
     }
 
+    /// Returns whether a table's changes are produced for a copied table, whose copy includes the
+    /// rows that were written before it was published.
+    func isCopied(_ name: TableName) -> Bool {
+        tablesByName[name].flatMap(destination).map(settings.capture.isCopied) ?? false
+    }
+
+    /// The captured tables that are copied, in order.
+    var copiedTables: [CatalogEntry.Placement] {
+        var diverted: Set<TableName> = []
+        for leaf in tables where !leaf.isPartitioned && leaf.parent != nil {
+            let names = lineage(leaf).map(\.name)
+            let sender = lineage(leaf).last(where: \.isPublished)
+            let receiver = leaf.isLogged ? sender.flatMap(destination) : nil
+            diverted.formUnion(names.filter { $0 != receiver })
+        }
+        return captured.filter(settings.capture.isCopied).compactMap { tablesByName[$0] }.map {
+            CatalogEntry.Placement(
+                table: $0.name, ancestors: lineage($0).dropFirst().map(\.name),
+                listings: lineage($0).compactMap(\.entryID), isDiverted: diverted.contains($0.name))
+        }
+    }
+
     /// The tables that snapshots read, in order. As in Debezium, a partitioned table and its
     /// partitions are each read if the lists select them.
     var captured: [TableName] {

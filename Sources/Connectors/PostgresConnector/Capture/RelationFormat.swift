@@ -27,7 +27,9 @@ final class RelationFormat: Sendable {
             ?? known.columns.map {
                 .init(isKey: false, name: $0.name, type: $0.type, modifier: $0.modifier)
             }
-        let columnTypes = incoming.map { ColumnType($0.type, $0.modifier, types, settings.types) }
+        var options = settings.types
+        options.rejectsNestedArrays = settings.capture.isCopied(table)
+        let columnTypes = incoming.map { ColumnType($0.type, $0.modifier, types, options) }
         var found: [(column: TableColumn, order: Int?)] = []
         for (index, column) in incoming.enumerated() {
             guard let type = columnTypes[index] else { continue }
@@ -77,6 +79,22 @@ final class RelationFormat: Sendable {
         known.columns.enumerated().map { index, column in
             format.usesColumn(at: index) || extra.containsBytes(of: column.name)
                 ? column.name.asName : "NULL"
+        }
+    }
+
+    /// Converts a row without placeholders.
+    ///
+    /// - Parameter value: returns the value of the column at an index.
+    /// - Throws: `DataError`, also for an unchanged large value.
+    func row(_ value: (Int) -> RowText.Value) throws(DataError) -> TableFormat.Row {
+        try format.row { index throws(DataError) in
+            switch value(index) {
+            case .text(let bytes):
+                guard let read = readers[index] else { return .null }
+                return try read(bytes)
+            case .null: return .null
+            case .unchanged: throw DataError("it is not in the WAL")
+            }
         }
     }
 

@@ -31,14 +31,18 @@ struct StreamedRelations {
     subscript(id: UInt32) -> RelationFormat? { formats[id] }
 
     /// Builds the format of a relation, from its message and the current catalog.
-    mutating func register(_ relation: LogicalMessage.Relation) async throws {
+    ///
+    /// - Returns: the table under whose name its changes are produced, if that table is copied.
+    ///   Such a relation has no format here.
+    mutating func register(_ relation: LogicalMessage.Relation) async throws -> TableName? {
         let name = TableName(schema: relation.schema, name: relation.name)
         if name == settings.capture.signalTable { signalTable = relation.id }
         let ancestors = try await control.ancestors(ofRelation: relation.id)
         routedPartitions.remove(relation.id)
-        guard let table = settings.destination(of: [name] + ancestors) else {
+        let destination = settings.destination(of: [name] + ancestors)
+        guard let table = destination, !settings.capture.isCopied(table) else {
             formats[relation.id] = nil
-            return
+            return destination
         }
         if table != name { routedPartitions.insert(relation.id) }
         if !relation.columns.allSatisfy({ types.has($0.type) }) {
@@ -58,6 +62,7 @@ struct StreamedRelations {
         }
         formats[relation.id] = new
         keys[relation.id] = key
+        return nil
     }
 
     /// Returns the captured tables that a TRUNCATE affects. A partitioned table counts as truncated

@@ -46,7 +46,7 @@ struct ColumnType: Sendable {
             guard let element = ColumnType(entry.element, modifier, types, options) else {
                 return nil
             }
-            self = .array(of: element)
+            self = .array(of: element, rejectsNested: options.rejectsNestedArrays)
             return
         }
         let known: ColumnType? =
@@ -146,7 +146,7 @@ struct ColumnType: Sendable {
 
     // MARK: Collections
 
-    private static func array(of element: ColumnType) -> ColumnType {
+    private static func array(of element: ColumnType, rejectsNested: Bool) -> ColumnType {
         var items = element.schema
         items.isOptional = true
         let schema = (try? items.build()) ?? .optionalString
@@ -158,6 +158,10 @@ struct ColumnType: Sendable {
                 // Multidimensional arrays are not supported: their nested arrays become null.
                 if let item, !item.isArray {
                     values.append(try read(item.text[...]).fitted(to: schema))
+                } else if item != nil, rejectsNested {
+                    throw DataError(
+                        "the array has several dimensions; convert the column to jsonb, or add it "
+                            + "to column.exclude.list")
                 } else {
                     values.append(.null)
                 }

@@ -13,6 +13,8 @@ struct PostgresTypes: Sendable {
         var element: UInt32
         /// The comma-separated labels of an enum, in order.
         var labels: String
+        /// The comma-separated oids and versions of those labels. Renaming one changes its version.
+        var labelVersions = ""
     }
 
     private let entries: [UInt32: Entry]
@@ -23,7 +25,9 @@ struct PostgresTypes: Sendable {
             SELECT oid, typname, typtype, typbasetype, typtypmod,
                 CASE WHEN typcategory = 'A' THEN typelem ELSE 0 END,
                 (SELECT string_agg(enumlabel, ',' ORDER BY enumsortorder)
-                 FROM pg_enum WHERE enumtypid = pg_type.oid)
+                 FROM pg_enum WHERE enumtypid = pg_type.oid),
+                (SELECT string_agg(e.oid || ':' || e.xmin::text, ',' ORDER BY e.oid)
+                 FROM pg_enum e WHERE enumtypid = pg_type.oid)
             FROM pg_type
             """)
         var entries: [UInt32: Entry] = [:]
@@ -33,7 +37,8 @@ struct PostgresTypes: Sendable {
                 name: row[1].string ?? "", kind: row[2].string ?? "",
                 base: row[3].string.flatMap { UInt32($0) } ?? 0,
                 baseModifier: row[4].string.flatMap { Int32($0) } ?? -1,
-                element: row[5].string.flatMap { UInt32($0) } ?? 0, labels: row[6].string ?? "")
+                element: row[5].string.flatMap { UInt32($0) } ?? 0, labels: row[6].string ?? "",
+                labelVersions: row[7].string ?? "")
         }
         self.entries = entries
     }
@@ -46,6 +51,13 @@ struct PostgresTypes: Sendable {
         guard let entry = entries[oid] else { return nil }
         guard entry.kind == "d" else { return (entry, modifier) }
         return resolve(entry.base, modifier == -1 ? entry.baseModifier : modifier)
+    }
+
+    /// Returns the identity and version of each label of an enum, also within arrays and domains.
+    func labelVersions(of oid: UInt32) -> [String] {
+        guard let (entry, _) = resolve(oid, -1) else { return [] }
+        if entry.element != 0 { return labelVersions(of: entry.element) }
+        return entry.labelVersions.split(separator: ",").map(String.init)
     }
 
     /// Returns the name of a type, without resolving a domain.

@@ -15,6 +15,8 @@ struct TypeOptions: Sendable {
     var hstores = HStores.json
     /// Whether types without a representation of their own are sent as the bytes of their text.
     var includesUnknown = false
+    /// Whether a multidimensional array is an error, instead of an array of nulls.
+    var rejectsNestedArrays = false
     /// The stand-in for a TOASTed value that is not in the WAL.
     var placeholder = Array(Self.defaultPlaceholder.utf8)
 
