@@ -65,8 +65,11 @@ struct MySQLChanges: AsyncSequence {
             case .snapshot(let snapshot):
                 if let records = try await snapshot.next() { return records }
                 context.log.info("the snapshot is complete")
-                phase = try await follow(snapshot.schemas, from: snapshot.offset, progress: nil)
-                return [context.record(.offsetOnly, at: snapshot.offset.map())]
+                // Keep the topics of earlier copies, so that a table that was dropped is reported.
+                let ledger = stored?[CopyLedger.offsetKey]?.string.map(CopyLedger.invalidating)
+                let offset = snapshot.offset.map(progress: ConnectMap.entries(ofLedger: ledger))
+                phase = try await follow(snapshot.schemas, from: snapshot.offset, progress: offset)
+                return [context.record(.offsetOnly, at: offset)]
             }
         }
 

@@ -46,7 +46,7 @@ struct MySQLSource<Class: ConnectorClass>: SourceConnector {
         let config = settings.config
         let log = task.log.naming(connector: task.id.connector)
         context = CaptureContext(
-            config: config, records: ChangeRecords(config.capture),
+            config: config, records: ChangeRecords(config.capture, connector: task.id.connector),
             history: try SchemaHistory(config.history, log),
             signalTopic: try config.capture.signalTopic.map {
                 try SignalTopic($0, log) { task.report($0, of: SignalTopic.subject) }

@@ -109,7 +109,7 @@ import Testing
         #expect(try value(.time(digits: 2), "7fffff ff") == .time(-10_000))
         #expect(try value(.oldTime, "59d8ff") == .time(-3_711_000_000))
         #expect(try value(.oldTimestamp, "3c000000") == .time(60_000_000))
-        #expect(try value(.oldDateTime, "0000000000000000") == .null)
+        #expect(try value(.oldDateTime, "0000000000000000") == .invalidDate)
         #expect(try value(.date, "22640f") == .time(86_400_000_000))
     }
 

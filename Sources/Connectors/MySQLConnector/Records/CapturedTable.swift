@@ -1,5 +1,6 @@
 import ChangeCapture
 import ConnectCore
+import Logging
 import MySQLCore
 
 /// A table's definition, with the conversion of its rows to records.
@@ -13,11 +14,18 @@ final class CapturedTable: Sendable {
     /// - Parameter charsets: the character sets of the columns. Rows that the server has converted
     ///   to text need none.
     /// - Throws: `DataError` if records cannot represent the table.
-    init(
+    convenience init(
         _ id: TableID, _ definition: TableDefinition, _ context: CaptureContext,
         charsets: [String: Charset] = [:]
     ) throws(DataError) {
-        let config = context.config
+        try self.init(id, definition, context.config, context.log, charsets: charsets)
+    }
+
+    /// Creates the table outside of a task.
+    init(
+        _ id: TableID, _ definition: TableDefinition, _ config: MySQLConfig, _ log: Logger,
+        charsets: [String: Charset] = [:]
+    ) throws(DataError) {
         self.id = id
         self.definition = definition
         isSignalTable = TableName(id) == config.capture.signalTable
@@ -48,13 +56,19 @@ final class CapturedTable: Sendable {
         }
         self.converters = converters
         format = try TableFormat(
-            TableName(id), columns: columns, primaryKey: definition.key, config.capture, context.log
-        )
+            TableName(id), columns: columns, primaryKey: definition.key, config.capture, log)
     }
 
     /// Converts a row that has a value for each column.
     func row(_ values: [ColumnValue]) throws(DataError) -> TableFormat.Row {
-        try format.row { index throws(DataError) in try converters[index].convert(values[index]) }
+        try format.row { index throws(DataError) in
+            if case .invalidDate = values[index], format.isCopied {
+                throw DataError(
+                    "it is a zero date; replace it with NULL or a valid date, or add the column "
+                        + "to column.exclude.list")
+            }
+            return try converters[index].convert(values[index])
+        }
     }
 
     /// Returns the values of a row's character columns, without masks; nil for other columns.
@@ -91,6 +105,8 @@ struct TableSelection: Sendable {
     var expressions: [String] {
         let selected = zip(indexes, kinds).map { index, kind in
             let name = table.definition.columns[index].name.quotedName
+            // The text of a FLOAT has only six digits, whereas the binlog has its exact value.
+            if kind == .float, table.format.isCopied { return "\(name) + 0e0" }
             return kind == .timestamp ? "UNIX_TIMESTAMP(\(name))" : name
         }
         return selected.isEmpty ? ["1"] : selected
@@ -104,7 +120,7 @@ struct TableSelection: Sendable {
             values[index] = ColumnValue(result: text, kinds[position])
             // As in Debezium, only streamed timestamps have trailing zeros in their fraction.
             if case .time(let time) = values[index], kinds[position] == .timestamp,
-                !keyIndexes.contains(index)
+                !keyIndexes.contains(index), !table.format.isCopied
             {
                 values[index] = .text(ISOTime.text(instant: time, digits: nil))
             }

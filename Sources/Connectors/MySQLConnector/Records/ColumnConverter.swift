@@ -38,10 +38,12 @@ struct ColumnConverter: Sendable {
         guard let kind = column.kind else {
             throw DataError("\(table).\(column.name) has the unknown type \(column.typeName)")
         }
+        let adjustsYears = config.adjustsYears && !config.capture.isCopied(TableName(table))
         (conversion, schema, zero) =
             config.convertsToBoolean(column, of: table)
             ? Self.plain(.positive, .boolean, .boolean(false))
-            : Self.numeric(kind, column, config) ?? Self.temporal(kind, column, config)
+            : Self.numeric(kind, column, config)
+                ?? Self.temporal(kind, column, config, adjustsYears: adjustsYears)
                 ?? Self.other(kind, column, config, charset)
     }
 
@@ -83,10 +85,8 @@ struct ColumnConverter: Sendable {
     }
 
     private static func temporal(
-        _ kind: TypeKind, _ column: ColumnDefinition, _ config: MySQLConfig
-    )
-        -> Parts?
-    {
+        _ kind: TypeKind, _ column: ColumnDefinition, _ config: MySQLConfig, adjustsYears: Bool
+    ) -> Parts? {
         let modes = config.capture.modes
         let digits = column.length ?? 0
         switch kind {
@@ -94,13 +94,13 @@ struct ColumnConverter: Sendable {
             return (.integer(.int32, mask: -1), SemanticTypes.time("Year", .int32), .int32(0))
         case .date:
             let type = modes.date
-            return (.date(type, adjustsYears: config.adjustsYears), type.schema, type.zero)
+            return (.date(type, adjustsYears: adjustsYears), type.schema, type.zero)
         case .time:
             let type = modes.time(precision: digits)
             return (.time(type, adjustsYears: false), type.schema, type.zero)
         case .dateTime:
             let type = modes.timestamp(precision: digits)
-            return (.time(type, adjustsYears: config.adjustsYears), type.schema, type.zero)
+            return (.time(type, adjustsYears: adjustsYears), type.schema, type.zero)
         case .timestamp:
             let schema = SemanticTypes.time("ZonedTimestamp", .string)
             return (.instant(digits: digits), schema, .string("1970-01-01T00:00:00Z"))
@@ -150,7 +150,7 @@ struct ColumnConverter: Sendable {
     /// - Throws: `DataError` if the field cannot represent the value.
     func convert(_ value: ColumnValue) throws(DataError) -> ConnectValue {
         switch (value, conversion) {
-        case (.null, _): return .null
+        case (.null, _), (.invalidDate, _): return .null
         case (.integer(let number), _): return try convert(number)
         case (.bytes(let bytes), _): return try convert(bytes)
         case (.real(let number), .float32): return .float32(Float(number))

@@ -14,7 +14,7 @@ extension ColumnValue {
             let parts = bytes.split(separator: UInt8(ascii: "."))
             let seconds = parts.first.flatMap { UInt32($0.utf8String) } ?? 0
             let time = Int(seconds) * 1_000_000 + Self.microseconds(parts.dropFirst().first ?? [])
-            self = time == 0 ? .null : .time(Int64(time))
+            self = time == 0 ? .invalidDate : .time(Int64(time))
         default: self.init(parsing: bytes, kind)
         }
     }

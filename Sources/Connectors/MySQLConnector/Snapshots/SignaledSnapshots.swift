@@ -65,6 +65,7 @@ final class SignaledSnapshots {
                     config.captures($0) && schemas.definition(of: $0) == nil
                 }
                 return (schemas.capturedTables + added).map { TableName($0) }
+                    .filter { !config.capture.isCopied($0) }
             })
     }
 

@@ -32,6 +32,7 @@ final class SnapshotPhase {
         try await definitions.store(schemas, at: offset)
         let captured = config.capture.snapshotMode.rows == .never ? [] : schemas.capturedTables
         let order = config.capture.filters.snapshotOrder(of: captured.map { TableName($0) })
+            .filter { !config.capture.isCopied($0) }
         context.log.info("taking a snapshot of the rows of \(order.count) tables at \(offset)")
         self.schemas = schemas
         self.offset = offset
@@ -77,6 +78,8 @@ struct SnapshotRows: SnapshotSource {
     private let connection: MySQLConnection
     private var tables: ArraySlice<(id: TableID, select: String?)>
     private var current: (selection: TableSelection, response: QueryResponse)?
+    /// Whether the current table is read with a custom SELECT.
+    private var isPartial = false
 
     /// - Parameters:
     ///   - tables: each with the SELECT that replaces the whole table, if any.
@@ -97,6 +100,7 @@ struct SnapshotRows: SnapshotSource {
     mutating func nextBatch() async throws -> RowBatch? {
         if current == nil, let (id, custom) = tables.popFirst() {
             current = try await select(id, custom)
+            isPartial = custom != nil
         }
         guard let (selection, started) = current.take() else { return nil }
         var response = started
@@ -117,7 +121,8 @@ struct SnapshotRows: SnapshotSource {
             throw RetriableError("\(table.id) has changed during the snapshot: \(error)")
         }
         if !response.isDone { current = (selection, response) }
-        return RowBatch(selection.table.format, try rows.map { try selection.row($0) })
+        return RowBatch(
+            selection.table.format, try rows.map { try selection.row($0) }, isPartial: isPartial)
     }
 
     private func select(_ id: TableID, _ custom: String?) async throws -> (
@@ -129,16 +134,7 @@ struct SnapshotRows: SnapshotSource {
         }
         let table = try CapturedTable(id, definition, context)
         table.format.warnOfUnmaskedColumns()
-        var selection = TableSelection(table)
-        var source = id.quoted
-        if let custom {
-            source = ChunkStatement.parenthesized(custom.firstStatement) + " custom"
-            var response = connection.send("SELECT * FROM \(source) LIMIT 0")
-            while !response.isDone { _ = try await connection.rows(of: &response) }
-            selection = TableSelection(table, available: response.columns)
-        }
-        let columns = selection.expressions.joined(separator: ", ")
-        return (selection, connection.send("SELECT \(columns) FROM \(source)"))
+        return try await connection.select(table, replacedBy: custom)
     }
 
     func source(of table: TableName, _ mark: SnapshotMark) -> ConnectValue {
@@ -146,4 +142,24 @@ struct SnapshotRows: SnapshotSource {
     }
 
     func offset(isLast: Bool) -> ConnectMap { isLast ? offsets.last : offsets.during }
+}
+
+extension MySQLConnection {
+    /// Sends the query for all rows of a table.
+    ///
+    /// - Parameter custom: the SELECT that replaces the table, if any.
+    func select(_ table: CapturedTable, replacedBy custom: String?) async throws -> (
+        TableSelection, QueryResponse
+    ) {
+        var selection = TableSelection(table)
+        var source = table.id.quoted
+        if let custom {
+            source = ChunkStatement.parenthesized(custom.firstStatement) + " custom"
+            var response = send("SELECT * FROM \(source) LIMIT 0")
+            while !response.isDone { _ = try await rows(of: &response) }
+            selection = TableSelection(table, available: response.columns)
+        }
+        let columns = selection.expressions.joined(separator: ", ")
+        return (selection, send("SELECT \(columns) FROM \(source)"))
+    }
 }

@@ -15,6 +15,8 @@ final class BinlogReader {
     private var tables: MappedTables
     private var cursor: BinlogCursor
     private let snapshots: SignaledSnapshots?
+    /// Nil unless tables are copied.
+    private let copies: TableCopies?
     private var prepared = PreparedTransactions()
     private var earlier = EarlierTransactions()
     /// Nil unless `provide.transaction.metadata` is enabled.
@@ -34,7 +36,8 @@ final class BinlogReader {
 
     private var config: MySQLConfig { context.config }
 
-    /// - Parameter progress: the stored offset, which may contain an incremental snapshot.
+    /// - Parameter progress: the stored offset, which may contain an incremental snapshot and the
+    ///   state of copied tables.
     init(
         _ stream: BinlogStream, _ schemas: SchemaTracker, from offset: BinlogOffset,
         progress: ConnectMap?
@@ -50,21 +53,35 @@ final class BinlogReader {
             isMariaDB: schemas.server.isMariaDB, includesQuery: config.includesQuery)
         transactions = TransactionEvents(config.capture)
         snapshots = SignaledSnapshots(schemas, stream, after: progress)
+        copies = TableCopies(schemas, stored: progress?[CopyLedger.offsetKey]?.string)
     }
 
     /// Returns the records of the next events, which may be none.
     func next() async throws -> [SourceRecord] {
         try snapshots?.incremental.checkRun()
         if let snapshots, snapshots.isDue(at: cursor) {
-            found += try await snapshots.work(at: cursor, after: prepared.last)
+            append(try await snapshots.work(at: cursor, after: prepared.last))
             if snapshots.isReading { prepared.noteSnapshot() }
             emitted = nil
+        } else if let copies, copies.isDue(at: cursor) {
+            try await work(on: copies)
         } else {
             try await takeEvents()
         }
         if !cursor.isInTransaction, snapshots?.isBlocking != true { try await runPeriodicWork() }
         defer { found = [] }
         return found
+    }
+
+    private func work(on copies: TableCopies) async throws {
+        try await copies.work(at: cursor)
+        if copies.isReading { prepared.noteSnapshot() }
+        tables.invalidate()
+        let progress = snapshots?.incremental.progress.entries ?? []
+        for (record, ledger) in copies.ledger.takeOutput() {
+            let entries = progress + ConnectMap.entries(ofLedger: ledger)
+            found.append(context.record(record, at: cursor.committed.map(progress: entries)))
+        }
     }
 
     private func takeEvents() async throws {
@@ -81,7 +98,7 @@ final class BinlogReader {
             // Prefer to end between transactions, where heartbeats and signals are handled.
             let limit = cursor.isInTransaction ? Self.batchSize : Self.batchSize / 2
             guard found.count < limit, size < RowBatch.maxBytes,
-                snapshots?.isDue(at: cursor) != true
+                snapshots?.isDue(at: cursor) != true, copies?.isDue(at: cursor) != true
             else { return }
             event = try stream.next()
         }
@@ -92,7 +109,9 @@ final class BinlogReader {
         let now = ContinuousClock.now
         if let interval = config.capture.heartbeatInterval, nextHeartbeat <= now {
             nextHeartbeat = now + interval
-            if let query = config.capture.heartbeatQuery, snapshots?.isLocked != true {
+            if let query = config.capture.heartbeatQuery, snapshots?.isLocked != true,
+                copies?.isLocked != true
+            {
                 try await schemas.control.get().query(query)
             }
             emit(context.records.heartbeat(), at: cursor.committed)
@@ -100,9 +119,9 @@ final class BinlogReader {
         guard nextProgress <= now || !found.isEmpty else { return }
         nextProgress = now + .milliseconds(200)
         try await context.signalTopic?.poll { signal in
-            found +=
+            append(
                 try await snapshots?.take(
-                    id: signal.id, type: signal.type, data: signal.data, at: cursor) ?? []
+                    id: signal.id, type: signal.type, data: signal.data, at: cursor) ?? [])
             emitted = nil
         }
         if emitted != cursor.committed { emit(.offsetOnly, at: cursor.committed) }
@@ -111,7 +130,19 @@ final class BinlogReader {
 
     private func emit(_ record: ConnectRecord, at offset: BinlogOffset) {
         let progress = snapshots?.incremental.progress.entries ?? []
-        found.append(context.record(record, at: offset.map(progress: progress)))
+        let entries = progress + ConnectMap.entries(ofLedger: copies?.ledger.text)
+        found.append(context.record(record, at: offset.map(progress: entries)))
+    }
+
+    /// Emits the records of snapshots on request. It drops those of a table that became a copied
+    /// one while its snapshot was in progress.
+    private func append(_ records: [SourceRecord]) {
+        guard let copies else { return found += records }
+        let ledger = ConnectMap.entries(ofLedger: copies.ledger.text)
+        for made in records where !made.record.isOfCopiedTable {
+            let offset = ConnectMap(uniqueEntries: made.sourceOffset.entries + ledger)
+            found.append(context.record(made.record, at: offset))
+        }
     }
 
     private func take(_ event: BinlogEvent) async throws {
@@ -129,7 +160,9 @@ final class BinlogReader {
         case .rowsQuery(let text): if config.includesQuery { cursor.source.query = text.utf8String }
         case .tableMap(let map):
             guard !isExcluded, !tables.isCurrent(map) else { break }
-            let changes = try await tables.register(map, at: cursor)
+            let changes = try await tables.register(map, at: cursor) { [copies] in
+                copies?.drops($0) ?? false
+            }
             for record in schemas.records(of: changes, source: cursor.source, .streamed) {
                 emit(record, at: cursor.offset)
             }
@@ -167,6 +200,7 @@ final class BinlogReader {
 
     private func begin() {
         tables.trim()
+        copies?.begin()
         snapshots?.incremental.note(transaction: 0)
         guard transactions != nil else { return }
         let source = cursor.source
@@ -190,7 +224,7 @@ final class BinlogReader {
         if let start {
             let wasEmitted = wasSeen || schemas.snapshotOffset.map(start.precedes) == false
             // Offsets do not show whether an earlier run has taken a snapshot on request.
-            guard !wasEmitted || snapshots != nil else { return false }
+            guard !wasEmitted || snapshots != nil || copies != nil else { return false }
             do {
                 let events = try await BinlogStream(
                     config, schemas.server, from: start.offset, waits: false)
@@ -213,6 +247,7 @@ final class BinlogReader {
             return
         }
         let table = mapped.table
+        if table.format.isCopied, copies?.noteChange(of: table.id) == false { return }
         var images: RowImages
         do throws(MySQLError) { images = try event.images(mapped.types) } catch {
             return try skip("cannot decode changes of \(table.id): \(error)")
@@ -229,7 +264,14 @@ final class BinlogReader {
             // Rows that were emitted still count towards the transaction metadata.
             if wasEmitted, transactions == nil { continue }
             if !isSkipped { cursor.source.row = Int32(clamping: row) }
-            var records = try records(event.operation, table, values, new)
+            var records: [ConnectRecord]
+            do throws(DataError) {
+                records = try self.records(event.operation, table, values, new)
+            } catch {
+                guard table.format.isCopied, let copies else { throw error }
+                // The copy reports the value, unless the table no longer has it.
+                return copies.requireCopy(schemas.folded(table.id))
+            }
             for index in records.indices where transactions != nil {
                 transactions?.count(&records[index], in: table.id.description, id: transactionID)
             }
@@ -274,9 +316,9 @@ final class BinlogReader {
         guard let snapshots, !isRepeated else { return }
         if snapshots.isReading { prepared.noteSnapshot() }
         if operation == .insert {
-            found += try await snapshots.take(id: id, type: type, data: texts[2], at: cursor)
+            append(try await snapshots.take(id: id, type: type, data: texts[2], at: cursor))
         }
-        if operation == .delete { found += try await snapshots.takeDeleted(id: id, at: cursor) }
+        if operation == .delete { append(try await snapshots.takeDeleted(id: id, at: cursor)) }
     }
 
     // MARK: Statements
@@ -285,6 +327,7 @@ final class BinlogReader {
         switch statement.kind {
         case .begin, .commit, .control: break
         case .rollback:
+            copies?.rollBack(isInTransaction: cursor.isInTransaction)
             context.log.warning(
                 """
                 the binlog has a rollback at \(cursor.source.location); the events of the rows \
@@ -299,7 +342,8 @@ final class BinlogReader {
             for change in changes where change.kind == .truncate && !isExcluded {
                 if let id = change.table { records += try await truncate(id) }
             }
-            emit(ofStatement: records)
+            try await copies?.take(changes, of: statement, at: cursor)
+            emit(ofStatement: records + (copies?.ledger.takeOutput().map(\.record) ?? []))
         }
     }
 
@@ -337,6 +381,10 @@ final class BinlogReader {
 
     private func truncate(_ name: TableID) async throws -> [ConnectRecord] {
         let id = schemas.folded(name)
+        if let copies, config.copies(id) {
+            copies.requireCopy(id)
+            return []
+        }
         if config.captures(id), schemas.definition(of: id) == nil, !config.capture.skips(.truncate)
         {
             _ = try await schemas.lookUp(id, at: cursor.committed)

@@ -60,11 +60,13 @@ struct MappedTables {
 
     /// Registers an announcement.
     ///
+    /// - Parameter isDropped: whether a captured table's rows are skipped.
     /// - Returns: the change of the catalog, if the table's definition was read from the server.
     /// - Throws: `RunFailure` if the table is captured and its definition is unknown or differs,
     ///   unless `inconsistent.schema.handling.mode` skips it.
-    mutating func register(_ map: TableMap, at cursor: BinlogCursor) async throws -> [SchemaChange]
-    {
+    mutating func register(
+        _ map: TableMap, at cursor: BinlogCursor, isDropped: (TableID) -> Bool
+    ) async throws -> [SchemaChange] {
         let names = try map.names()
         let id = TableID(database: names.database, name: names.table)
         announced[map.id] = (Array(map.content), nil)
@@ -75,6 +77,7 @@ struct MappedTables {
         }
         let known = schemas.definition(of: id)
         if known == nil, try await isSequence(id, columns) { return [] }
+        if isDropped(id) { return [] }
         var changes: [SchemaChange] = []
         if known.map({ $0.isInherited && !fits($0) }) ?? true {
             changes = try await schemas.lookUp(id, at: cursor.committed, fits: fits)

@@ -2,8 +2,9 @@ import KafkaText
 
 /// The value of a column, before the conversion that its declared type selects.
 package enum ColumnValue: Sendable, Equatable {
-    /// NULL, or a date that does not exist, such as `0000-00-00`.
     case null
+    /// A date that does not exist, such as `0000-00-00`.
+    case invalidDate
     /// An integer, a year, the bits of BIT and SET, or the index of an ENUM. The binlog does not
     /// distinguish unsigned integers, so they may be sign-extended.
     case integer(Int64)
@@ -19,10 +20,10 @@ package enum ColumnValue: Sendable, Equatable {
     /// A document in MySQL's binary format; see `BinaryJSON`.
     case json(ArraySlice<UInt8>)
 
-    /// Returns a date with a time of day in microseconds, or null if the month or day is zero.
+    /// Returns a date with a time of day in microseconds, or `invalidDate`.
     package static func date(_ year: Int, _ month: Int, _ day: Int, time: Int = 0) -> ColumnValue {
         guard (0...9999).contains(year), (1...12).contains(month), (1...31).contains(day) else {
-            return .null
+            return .invalidDate
         }
         return .time(Int64(CalendarDate.days(year, month, day) * 86_400_000_000 &+ time))
     }
@@ -72,10 +73,10 @@ package enum ColumnValue: Sendable, Equatable {
             return date(packed >> 22 / 13, packed >> 22 % 13, packed >> 17 & 31, time: time)
         case .timestamp(let digits):
             let time = Int(try reader.bigEndian(4)) * 1_000_000 + (try fraction(digits, &reader))
-            return time == 0 ? .null : .time(Int64(time))
+            return time == 0 ? .invalidDate : .time(Int64(time))
         case .oldTimestamp:
             let seconds = Int64(try reader.count(4))
-            return seconds == 0 ? .null : .time(seconds * 1_000_000)
+            return seconds == 0 ? .invalidDate : .time(seconds * 1_000_000)
         case .oldTime: return .time(Int64(decimalClock(Int(try reader.signed(3)))))
         case .oldDateTime:
             let digits = try reader.count(8)
