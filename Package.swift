@@ -29,7 +29,7 @@ let coldModules: Set<String> = [
     "TableCatalog", "Warehouse",
     // Commands and launchers, which wait for the cluster or for a process.
     "AdminTools", "ClusterFile", "ContainerImages", "MartletCommands", "MartletDoctor",
-    "NodeCommands", "StorageCommand", "Supervision", "martlet", "martlet-core",
+    "NodeCommands", "StorageCommand", "Supervision", "TableTools", "martlet", "martlet-core",
     // Code that only tests and builds run.
     "FuzzTargets", "protocolgen",
     // Examples that no benchmark runs.
@@ -331,6 +331,12 @@ let swiftTargets: [Target] = [
             "Warehouse",
         ]),
     core(
+        "Tables/TableComparison",
+        [
+            "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
+            "MartletParquet", "RowConversion", "TableWriterCore",
+        ]),
+    core(
         "Tables/TableWriterCore",
         [
             "Iceberg", "IcebergOperations", "KafkaConfig", "KafkaRecords", "KafkaText", "KafkaWire",
@@ -437,7 +443,17 @@ let swiftTargets: [Target] = [
             "MartletDoctor", "MartletGateway", "MartletRegistry", "MySQLConnector", "NodeCommands",
             "NodeStatus", "PostgresConnector", "RecordTools", "RegistryService", "RowConversion",
             "S3Connector", "SchemaLanguages", "ServerTLS", "Supervision", "TableCatalog",
-            "TableWriterCore", "TableWriterProcess", "ToolSupport",
+            "TableTools", "TableWriterCore", "TableWriterProcess", "ToolSupport",
+        ]),
+    shell(
+        "Tools/TableTools",
+        [
+            "BlockingAdmin", "ClusterDiagnosis", "ConnectCore", "Iceberg", "IcebergOperations",
+            "KafkaConfig", "KafkaRecords", "KafkaText", "Logging", "MartletClient",
+            "MartletHTTPClient", "MartletRegistry", "MySQLConnector", "NodeCommands", "NodeStatus",
+            "PostgresConnector", "RegistryService", "RowConversion", "SchemaLanguages",
+            "TableCatalog", "TableComparison", "TableWriterCore", "TableWriterProcess",
+            "ToolSupport",
         ]),
     shell(
         "Tools/NodeCommands",

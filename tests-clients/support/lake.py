@@ -4,6 +4,7 @@ import contextlib
 import functools
 import json
 import pathlib
+import re
 import subprocess
 import urllib.error
 import urllib.request
@@ -143,14 +144,24 @@ class Lake(contextlib.ExitStack):
 
     # The writers' reports
 
-    def tool(self, *arguments: str, code: int | None = 0) -> str:
-        """Returns the output of a command of `martlet`."""
+    def tool(self, *arguments: str, code: int | None = 0, with_errors: bool = False) -> str:
+        """Returns the output of a command of `martlet`, followed by its standard error if `with_errors`."""
         options = getattr(self.cluster, "tool_options", [])
         done = subprocess.run(
             [BINARY, *arguments, "--bootstrap-server", self.cluster.bootstrap, *options],
             capture_output=True, text=True, timeout=TIMEOUT, check=False)
         assert code in (None, done.returncode), done.stdout + done.stderr
-        return done.stdout
+        return done.stdout + done.stderr * with_errors
+
+    def repair(self, verb: str, topic: str, *options: str, code: int | None = 0) -> str:
+        """Runs a verb of `martlet tables`, and returns all of its output."""
+        return self.tool("tables", verb, "--topic", topic, *options, code=code, with_errors=True)
+
+    def follow_advice(self, topic: str, verb: str, *options: str, code: int = 0) -> str:
+        """Runs the command with this verb that a stopped table's error names."""
+        named = re.search(f"`martlet (tables {verb} [^`]+)`", self.statuses()[topic]["lastError"])
+        assert named, self.statuses()[topic]
+        return self.tool(*named[1].split(), *options, code=code, with_errors=True)
 
     def statuses(self) -> dict[str, Any]:
         """Returns the entries of `martlet tables` by topic; none while the cluster is unavailable."""
@@ -213,6 +224,13 @@ class Lake(contextlib.ExitStack):
         """Returns a topic's table as pyiceberg reads it, in the order of the log."""
         rows = self.table(name).scan().to_arrow().to_pylist()
         return sorted(rows, key=lambda row: (row["_kafka_partition"], row["_kafka_offset"]))
+
+    def values(self, name: str) -> list[dict[str, Any]]:
+        """Returns the rows without the `_kafka_` columns and without nulls, except for the parsed overflow."""
+        return [
+            {key: json.loads(one) if key == "_kafka_overflow" else one for key, one in row.items()
+             if one is not None and (key == "_kafka_overflow" or not key.startswith("_kafka_"))}
+            for row in self.rows(name)]
 
     def column(self, name: str, column: str) -> list[Any]:
         return [row[column] for row in self.rows(name)]

@@ -62,6 +62,17 @@ package struct ParquetRow: Sendable, Equatable {
         cells[start...].removeAll { slot.columns.contains($0.column) }
     }
 
+    /// Turns the integers of a leaf column into doubles. Returns false if one has no equal double.
+    package mutating func convertToDoubles(column: Int) -> Bool {
+        for (position, cell) in cells.enumerated() where cell.column == column && !cell.isNull {
+            guard let number = Double(exactly: cell.integer) else { return false }
+            cells[position] = Cell(
+                integer: Int64(bitPattern: number.bitPattern), length: 0, index: cell.index,
+                levels: cell.levels)
+        }
+        return true
+    }
+
     mutating func reserveCells(_ count: Int) { cells.reserveCapacity(count) }
 
     // MARK: Adding

@@ -51,6 +51,11 @@ package struct SchemaRequests: Sendable {
         try await found(request("GET", ["schemas", "ids", "\(id)"]), id: id)
     }
 
+    /// Returns the schema with a GUID. Its `id` is 0, because a GUID belongs to no context.
+    package func schema(guid: String) async throws -> Found {
+        try await found(request("GET", ["schemas", "guids", guid]), id: 0)
+    }
+
     /// Returns the ID of a schema under a subject.
     ///
     /// - Parameters:

@@ -13,11 +13,13 @@ let rowTargets = [FuzzTarget("table-rows", fuzzRows)]
 private struct OneSchema: SchemaLookup {
     let schema: ParsedSchema?
 
-    func schema(id: Int32) -> SchemaLookupResult { schema.map { .found($0) } ?? .invalid("none") }
+    func schema(_ id: SchemaID, isKey: Bool) -> SchemaLookupResult {
+        schema.map { .found($0) } ?? .invalid("none")
+    }
 }
 
 /// Reads a mode, a language, a schema and values. Checks that one evolution is enough for a record,
-/// that rows are well-formed, and that a row is still a row under the final schema.
+/// that rows are well-formed, and that a row is not bad under the final schema.
 private func fuzzRows(_ bytes: RawSpan) {
     var input = FuzzInput(bytes)
     var mapper = RowMapper(mode: input.pick([TableSettings.Mode.append, .cdc]))
@@ -26,11 +28,12 @@ private func fuzzRows(_ bytes: RawSpan) {
     let registry = OneSchema(schema: try? ParsedSchema(language, text, checks: .structure))
     var row = ParquetRow()
     var rows = [Record]()
-    for _ in 0..<8 where !input.isAtEnd {
-        let record = Record(key: [], value: input.piece())
+    for number in 0..<8 where !input.isAtEnd {
+        let value = input.piece()
+        let record = Record(key: number % 2 == 0 ? [] : value, value: value)
         var outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)
         if case .evolve(let schema) = outcome {
-            mapper.use(schema, lastColumnID: schema.highestFieldID)
+            mapper.use(TableColumns(schema: schema))
             outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)
             require(outcome == .row, "a record does not fit the schema that it asked for")
         }
@@ -45,6 +48,7 @@ private func fuzzRows(_ bytes: RawSpan) {
     }
     for record in rows {
         let outcome = mapper.map(record, partition: 0, schemas: registry, into: &row)
-        require(outcome == .row, "a replay changes a row to \(outcome)")
+        // A later column can make a value overflow, or give a field of a list a place.
+        if case .bad(let reason) = outcome { require(false, "a replay makes a row bad: \(reason)") }
     }
 }

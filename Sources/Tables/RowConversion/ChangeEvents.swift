@@ -1,3 +1,7 @@
+/// The position of a row in a database table's snapshot, from Debezium's `source.snapshot`. The only
+/// row of a table is `first` or `last`.
+package enum SnapshotPart: Sendable { case first, middle, last }
+
 /// Reads Debezium's envelopes.
 extension Values {
     /// The default of `unavailable.value.placeholder`.
@@ -17,10 +21,7 @@ extension Values {
         case "c", "r", "u": break
         case "d": return .delete
         case "m": return .skip
-        case "t":
-            return .stop(
-                "the source table was truncated, and the event does not list the deleted rows. "
-                    + "Take a new snapshot into a new topic")
+        case "t": return .truncate
         case nil where op.kind == .null:
             let hasOneMember = event.count == (event.kind == .object ? 2 : 1)
             let isHeartbeat = member("ts_ms", of: event, shape, in: shapes).kind == .integer
@@ -38,10 +39,30 @@ extension Values {
             return .bad("field \"after\": expected a row, got \(quote(event))")
         }
         guard let name = unavailableField(of: event, format) else { return .row }
-        return .stop(
+        return .inapplicable(
             "field \(name) has Debezium's placeholder for an unchanged large value, so the row is "
-                + "incomplete. Set REPLICA IDENTITY FULL on the source table, and take a new "
-                + "snapshot into a new topic")
+                + "incomplete")
+    }
+
+    /// Returns a field of an event's `source`, if it is a string.
+    func source(_ name: String, of event: Value, _ format: RecordFormat) -> String? {
+        let shapes = format.shapes
+        let envelope = shapes[format.root.shape]
+        let source = member("source", of: event, envelope, in: shapes)
+        let shape = shapes[shapes.member(named: "source", of: envelope)]
+        return text(member(name, of: source, shape, in: shapes))
+    }
+
+    /// Returns the part that an event has in a snapshot of all rows; nil if it has none.
+    func snapshotPart(of event: Value, _ format: RecordFormat) -> SnapshotPart? {
+        let op = member("op", of: event, format.shapes[format.root.shape], in: format.shapes)
+        guard equals(op, "r") else { return nil }
+        return switch source("snapshot", of: event, format) {
+        case "first", "first_in_data_collection": .first
+        case "last", "last_in_data_collection": .last
+        case "true": .middle
+        default: nil
+        }
     }
 
     private func unavailableField(of row: Value, _ format: RecordFormat) -> String? {

@@ -6,67 +6,88 @@ import MartletParquet
 
 /// Turns a topic's records into rows of its Iceberg table (ADR 68).
 ///
-/// The outcome depends only on the record, its registered schema and the table's schema. The
-/// mapper never changes that schema itself, so a bad record leaves no trace.
+/// The outcome depends only on the record, its registered schemas and the table's columns. The
+/// mapper never changes those itself, so a bad record leaves no trace.
 package struct RowMapper {
+    /// The last record's key.
+    package private(set) var keys: RecordKeys
+
     private let mode: TableSettings.Mode
     private let isRaw: Bool
-    /// The table as it is, and with any missing `KafkaColumns` added.
-    private var actual = RowMapper.empty
-    private var table = RowMapper.empty
-    /// Counts the changes of `table`, which outdate the cached plans.
-    private var version = 0
-    /// The plan for `KafkaColumns`, and whether `table` differs from `actual`. Nil until the first
-    /// row after a change.
-    private var metadata: (plan: SharedPlan, isMissing: Bool)?
+    private var plans = TablePlans()
     private var formats: RecordFormats
     private let raw = RecordFormat(columns: KafkaColumns.rawSchema.fields.suffix(1))
     private let errors = RecordFormat(columns: KafkaColumns.errorSchema.fields.suffix(2))
     private var filler = RowFiller()
-
-    private static let empty = TableColumns(
-        schema: KafkaColumns.schema, lastID: KafkaColumns.schema.highestFieldID)
+    private var metadata = RowFiller()
+    /// The last record's Debezium envelope.
+    private var event: (value: Value, format: RecordFormat)?
 
     /// Creates a mapper whose schema is `KafkaColumns.schema`.
     ///
     /// - Parameters:
     ///   - isRaw: whether values are stored as bytes, without decoding.
-    ///   - hidesValues: whether the reasons for bad records omit their values, because they are
-    ///     logged and shown to users who may not read the topic.
+    ///   - hidesValues: whether the reasons for bad records are shown to users who may not read the
+    ///     topic.
     package init(mode: TableSettings.Mode, isRaw: Bool = false, hidesValues: Bool = false) {
         self.mode = mode
         self.isRaw = isRaw
-        formats = RecordFormats(isChange: mode == .cdc)
-        filler.values.hidesContent = hidesValues
+        formats = RecordFormats(mode == .cdc ? .change : .value)
+        keys = RecordKeys(isChange: mode == .cdc)
+        self.hidesValues = hidesValues
+        use(TableColumns(schema: KafkaColumns.schema))
+    }
+
+    /// Whether the reasons for bad records omit their values.
+    package var hidesValues: Bool {
+        get { filler.values.hidesContent }
+        set { filler.values.hidesContent = newValue }
     }
 
     /// The schema that rows are laid out for.
-    package var schema: IcebergSchema { actual.schema }
+    package var schema: IcebergSchema { plans.actual.schema }
 
-    /// Sets the table's current schema.
-    ///
-    /// - Parameters:
-    ///   - lastColumnID: the highest field ID that the table has ever used.
-    ///   - reservedNames: the names of partition fields, which no new column may take.
-    package mutating func use(
-        _ schema: IcebergSchema, lastColumnID: Int, reservedNames: [String] = []
-    ) {
-        let lastID = max(lastColumnID, schema.highestFieldID)
-        let new = TableColumns(schema: schema, lastID: lastID, reservedNames: reservedNames)
-        guard new != actual else { return }
-        actual = new
-        metadata = nil
-        version += 1
+    /// Sets the table's current columns.
+    package mutating func use(_ columns: TableColumns) {
+        var columns = columns
+        columns.isChange = mode == .cdc
+        plans.use(columns)
+    }
+
+    /// The first field of the last row whose value is in `KafkaColumns.overflow`, unless that has
+    /// only empty objects and arrays.
+    package var overflowingField: String? {
+        filler.overflow.firstPath ?? keys.filler.overflow.firstPath
+    }
+
+    /// Whether the last change event had a schema.
+    package var isTyped: Bool { event?.format.row != Shapes.any }
+
+    /// The name of the last change event's database table.
+    package var sourceTable: String? {
+        event.flatMap { filler.values.source("table", of: $0.value, $0.format) }
+    }
+
+    /// The last change event's part in a snapshot of all rows.
+    package var snapshotPart: SnapshotPart? {
+        event.flatMap { filler.values.snapshotPart(of: $0.value, $0.format) }
     }
 
     /// Maps a record. `row` is meaningful only if the outcome is `row`.
     package mutating func map(
         _ record: Record, partition: Int32, schemas: some SchemaLookup, into row: inout ParquetRow
     ) -> RowOutcome {
+        keys.clear()
+        if let key = record.key, !isRaw,
+            case .wait(let reason) = keys.read(
+                key, header: record.headers.lastValue(named: SchemaID.keyHeader), schemas: schemas)
+        {
+            return .wait(reason)
+        }
         let outcome = mapValue(record, partition, schemas, &row)
         return switch outcome {
         case .delete where mode == .append: .skip
-        case .row, .delete, .evolve:
+        case .row, .delete, .evolve, .widen:
             mode == .append || record.key != nil ? outcome : noKey
         default: outcome
         }
@@ -80,6 +101,7 @@ package struct RowMapper {
     private mutating func mapValue(
         _ record: Record, _ partition: Int32, _ schemas: some SchemaLookup, _ row: inout ParquetRow
     ) -> RowOutcome {
+        if mode == .cdc { event = nil }
         guard let input = record.value else { return .delete }
         if isRaw {
             filler.values.reset(to: input)
@@ -89,7 +111,10 @@ package struct RowMapper {
         var value: Value
         var format: RecordFormat
         do {
-            guard let decoded = try formats.decode(input, schemas: schemas, into: &filler.values)
+            let header = record.headers.lastValue(named: SchemaID.valueHeader)
+            guard
+                let decoded = try formats.decode(
+                    input, header: header, schemas: schemas, into: &filler.values)
             else { return .delete }
             (value, format) = decoded
         } catch {
@@ -99,7 +124,11 @@ package struct RowMapper {
             }
         }
         if mode == .cdc {
+            event = (value, format)
             let outcome = filler.values.unwrap(event: &value, format)
+            if outcome == .truncate || outcome == .skip, let marker = CopyMarker(record.headers) {
+                return complete(marker, format)
+            }
             guard outcome == .row else { return outcome }
         } else if format.isWrapped {
             filler.values[0] = value
@@ -110,16 +139,29 @@ package struct RowMapper {
         return place(value, format, record, partition, &row)
     }
 
+    /// Adds to a marker the columns that it requires.
+    private func complete(_ marker: CopyMarker, _ format: RecordFormat) -> RowOutcome {
+        guard marker.kind == .copy || marker.kind == .columns else { return .marker(marker) }
+        do {
+            var marker = marker
+            let wanted = try plans.actual.conformed(to: format, isEmpty: marker.kind == .copy)
+            if wanted.schema.fields != schema.fields { marker.schema = wanted.schema }
+            return .marker(marker)
+        } catch { return .inapplicable(error.description) }
+    }
+
     /// Maps a bad record to a row of the error table. Returns `row`, `evolve` or `stop`.
     package mutating func mapError(
         _ record: Record, partition: Int32, reason: String, into row: inout ParquetRow
     ) -> RowOutcome {
+        keys.clear()
         filler.values.reset(to: record.value ?? [])
         if let value = record.value { filler.values[0] = Value(.bytes, value.indices) }
         _ = filler.values.add(filler.values.store(.string, reason.utf8))
         let outcome = place(Value(.record, 0..<2), errors, record, partition, &row)
         if case .bad(let reason) = outcome { return Self.altered(reason) }
-        return outcome
+        return filler.overflow.firstPath.map { Self.altered("\($0.excerpt) has another type") }
+            ?? outcome
     }
 
     private static func altered(_ reason: String) -> RowOutcome {
@@ -132,76 +174,79 @@ package struct RowMapper {
         _ value: Value, _ format: RecordFormat, _ record: Record, _ partition: Int32,
         _ row: inout ParquetRow
     ) -> RowOutcome {
-        if metadata == nil {
-            do { try planMetadata() } catch { return Self.altered(error.description) }
-        }
-        row.removeAll()
+        do { try plans.prepare() } catch { return Self.altered(error.description) }
+        // The key of a database row is in the row, unless its columns are masked or excluded.
+        let key = mode == .cdc || !keys.hasColumns ? nil : keys.decoded
+        if key != nil { keys.removeFields(of: value, format, filler.values) }
+        var table: TableColumns?
         do throws(DataError) {
-            if format.version != version {
-                format.plan = nil
-                let draft = try SchemaDraft(table, declaring: format.row, in: format.shapes)
-                if try draft.finish() == table {
-                    format.plan = SharedPlan(
-                        try RowPlan(table.schema, shape: format.row, in: format.shapes))
-                }
-                format.version = version
-            }
-            guard let shared = format.plan else { return try evolve(value, format, &row) }
-            do throws(Misfit) {
-                try filler.fill(value, shared.plan, &row, maxCells: RowLimits.cells)
-            } catch {
-                if case .bad(let reason) = error { return .bad(reason) }
-                return try evolve(value, format, &row)
-            }
-        } catch { return .bad(error.description) }
+            row.removeAll()
+            var fits = try plans.fill(value, format, &filler, &row)
+            if fits, let key { fits = try plans.fill(key.value, key.format, &keys.filler, &row) }
+            if !fits { table = try evolve(value, format, key, &row) }
+        } catch {
+            guard key != nil else { return .bad(error.description) }
+            // A key that no column can take is still in the row as bytes.
+            keys.dropFields()
+            return place(value, format, record, partition, &row)
+        }
+        if table != nil || filler.overflow.isUsed || keys.filler.overflow.isUsed,
+            let outcome = addOverflow(table ?? plans.table, &row)
+        {
+            return outcome
+        }
         return addMetadata(record, partition, &row)
     }
 
-    /// Returns the schema that a record needs, after checking that the record fits it.
-    private mutating func evolve(_ value: Value, _ format: RecordFormat, _ row: inout ParquetRow)
-        throws(DataError) -> RowOutcome
-    {
-        var draft = try SchemaDraft(table, declaring: format.row, in: format.shapes)
-        try draft.infer(row: value, format.row, from: &filler.values)
-        // Each round promotes one column to its widest type, so the loop ends.
-        while true {
-            let schema = try draft.finish().schema
-            let plan = try RowPlan(schema, shape: format.row, in: format.shapes)
-            row.removeAll()
-            do throws(Misfit) {
-                try filler.fill(value, plan, &row, maxCells: RowLimits.cells)
-                return .evolve(schema)
-            } catch {
-                switch error {
-                case .needsPromotion(let id, let type): draft.promotions[id] = type
-                case .needsColumn:
-                    return .bad("a value differs from the type that its schema declares")
-                case .bad(let reason): return .bad(reason)
-                }
-            }
-        }
+    /// Returns the table that has the columns of a record. The row is filled for that table.
+    private mutating func evolve(
+        _ value: Value, _ format: RecordFormat, _ key: (value: Value, format: RecordFormat)?,
+        _ row: inout ParquetRow
+    ) throws(DataError) -> TableColumns {
+        row.removeAll()
+        let table = try TablePlans.evolve(plans.table, for: value, format, &filler, &row)
+        guard let key else { return table }
+        return try TablePlans.evolve(table, for: key.value, key.format, &keys.filler, &row)
     }
 
-    private mutating func planMetadata() throws(DataError) {
-        let own = RecordFormat(columns: KafkaColumns.schema.fields)
-        table = try SchemaDraft(actual, declaring: own.row, in: own.shapes, isMetadata: true)
-            .finish()
-        let plan = try RowPlan(table.schema, shape: own.row, in: own.shapes, isMetadata: true)
-        metadata = (SharedPlan(plan), table != actual)
+    /// Adds the cell of the overflow. Returns the outcome if the row does not fit the schema.
+    ///
+    /// - Parameter table: the columns that the row was filled for.
+    private mutating func addOverflow(_ table: TableColumns, _ row: inout ParquetRow) -> RowOutcome?
+    {
+        let parts = [filler.overflow, keys.filler.overflow]
+        let fractions = parts.flatMap(\.fractions).filter { $0 <= plans.actual.lastID }
+        guard fractions.isEmpty else { return .widen(fractions) }
+        if mode == .cdc, let (path, type) = filler.overflow.retyped {
+            return .inapplicable(
+                "the type of field \(path.excerpt) has changed, and its column of type \(type) "
+                    + "cannot hold the new values")
+        }
+        let texts = parts.map(\.text).filter { !$0.isEmpty }
+        var table = table
+        if !texts.isEmpty { table.addOverflow() }
+        guard table == plans.table else { return .evolve(table.schema) }
+        guard !texts.isEmpty else { return nil }
+        guard let slot = plans.overflow else {
+            return Self.altered("\(KafkaColumns.overflow) is not a string")
+        }
+        row.add(bytes: [.brace] + texts.joined(separator: [.comma]) + [.closingBrace], slot)
+        return nil
     }
 
     private mutating func addMetadata(_ record: Record, _ partition: Int32, _ row: inout ParquetRow)
         -> RowOutcome
     {
-        guard let (shared, isMissing) = metadata else {
-            preconditionFailure("place plans metadata")
-        }
-        let value = filler.values.metadata(of: record, partition: partition)
-        do throws(Misfit) { try filler.fill(value, shared.plan, &row, maxCells: .max) } catch {
+        guard let shared = plans.metadata else { preconditionFailure("place prepares the plans") }
+        let value = metadata.values.metadata(of: record, partition: partition)
+        do throws(Misfit) { try metadata.fill(value, shared.plan, &row, maxCells: .max) } catch {
             if case .bad(let reason) = error { return Self.altered(reason) }
             return Self.altered("a _kafka_ column is too narrow")
         }
-        return isMissing ? .evolve(table.schema) : .row
+        if let path = metadata.overflow.firstPath {
+            return Self.altered("\(path.excerpt) has another type")
+        }
+        return plans.lacksMetadata ? .evolve(plans.table.schema) : .row
     }
 }
 

@@ -1,5 +1,4 @@
 import Iceberg
-import SchemaLanguages
 
 /// The effect of one record on its table.
 package enum RowOutcome: Equatable, Sendable {
@@ -12,27 +11,21 @@ package enum RowOutcome: Equatable, Sendable {
     /// The record is a row of this wider schema. Pass it to `RowMapper.use`, and map the record
     /// again.
     case evolve(IcebergSchema)
+    /// The record has fractions for the integer columns with these IDs. Make them doubles or add
+    /// them to `TableColumns.fixedIDs`, and map the record again.
+    case widen([Int])
+    /// The source of a `cdc` table was truncated.
+    case truncate
+    /// A connector reports on its copy of a database table.
+    case marker(CopyMarker)
     /// The record cannot become a row, for this reason.
     case bad(String)
     /// The table would be wrong if it continued. The text has the reason and the remedy.
     case stop(String)
+    /// The change of a database cannot be applied to its table, for this reason.
+    case inapplicable(String)
     /// The schema registry is unavailable. Map the record again later.
     case wait(String)
-}
-
-/// The schema registry's response for a schema ID.
-package enum SchemaLookupResult: Sendable {
-    case found(ParsedSchema)
-    /// The registry has no such ID, or the schema cannot be parsed, so the record is bad.
-    case invalid(String)
-    /// The registry did not respond, or denied the request.
-    case unavailable(String)
-}
-
-/// A source of registered schemas.
-package protocol SchemaLookup {
-    /// Returns the schema with this ID. It may block. `RowMapper` caches only `found`.
-    func schema(id: Int32) -> SchemaLookupResult
 }
 
 /// The columns that every topic table and error table has.
@@ -42,6 +35,8 @@ package enum KafkaColumns {
     package static let timestamp = "_kafka_timestamp"
     package static let key = "_kafka_key"
     package static let headers = "_kafka_headers"
+    /// A JSON object of the values that their columns do not hold. The first such value adds it.
+    package static let overflow = "_kafka_overflow"
 
     /// The schema of a table before its first row.
     package static let schema = schema(adding: [])
@@ -50,9 +45,11 @@ package enum KafkaColumns {
     /// The schema of an error table.
     package static let errorSchema = schema(adding: [("value", .binary), ("error", .string)])
 
-    /// Returns whether a top-level column is one of the five.
-    static func contains(_ name: String) -> Bool {
-        [partition, offset, timestamp, key, headers].contains { $0.utf8.elementsEqual(name.utf8) }
+    /// Returns whether a top-level column is one of these.
+    package static func contains(_ name: String) -> Bool {
+        [partition, offset, timestamp, key, headers, overflow].contains {
+            $0.utf8.elementsEqual(name.utf8)
+        }
     }
 
     private static func schema(adding others: [(String, IcebergType)]) -> IcebergSchema {
@@ -68,7 +65,8 @@ package enum KafkaColumns {
     }
 }
 
-/// Limits on records and on the columns that they add. A record beyond one of them is bad.
+/// Limits on records and on the columns that they add. A field beyond the first three goes to
+/// `KafkaColumns.overflow`, and a record beyond another is bad.
 package enum RowLimits {
     /// Maximum number of primitive columns, nested ones included, apart from `KafkaColumns`.
     package static let columns = 1000

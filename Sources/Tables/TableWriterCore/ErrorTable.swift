@@ -116,6 +116,15 @@ final class ErrorTable {
         self.pending = nil
     }
 
+    /// Deletes rows, in a commit of their own.
+    func remove(_ rows: [(file: DataFile, position: Int)]) throws {
+        guard let owned, let offsets = owned.offsets, !rows.isEmpty else { return }
+        let files = try Dictionary(grouping: rows, by: \.file.path).sorted { $0.key < $1.key }.map {
+            try owned.table.writeDeletes($1.map(\.position), of: $1[0].file)
+        }
+        try owned.commit(owned.pending(files, offsets: offsets))
+    }
+
     /// Releases the index once the topic's table has passed all of its records.
     func didCommit(_ positions: [LogPosition]) {
         guard !known.isEmpty, zip(stored, positions).allSatisfy({ $0.offset <= $1.offset }) else {

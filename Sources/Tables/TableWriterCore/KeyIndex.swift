@@ -25,6 +25,9 @@ struct KeyIndex {
             low = UInt32(time & 0xFFFF) << 16 | UInt32(truncatingIfNeeded: partition) & 0xFFFF
         }
 
+        /// The timestamp of the row's record.
+        var timestamp: Int64 { (Int64(high) << 16 | Int64(low >> 16)) - 1 }
+
         /// Returns whether this row's record replaces `old`, whose record was read earlier. Offsets
         /// order the records of one partition; between partitions there are only timestamps.
         func replaces(_ old: Row) -> Bool {
@@ -138,6 +141,23 @@ struct KeyIndex {
     mutating func remove(_ hash: Hash) {
         let index = shards[hash.shard].find(hash.words)
         shards[hash.shard].remove(at: index)
+    }
+
+    /// Returns the number of rows that satisfy a condition.
+    func count(where isCounted: (Row) -> Bool) -> Int {
+        shards.reduce(0) { $0 + $1.slots.count { $0.row.file != 0 && isCounted($0.row) } }
+    }
+
+    /// Removes the rows that satisfy a condition, which is called until it is true for a row.
+    mutating func removeRows(where isRemoved: (Row) -> Bool) {
+        for shard in shards.indices {
+            for index in shards[shard].slots.indices {
+                // A removal can move another row into the slot.
+                while case let row = shards[shard].slots[index].row, row.file != 0, isRemoved(row) {
+                    shards[shard].remove(at: index)
+                }
+            }
+        }
     }
 
     /// Calls `body` with each row, in no particular order.

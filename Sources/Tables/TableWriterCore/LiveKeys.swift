@@ -10,15 +10,12 @@ import RowConversion
 ///
 /// It is a cache. It follows the writer's own commits and compactions, and is rebuilt from the
 /// table after any other snapshot or a dropped batch.
-final class LiveKeys {
-    /// The maximum number of rows that one call of `load` reads.
-    private static let rowsPerLoad = 200_000
-
+final class LiveKeys: Chore {
     /// A record that changes its key's row.
     struct Change {
-        fileprivate let hash: KeyIndex.Hash
-        fileprivate let old: KeyIndex.Row?
-        fileprivate var new: KeyIndex.Row
+        let hash: KeyIndex.Hash
+        let old: KeyIndex.Row?
+        let new: KeyIndex.Row
     }
 
     private struct File {
@@ -39,6 +36,9 @@ final class LiveKeys {
 
     private let table: OpenTable
     private let columns: KafkaColumnScan
+    private let schemas: any SchemaLookup
+    /// Nil if keys are only bytes.
+    private var decoder: RecordKeys?
     private var index: KeyIndex
     /// The data files by number. Number 0 is not used.
     private var files = [File()]
@@ -49,13 +49,18 @@ final class LiveKeys {
     private var unread: [LiveFile]
     private var reading: (rows: LiveRows, file: UInt32)?
 
-    /// Starts to build the index of the table's current snapshot; `load` continues.
-    init(_ table: OpenTable, seed: UInt64, memory: any TableMemory) throws {
+    /// Starts to build the index of the table's current snapshot; `step` continues.
+    ///
+    /// - Parameter readsHeaders: whether a key may have its schema's ID in a header.
+    init(_ table: OpenTable, readsHeaders: Bool, _ context: WriterContext) throws {
         self.table = table
         snapshotID = table.metadata.currentSnapshot?.id
         unread = try table.liveFiles().reversed()
-        columns = try KafkaColumnScan(table, identifier: KafkaColumns.key, type: .binary)
-        index = KeyIndex(seed: seed, memory: memory)
+        columns = try KafkaColumnScan(
+            table, identifier: KafkaColumns.key, type: .binary, withHeaders: readsHeaders)
+        schemas = context.schemas
+        if !context.settings.isRaw { decoder = RecordKeys(isChange: context.settings.mode == .cdc) }
+        index = KeyIndex(seed: context.environment.random(), memory: context.memory)
     }
 
     /// Whether the index is complete.
@@ -65,11 +70,11 @@ final class LiveKeys {
     ///
     /// Rows without a key are from other engines and stay untouched, as does the older of two rows
     /// with one key.
-    func load() throws {
+    func step() throws -> Bool {
         var row = ParquetRow()
-        for _ in 0..<Self.rowsPerLoad {
+        for _ in 0..<Self.rowsPerStep {
             if reading == nil {
-                guard let file = unread.popLast() else { return }
+                guard let file = unread.popLast() else { return true }
                 reading = (try LiveRows(file, as: columns.layout, in: table), number(file.file))
             }
             guard let position = try reading?.rows.next(into: &row), let file = reading?.file else {
@@ -81,17 +86,54 @@ final class LiveKeys {
             var entry = KeyIndex.Row(partition: source.partition, timestamp: source.timestamp)
             entry.file = file
             entry.position = try Self.narrow(position)
-            let hash = index.hash(row.bytes, key.range)
+            let headers = columns.headers.map { RecordColumns.headers(row.value(of: $0)) } ?? []
+            let decoded = try identity(of: row.bytes[key.range], headers)
+            let hash = index.hash(decoded ?? row.bytes, decoded?.indices ?? key.range)
             try index.reserve(hash)
             index.set(entry, for: hash)
         }
+        return isLoaded
+    }
+
+    /// Returns the bytes by which a key is compared; nil if those are its own.
+    func identity(of key: some Collection<UInt8>, _ headers: [RecordHeader]) throws -> [UInt8]? {
+        let header = headers.lastValue(named: SchemaID.keyHeader)
+        guard RecordKeys.mayHaveFields(key, hasHeader: header != nil) else { return nil }
+        if case .wait(let reason)? = decoder?.read(Array(key), header: header, schemas: schemas) {
+            throw WriterFailure(.reopen, "Cannot decode the keys of the table: \(reason)")
+        }
+        return decoder?.identity.isEmpty == false ? decoder?.identity : nil
+    }
+
+    /// Returns the number of rows whose records are from before a timestamp.
+    func count(before cutoff: Int64) -> Int { index.count { $0.timestamp < cutoff } }
+
+    /// Deletes the rows whose records are from before a timestamp, or all rows.
+    func removeRows(before cutoff: Int64?) {
+        var removed: [KeyIndex.Row] = []
+        index.removeRows { row in
+            guard row.timestamp < cutoff ?? .max else { return false }
+            removed.append(row)
+            return true
+        }
+        removed.forEach(delete)
+    }
+
+    private func delete(_ row: KeyIndex.Row) {
+        isDirty = true
+        files[Int(row.file)].deleted.append(Int(row.position))
+        deleteCount += 1
+        if !holdsPositions, files[Int(row.file)].file != nil { holdsPositions = true }
     }
 
     /// Returns the change that a record causes, or `nil` if its key's row is from a newer record.
     ///
+    /// - Parameter identity: the record's `RecordKeys.identity`.
     /// - Throws: `WriterFailure` if a new key exceeds the memory for indexes.
-    func change(by record: Record, partition: Int32) throws(WriterFailure) -> Change? {
-        let key = record.key ?? []
+    func change(by record: Record, identity: [UInt8], partition: Int32) throws(WriterFailure)
+        -> Change?
+    {
+        let key = identity.isEmpty ? record.key ?? [] : identity
         let hash = index.hash(key, key.indices)
         let new = KeyIndex.Row(partition: partition, timestamp: record.timestamp)
         guard let old = index.row(hash) else {
@@ -105,11 +147,7 @@ final class LiveKeys {
     func apply(_ change: Change, location: RowLocation?) throws {
         guard change.old != nil || location != nil else { return }
         isDirty = true
-        if let old = change.old {
-            files[Int(old.file)].deleted.append(Int(old.position))
-            deleteCount += 1
-            if !holdsPositions, files[Int(old.file)].file != nil { holdsPositions = true }
-        }
+        if let old = change.old { delete(old) }
         guard let location else { return index.remove(change.hash) }
         while batch.count <= location.file { batch.append(number(nil)) }
         var row = change.new
@@ -201,48 +239,5 @@ final class LiveKeys {
                     + "Rewrite the table with smaller files.")
         }
         return narrow
-    }
-}
-
-/// Selects the columns that identify a row's record: its partition, its timestamp, and its key or
-/// offset.
-struct KafkaColumnScan {
-    let layout: ParquetLayout
-    /// The key or the offset.
-    let identifier: ParquetSlot
-    private let partition: ParquetSlot, timestamp: ParquetSlot
-
-    /// - Throws: `WriterFailure` if the table has snapshots, but lacks one of the columns.
-    init(_ table: OpenTable, identifier: String, type: IcebergType) throws {
-        let schema = table.metadata.currentSnapshot == nil ? nil : table.metadata.schema
-        try self.init(schema ?? KafkaColumns.schema, identifier: identifier, type: type)
-    }
-
-    private init(_ schema: IcebergSchema, identifier: String, type: IcebergType) throws {
-        let wanted = [
-            (identifier, type), (KafkaColumns.partition, .int),
-            (KafkaColumns.timestamp, .timestamptz),
-        ]
-        let fields = try wanted.map { name, type in
-            guard let field = schema.field(named: name), type.canPromote(to: field.type) else {
-                throw WriterFailure(
-                    .stop,
-                    "The table has no column \(name) of type \(type), which the writer needs to "
-                        + "identify rows. Undo its renaming, or set another martlet.table.name.")
-            }
-            return field
-        }
-        layout = try IcebergSchema(fields: fields).parquetLayout()
-        self.identifier = layout.fields[0].slot
-        partition = layout.fields[1].slot
-        timestamp = layout.fields[2].slot
-    }
-
-    /// Returns the partition and the timestamp in milliseconds of a row's record; -1 for null.
-    func source(of row: ParquetRow) -> (partition: Int32, timestamp: Int64) {
-        (
-            Int32(truncatingIfNeeded: row.cell(of: partition)?.integer ?? -1),
-            row.cell(of: timestamp).map { $0.integer / 1000 } ?? -1
-        )
     }
 }

@@ -4,26 +4,6 @@ import KafkaConfig
 import KafkaWire
 import RowConversion
 
-/// What the parts of one topic's writer share.
-struct WriterContext {
-    let topic: String
-    var settings: TableSettings
-    let catalog: any IcebergCatalog
-    let schemas: any SchemaLookup
-    let memory: any TableMemory
-    let environment: WriterEnvironment
-
-    /// The name of the property with the offsets.
-    var offsetsKey: String { TableOffsets.prefix + topic }
-
-    /// Returns the offsets that this writer stores for `positions` of the topic `id`.
-    func offsets(_ positions: [LogPosition], of id: KafkaUUID) -> TableOffsets {
-        TableOffsets(
-            clusterID: environment.clusterID, topicID: id, mode: settings.mode.rawValue,
-            format: settings.isRaw ? "raw" : "auto", positions: positions)
-    }
-}
-
 /// A topic's table or error table, with the protocol that commits rows exactly once.
 ///
 /// A commit adds a snapshot and sets the offsets, on condition that the table's current snapshot is
@@ -59,7 +39,7 @@ final class OwnedTable {
     private var maintenance: TableMaintenance?
     private var mayBeStale = false
 
-    private init(_ loaded: LoadedTable, named name: TableIdentifier, _ context: WriterContext) {
+    init(_ loaded: LoadedTable, named name: TableIdentifier, _ context: WriterContext) {
         table = OpenTable(
             loaded, named: name, in: context.catalog, environment: context.environment)
         self.context = context
@@ -106,8 +86,9 @@ final class OwnedTable {
 
     /// Takes the table's offsets as the base of the next commit. An empty table needs no owner.
     ///
+    /// - Parameter fromAnyCluster: whether an operator has asked to continue another cluster's table.
     /// - Throws: `WriterFailure` if the table is not this topic's.
-    func claim() throws(WriterFailure) {
+    func claim(fromAnyCluster: Bool = false) throws(WriterFailure) {
         func foreign(_ reason: String) -> WriterFailure {
             WriterFailure(.stop, "The table \(table.identifier) \(reason). \(Self.otherTable)")
         }
@@ -122,8 +103,13 @@ final class OwnedTable {
             if table.metadata.snapshots.isEmpty { return }
             throw foreign("has data, but no property \(context.offsetsKey)")
         }
-        guard offsets.clusterID == context.environment.clusterID else {
-            throw foreign("belongs to the cluster \(offsets.clusterID)")
+        guard fromAnyCluster || offsets.clusterID == context.environment.clusterID else {
+            throw WriterFailure(
+                .stop,
+                "The table \(table.identifier) belongs to the cluster \(offsets.clusterID). If this "
+                    + "cluster replaces that one, as after a restore, run "
+                    + "\(Remedy.resume(context.topic)) to continue the table. Otherwise set another "
+                    + "martlet.table.name.")
         }
     }
 
@@ -145,6 +131,13 @@ final class OwnedTable {
         throw WriterFailure(.outdated, "\(reason) the table \(table.identifier).")
     }
 
+    /// The time of the last commit of offsets, in ms since 1970.
+    var lastCommitMs: Int64? {
+        offsets?.origin.flatMap {
+            (table.metadata.snapshot(id: $0.id) ?? table.metadata.currentSnapshot)?.timestamp
+        }
+    }
+
     /// The number of rows, from the current snapshot's totals; `nil` if its writer omitted them.
     var rowCount: Int64? {
         guard let summary = table.metadata.currentSnapshot?.summary else { return 0 }
@@ -156,6 +149,12 @@ final class OwnedTable {
     /// Returns a commit that adds `files` and sets `offsets`.
     func pending(_ files: [DataFile], offsets: TableOffsets) -> Pending {
         Pending(snapshot: PendingSnapshot(table, adding: files), files: files, offsets: offsets)
+    }
+
+    /// Returns a commit that replaces the table with its successor, and sets `offsets`.
+    func pending(publishing successor: StagedTable, offsets: TableOffsets) -> Pending {
+        Pending(
+            snapshot: PendingSnapshot(table, publishing: successor), files: [], offsets: offsets)
     }
 
     /// Commits. After an error of kind `wait`, call it again with the same value, which also finds

@@ -15,22 +15,30 @@ final class RowSink {
 
     private let owned: OwnedTable
     private let terms: [TableSettings.PartitionTerm]?
+    private let state: TableState
     private let memoryLimit: Int
     private var writer: DataFileWriter?
     private var finished: [DataFile] = []
     /// The metadata that the mapper's schema is derived from.
     private var base: TableMetadata
+    /// The IDs that identify the mapper's columns in `base`; empty while they are not committed.
+    private var usedVersion: [Int] = []
     private var isEvolving = false
 
     /// - Parameter terms: the partitioning; `nil` keeps the table's.
-    init(_ owned: OwnedTable, terms: [TableSettings.PartitionTerm]?, _ context: WriterContext) {
+    init(
+        _ owned: OwnedTable, terms: [TableSettings.PartitionTerm]?,
+        state: TableState = TableState(),
+        _ context: WriterContext
+    ) {
+        self.state = state
         self.owned = owned
         self.terms = terms
         base = owned.table.metadata
         let settings = context.settings
         mapper = RowMapper(
             mode: settings.mode, isRaw: settings.isRaw, hidesValues: settings.stopsAtErrors)
-        memoryLimit = min(64 << 20, context.memory.limit / 16)
+        memoryLimit = context.fileMemory
     }
 
     deinit {
@@ -46,13 +54,19 @@ final class RowSink {
     /// Applies the table's current schema, unless files are open or a change is being prepared.
     func refresh() {
         guard writer == nil, !isEvolving else { return }
-        base = owned.table.metadata
+        // A table without open files is refreshed for each record, such as a delete.
+        let current = owned.table.metadata
+        let version = [current.currentSchemaID, current.lastColumnID, current.defaultSpecID]
+        guard version != usedVersion else { return }
+        base = current
         use(base.schema)
+        usedVersion = version
     }
 
     /// Maps the following records with `schema`, which `commitSchema` must commit before `append`.
     func propose(_ schema: IcebergSchema) {
         isEvolving = true
+        usedVersion = []
         use(schema)
     }
 
@@ -101,11 +115,9 @@ final class RowSink {
     }
 
     private func use(_ schema: IcebergSchema) {
-        mapper.use(
-            schema,
-            lastColumnID: isEvolving
-                ? max(base.lastColumnID, schema.highestFieldID) : base.lastColumnID,
-            reservedNames: base.specs.flatMap(\.fields).filter { $0.transform != .identity }
-                .map(\.name))
+        var columns = TableColumns(of: base, state, terms: terms ?? [])
+        columns.schema = schema
+        columns.lastID = max(columns.lastID, schema.highestFieldID)
+        mapper.use(columns)
     }
 }

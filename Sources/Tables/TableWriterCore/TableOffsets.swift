@@ -29,7 +29,7 @@ package struct TableOffsets: Equatable, Sendable {
     }
 
     var clusterID: String
-    var topicID: KafkaUUID
+    package var topicID: KafkaUUID
     /// The value of `martlet.table.mode`.
     var mode: String
     /// The value of `martlet.table.format`.
@@ -38,6 +38,7 @@ package struct TableOffsets: Equatable, Sendable {
     var origin: Origin?
     /// The positions by partition. A partition beyond them was added later.
     package var positions: [LogPosition] = []
+    package var state = TableState()
 
     /// The property's value.
     package var text: String {
@@ -50,6 +51,7 @@ package struct TableOffsets: Equatable, Sendable {
             "format": .string(format), "snapshotId": origin.map { .integer($0.id) },
             "sequenceNumber": origin.map { .integer($0.sequenceNumber) },
             "partitions": origin.map { _ in .array(rows) },
+            "state": state == TableState() ? nil : state.json,
         ]).description
     }
 
@@ -89,6 +91,7 @@ extension TableOffsets {
             let mode = json["mode"]?.string, let format = json["format"]?.string
         else { return nil }
         self.init(clusterID: clusterID, topicID: topicID, mode: mode, format: format)
+        state = TableState(json: json["state"] ?? .null)
         if json["snapshotId"] == nil, json["partitions"] == nil { return }
         guard let id = json["snapshotId"]?.int64, let number = json["sequenceNumber"]?.int64,
             let rows = json["partitions"]?.array

@@ -12,13 +12,19 @@ struct TableStart {
     private(set) var notices: [String] = []
     /// The reason why the table cannot continue.
     private(set) var failure: WriterFailure?
+    /// The table's state at `positions`.
+    private(set) var state: TableState
 
-    init(_ owned: OwnedTable, extent: TopicExtent, log: any TopicLog, _ context: WriterContext)
-        throws
-    {
+    /// - Parameter resumption: the ID of a request that accepts the reason for the table's stop.
+    init(
+        _ owned: OwnedTable, extent: TopicExtent, log: any TopicLog, resumption: Int64?,
+        _ context: WriterContext
+    ) throws {
+        state = context.state(of: owned)
         guard var offsets = owned.offsets, let origin = offsets.origin else {
             stored = extent.starts
             positions = extent.starts
+            if let resumption { resume(resumption, accepting: nil) }
             return
         }
         let name = owned.table.identifier
@@ -27,6 +33,8 @@ struct TableStart {
         case .intact: break
         case .rolledBack(let earlier?):
             offsets = earlier
+            state = earlier.state.firstOwnID == nil ? state : earlier.state
+            state.requestID = owned.offsets?.state.requestID ?? 0
             notices.append("The table \(name) was rolled back. Reading the later records again.")
         case .rolledBack(nil):
             gaps.append(
@@ -41,23 +49,40 @@ struct TableStart {
             log: log)
         positions = gap?.resume ?? stored
         if let gap { gaps.append(gap.description) }
-        failure = Self.check(offsets, against: context.offsets([], of: extent.topicID), name)
-        guard failure == nil, !gaps.isEmpty else { return }
-        let reason = gaps.joined(separator: " ")
+        failure = Self.check(offsets, context.offsets([], of: extent.topicID), name, context.topic)
+        guard failure == nil else { return }
+        if let reason = state.stopReason { gaps.append(reason) }
+        let reason = gaps.isEmpty ? nil : gaps.joined(separator: " ")
+        if let resumption {
+            resume(resumption, accepting: reason)
+            return
+        }
+        guard let reason else { return }
         if owned.table.metadata.properties[OwnedTable.acceptKey] == "\(origin.id)" {
+            state.stopReason = nil
             notices.append("\(reason) Continuing, because \(OwnedTable.acceptKey) accepts that.")
         } else {
             failure = WriterFailure(
                 .stop,
-                "\(reason) To accept that and continue, set the table property "
-                    + "\(OwnedTable.acceptKey)=\(origin.id). To start again from the log start, "
-                    + "set another martlet.table.name, or drop the table \(name).")
+                "\(reason) To replace the rows, run \(Remedy.rebuild(context.topic)). To keep them "
+                    + "and continue, run \(Remedy.resume(context.topic)), or set the table property "
+                    + "\(OwnedTable.acceptKey)=\(origin.id).")
         }
+    }
+
+    /// Completes a request that accepts a reason or, without one, the next record's.
+    private mutating func resume(_ id: Int64, accepting reason: String?) {
+        let result = "The table continues" + (reason.map { ", and accepts this: \($0)" } ?? ".")
+        state.stopReason = nil
+        if reason == nil { state.resumedAt = positions.map(\.offset) }
+        state.requestID = id
+        state.requestResult = String(result.prefix(500))
+        notices.append(result)
     }
 
     /// Rows of one mode or format have no meaning in another.
     private static func check(
-        _ stored: TableOffsets, against wanted: TableOffsets, _ name: TableIdentifier
+        _ stored: TableOffsets, _ wanted: TableOffsets, _ name: TableIdentifier, _ topic: String
     ) -> WriterFailure? {
         let settings = [
             ("mode", stored.mode, wanted.mode), ("format", stored.format, wanted.format),
@@ -66,8 +91,8 @@ struct TableStart {
             WriterFailure(
                 .stop,
                 "The table \(name) was written with martlet.table.\(key)=\(old), and cannot "
-                    + "continue with \(new). Set it back to \(old), set another "
-                    + "martlet.table.name, or drop the table.")
+                    + "continue with \(new). Set it back to \(old), or run "
+                    + "\(Remedy.rebuild(topic)).")
         }
     }
 }

@@ -1,3 +1,4 @@
+import KafkaRecords
 import KafkaWire
 
 /// A position in a partition.
@@ -16,8 +17,8 @@ package struct LogPosition: Equatable, Sendable {
 
 /// A topic as the brokers report it.
 package struct TopicExtent: Sendable {
-    let topicID: KafkaUUID
-    let partitions: [Range<Int64>]
+    package let topicID: KafkaUUID
+    package let partitions: [Range<Int64>]
 
     /// - Parameter partitions: for each partition, its log start offset up to its last stable
     ///   offset.
@@ -49,6 +50,10 @@ package protocol TopicLog {
     /// Returns the end offset of the largest leader epoch up to `epoch` (KIP-320), or `nil` if the
     /// leader has none.
     func endOffset(ofEpoch epoch: Int32, partition: Int32) throws -> Int64?
+    /// Returns a partition's next committed records, which may be none, and the offset after them.
+    func read(_ partition: Int32, from offset: Int64) throws -> (records: [Record], end: Int64)
+    /// Returns the topic's `delete.retention.ms` if it is compacted, and otherwise `nil`.
+    func tombstoneRetentionMs() throws -> Int64?
 }
 
 /// The reason why a log cannot be read from the writer's positions.

@@ -11,9 +11,10 @@ import RowConversion
 /// a `read_committed` consumer while `wantsRecords`. Calls block on the catalog and the store. None
 /// throws: failures are in `status`, and the writer recovers from them by itself.
 ///
-/// It is `opening` until it has claimed the table and found its offsets, `indexing` while it reads
-/// the keys of an upsert table, and then `writing` until it is `closed`. A failure pauses it, and
-/// returns it to `opening` unless the batch can still be committed. `enter` checks each transition.
+/// It is `opening` until it has claimed the table and found its offsets, `preparing` while it reads
+/// the keys of an upsert table or replays bad records, and then `writing` until it is `closed`. A
+/// failure pauses it, and returns it to `opening` unless the batch can still be committed. So do a
+/// `Turn`, and the end of the chore that it is `working` on. `enter` checks each transition.
 ///
 /// - Uncommitted rows, the positions and the consumer's state belong to one `WriterSession`, and
 ///   are dropped together. A new one starts at the table's offsets, so a failure neither skips nor
@@ -28,7 +29,8 @@ import RowConversion
 package final class TopicTableWriter {
     private enum State {
         case opening
-        case indexing(WriterSession, LiveKeys)
+        case working(any Chore)
+        case preparing(WriterSession, [any Chore])
         case writing(WriterSession)
         case closed
     }
@@ -48,13 +50,11 @@ package final class TopicTableWriter {
     private var state = State.opening
     /// The time on the environment's `uptime` before which no step runs; `nil` unless it is paused.
     private var resumeAt: Int64?
-    /// The tables, which outlive a session with their caches and their maintenance.
-    private var data: OwnedTable?
-    private var errorTable: OwnedTable?
+    private var tables = TopicTables()
     private var extent: TopicExtent?
     private var report: WriterStatus
     private var problem: WriterFailure?
-    private var notices: [String] = []
+    private var notices: [WriterNotice] = []
     private var failures = 0
 
     /// Creates a writer, whose first `step` opens or creates the table.
@@ -73,15 +73,18 @@ package final class TopicTableWriter {
 
     private var session: WriterSession? {
         switch state {
-        case .indexing(let session, _), .writing(let session): session
-        case .opening, .closed: nil
+        case .preparing(let session, _), .writing(let session): session
+        case .opening, .working, .closed: nil
         }
     }
 
     private func enter(_ next: State) {
         switch (state, next) {
-        case (.opening, .indexing), (.indexing, .opening), (.writing, .opening), (_, .closed): break
-        case (.opening, .writing(let session)), (.indexing, .writing(let session)):
+        case (.closed, .opening): preconditionFailure("the writer of \(context.topic) is closed")
+        case (.opening, .working), (.opening, .preparing), (.preparing, .preparing), (_, .opening),
+            (_, .closed):
+            break
+        case (.opening, .writing(let session)), (.preparing, .writing(let session)):
             precondition(
                 session.ingestion.data.keys?.isLoaded != false, "the key index is incomplete")
         default: preconditionFailure("the writer of \(context.topic) cannot enter this state")
@@ -95,9 +98,9 @@ package final class TopicTableWriter {
     package func reconfigure(_ settings: TableSettings) {
         guard settings != context.settings else { return }
         discard()
+        tables.reset()
         if settings.fullName != report.table {
-            data = nil
-            errorTable = nil
+            tables = TopicTables()
             report.table = settings.fullName
             report.committed = []
             report.badRecords = 0
@@ -115,11 +118,16 @@ package final class TopicTableWriter {
         resumeAt = nil
         do {
             if case .opening = state { try open() }
-            if case .indexing(let session, let keys) = state { try load(keys, for: session) }
+            if case .working(let chore) = state, try chore.step() {
+                tables.finish(chore, context)
+                enter(.opening)
+            }
+            if case .preparing(let session, let chores) = state { try prepare(session, chores) }
             if case .writing(let session) = state { try write(session) }
         } catch {
             fail(WriterFailure(error))
         }
+        for line in exchange(&tables.notices, with: []) { note(line) }
     }
 
     /// The time on the environment's `uptime` at which `step` has work. It may be in the past.
@@ -149,7 +157,7 @@ package final class TopicTableWriter {
         if let ingestion = receiving {
             do {
                 try ingestion.append(record, partition: partition, leaderEpoch: leaderEpoch)
-                if ingestion.halt == nil { return true }
+                if !ingestion.hasEnded { return true }
             } catch {
                 fail(WriterFailure(error))
             }
@@ -164,6 +172,33 @@ package final class TopicTableWriter {
         receiving?.advance(partition, to: position)
     }
 
+    /// Reports that compaction has removed records at a partition's position. If they may have been
+    /// tombstones, the table stops.
+    ///
+    /// - Returns: false if the shell must drop the records that it has fetched.
+    package func passCompacted(_ partition: Int32) -> Bool {
+        guard let ingestion = receiving, let session, ingestion.data.keys != nil,
+            !ingestion.state.isFilling, ingestion.state.resumedAt.isEmpty,
+            !session.hasPassedCompacted,
+            let absence = session.absenceMs
+        else { return true }
+        do {
+            session.hasPassedCompacted = true
+            guard let retention = try log.tombstoneRetentionMs(), absence > retention else {
+                return true
+            }
+            stop(
+                ingestion,
+                "Compaction has removed records of \(context.topic)-\(partition) that the table had "
+                    + "not read for longer than delete.retention.ms, so it may keep deleted rows.")
+        } catch {
+            session.hasPassedCompacted = false
+            fail(WriterFailure(error))
+        }
+        session.apply(.displaced)
+        return false
+    }
+
     /// Reports that the consumer found an offset out of range, a truncation or another topic ID.
     /// A later step finds out which, and stops the table or seeks.
     package func checkLog() {
@@ -175,7 +210,9 @@ package final class TopicTableWriter {
     ///
     /// - Parameter committing: whether to attempt a commit of the records that it holds.
     package func close(committing: Bool) {
-        if committing, case .writing(let session) = state, session.ingestion.hasProgress {
+        if committing, case .writing(let session) = state, session.ingestion.hasProgress,
+            !session.ingestion.isSuccessor
+        {
             do {
                 // The topic may have been deleted, so these records may exist nowhere else. If the
                 // log cannot be checked now, the next opening compares it with the table.
@@ -187,8 +224,8 @@ package final class TopicTableWriter {
         }
         report = status
         enter(.closed)
-        data = nil
-        errorTable = nil
+        tables.reset()
+        tables = TopicTables()
     }
 
     /// The writer's state and progress.
@@ -199,24 +236,18 @@ package final class TopicTableWriter {
         if let problem {
             status.state = problem.kind == .stop || problem.kind == .memory ? .stopped : .retrying
             status.error = problem.description
+        } else if tables.rebuild != nil {
+            status.state = .rebuilding
         } else if !report.committed.isEmpty {
             status.state = .running
             status.error = warning
         }
-        guard let data else { return status }
-        let metadata = data.table.metadata
-        status.lastCommitMs = data.offsets?.origin.flatMap {
-            (metadata.snapshot(id: $0.id) ?? metadata.currentSnapshot)?.timestamp
-        }
-        status.maintenanceError = data.maintenanceProblem ?? errorTable?.maintenanceProblem
+        tables.describe(in: &status, context)
         return status
     }
 
     /// Returns the lines for the log since the last call.
-    package func takeNotices() -> [String] {
-        defer { notices = [] }
-        return notices
-    }
+    package func takeNotices() -> [WriterNotice] { exchange(&notices, with: []) }
 
     // MARK: Steps
 
@@ -235,7 +266,7 @@ package final class TopicTableWriter {
 
     /// A misspelled column is never an error, because a later record may have it.
     private var warning: String? {
-        guard let metadata = data?.table.metadata, metadata.currentSnapshot != nil,
+        guard let metadata = tables.data?.table.metadata, metadata.currentSnapshot != nil,
             let term = context.settings.partitioning.first(where: {
                 metadata.schema.field(named: $0.column) == nil
             })
@@ -245,96 +276,53 @@ package final class TopicTableWriter {
     }
 
     private func open() throws {
-        let settings = context.settings
-        let name = TableIdentifier(namespace: settings.namespace, name: settings.name)
-        data = try OwnedTable.load(name, known: data, context)
-        let data = try data ?? create(name)
-        self.data = data
-        try data.claim()
-        // After the load, so that no writer's offsets are beyond it.
-        let extent = try log.extent()
-        let start = try TableStart(data, extent: extent, log: log, context)
-        self.extent = extent
-        report.committed = start.stored
-        if let failure = start.failure { throw failure }
-        let metadata = data.table.metadata
-        if data.keys?.snapshotID != metadata.currentSnapshot?.id || settings.mode == .append {
-            data.keys = nil
+        defer {
+            if let opened = tables.opened {
+                extent = opened.extent
+                report.committed = opened.stored
+            }
         }
-        let partitioning = try Partitioning(
-            settings.partitioning, schema: metadata.schema, table: metadata)
-        try data.evolve(to: metadata.schema, from: metadata, partitioning)
-        if !start.notices.isEmpty {
-            let offsets = context.offsets(start.positions, of: extent.topicID)
-            try data.commit(data.pending([], offsets: offsets))
-            start.notices.forEach(note)
-        }
-        try data.verify()
-        if settings.mode != .append, data.keys == nil {
-            data.keys = try LiveKeys(
-                data.table, seed: context.environment.random(), memory: context.memory)
-        }
-        let ingestion = Ingestion(
-            data, errors: try openErrors(extent.topicID, start.positions), topicID: extent.topicID,
-            start: start.positions, context)
-        report.committed = start.positions
-        report.badRecords = errorTable?.rowCount ?? 0
-        startSession(ingestion, backlog: extent.lag(of: start.positions) == 0 ? nil : extent)
-    }
-
-    private func startSession(_ ingestion: Ingestion, backlog: TopicExtent?) {
-        let session = WriterSession(
-            ingestion, backlog: backlog, maintainAt: now, checkAt: now + Self.checkMs,
-            reloadAt: now + Self.reloadMs, commitAt: now + context.settings.commitIntervalMs)
-        if let keys = ingestion.data.keys, !keys.isLoaded {
-            enter(.indexing(session, keys))
-        } else {
-            enter(.writing(session))
-            if backlog == nil { recover() }
+        switch try tables.open(log: log, context) {
+        case .chore(let chore): enter(.working(chore))
+        case .batch(let ingestion, let chores):
+            report.badRecords = tables.errorTable?.rowCount ?? 0
+            let backlog = tables.opened.flatMap {
+                $0.extent.lag(of: ingestion.committed) == 0 ? nil : $0.extent
+            }
+            let session = WriterSession(
+                ingestion, backlog: backlog, maintainAt: now, checkAt: now + Self.checkMs,
+                reloadAt: now + Self.reloadMs, commitAt: now + context.settings.commitIntervalMs)
+            session.absenceMs = ingestion.data.lastCommitMs.map { context.environment.now() - $0 }
+            enter(chores.isEmpty ? .writing(session) : .preparing(session, chores))
+            if chores.isEmpty && backlog == nil
+                || ingestion.isSuccessor && problem?.kind == .stop
+                    && ingestion.state.capture.phase == .awaiting
+            {
+                recover()
+            }
         }
     }
 
-    private func create(_ name: TableIdentifier) throws -> OwnedTable {
-        let schema = context.settings.isRaw ? KafkaColumns.rawSchema : KafkaColumns.schema
-        let fields = try Partitioning(context.settings.partitioning, schema: schema, table: nil)
-            .fields
-        let table = try OwnedTable.create(
-            name, schema: schema, spec: PartitionSpec(fields: fields), topic: log.extent().topicID,
-            context)
-        note("Created the table \(name).")
-        return table
-    }
-
-    private func openErrors(_ id: KafkaUUID, _ start: [LogPosition]) throws -> ErrorTable? {
-        let settings = context.settings
-        errorTable =
-            settings.stopsAtErrors
-            ? nil : try OwnedTable.load(ErrorTable.name(settings), known: errorTable, context)
-        return settings.stopsAtErrors
-            ? nil : try ErrorTable(errorTable, topicID: id, start: start, context)
-    }
-
-    /// Continues to build the key index, and starts writing once it is complete.
-    private func load(_ keys: LiveKeys, for session: WriterSession) throws {
-        do {
-            try keys.load()
-        } catch {
-            enter(.opening)
-            data?.keys = nil
-            throw error
-        }
-        guard keys.isLoaded else { return }
+    /// Continues the chores that precede the first record, and starts writing after the last.
+    private func prepare(_ session: WriterSession, _ chores: [any Chore]) throws {
+        guard try chores[0].step() else { return }
+        report.badRecords = session.ingestion.errors?.owned?.rowCount ?? report.badRecords
+        guard chores.count == 1 else { return enter(.preparing(session, Array(chores[1...]))) }
         session.checkAt = now
         session.reloadAt = now
         enter(.writing(session))
     }
 
     private func write(_ session: WriterSession) throws {
+        let ingestion = session.ingestion
         if session.consumer == .suspect || now >= session.checkAt || isCommitDue(session) {
             try check(session)
         }
         if isCommitDue(session) { try commit(session) }
-        if let halt = session.ingestion.halt { throw halt }
+        if let halt = ingestion.halt { throw halt }
+        if let turn = ingestion.turn { tables.end(with: turn, at: ingestion.positions) }
+        let isComplete = !ingestion.hasProgress && tables.rebuild?.isComplete == true
+        guard ingestion.turn == nil, !isComplete else { return enter(.opening) }
         if now >= session.maintainAt { try maintain(session) }
     }
 
@@ -353,8 +341,9 @@ package final class TopicTableWriter {
             ingestion.halt = failure
         } else if !ingestion.isSealed, ingestion.extend(to: extent) {
             session.apply(.displaced)
-            report.committed = ingestion.committed
+            if !ingestion.isSuccessor { report.committed = ingestion.committed }
         }
+        if gap == nil, ingestion.isOpen { checkSnapshot(session, extent) }
         session.apply(.checked)
         session.checkAt = now + Self.checkMs
         if now >= session.reloadAt, !ingestion.isSealed {
@@ -369,6 +358,35 @@ package final class TopicTableWriter {
             session.reloadAt = now + Self.reloadMs
         }
         if gap == nil, extent.lag(of: ingestion.committed) == 0 { recover() }
+    }
+
+    /// Looks for the rows that a complete snapshot without markers has not written again.
+    private func checkSnapshot(_ session: WriterSession, _ extent: TopicExtent) {
+        let ingestion = session.ingestion
+        guard let times = ingestion.state.capture.snapshot,
+            let start = times.completeSince(now: context.environment.now())
+        else { return session.snapshotEnd = nil }
+        // The other partitions may still have rows of the snapshot.
+        if session.snapshotEnd?.start != start { session.snapshotEnd = (start, extent) }
+        guard session.snapshotEnd?.extent.lag(of: ingestion.positions) == 0 else { return }
+        let stale = ingestion.data.keys?.count(before: start) ?? 0
+        ingestion.update {
+            $0.capture.snapshot = nil
+            $0.capture.phase = .following
+        }
+        if ingestion.isSuccessor { return ingestion.removeRows(before: start, at: start) }
+        guard stale > 0 else { return }
+        // A snapshot with a filter looks the same, so only an operator can decide.
+        stop(
+            ingestion,
+            "A new snapshot of the database table lacks \(stale) of the table's rows, which were "
+                + "deleted without an event unless the snapshot had a filter.")
+    }
+
+    /// Ends the batch with a reason that the next opening finds in the table's state.
+    private func stop(_ ingestion: Ingestion, _ reason: String) {
+        ingestion.update { $0.stopReason = reason }
+        ingestion.halt = WriterFailure(.outdated, reason)
     }
 
     private func isCommitDue(_ session: WriterSession) -> Bool {
@@ -387,12 +405,19 @@ package final class TopicTableWriter {
     private func commit(_ session: WriterSession) throws {
         let ingestion = session.ingestion
         let started = now
-        guard let counts = try ingestion.commit() else { return }
+        guard let extent, let counts = try ingestion.commit(in: extent) else { return }
+        if let text = ingestion.firstBadRecord, !session.hasReportedBadRecord {
+            session.hasReportedBadRecord = true
+            notices.append(WriterNotice(text: text, isBadRecord: true))
+        }
         report.commits += 1
         report.records += counts.records
         report.badRecords = ingestion.errors?.owned?.rowCount ?? report.badRecords + counts.bad
-        report.committed = ingestion.committed
-        if session.backlog?.lag(of: ingestion.committed) == 0 { session.backlog = nil }
+        if !ingestion.isSuccessor { report.committed = ingestion.committed }
+        if session.backlog?.lag(of: ingestion.committed) == 0 {
+            session.backlog = nil
+            session.absenceMs = nil
+        }
         // A commit that takes longer than the interval must not be followed by one of each poll.
         // The pause is limited, because that commit may have waited out a long stall.
         let pause = min((now - started) / 2, Self.checkMs)
@@ -407,9 +432,11 @@ package final class TopicTableWriter {
     private func maintain(_ session: WriterSession) throws {
         let ingestion = session.ingestion
         let started = now
-        errorTable = ingestion.errors?.owned
+        tables.errorTable = ingestion.errors?.owned
         var hasMore = false
-        for table in [ingestion.data, errorTable].compactMap({ $0 }) {
+        // A successor has none of the table's snapshots, so their files would look unreachable.
+        let own = ingestion.isSuccessor ? nil : ingestion.data
+        for table in [own, tables.errorTable].compactMap({ $0 }) {
             if table.maintain() { hasMore = true }
             try table.verify()
         }
@@ -423,8 +450,11 @@ package final class TopicTableWriter {
     }
 
     private func fail(_ failure: WriterFailure) {
-        if failure.kind != .wait || session?.ingestion.isIntact == false { discard() }
-        if failure.kind == .memory { data?.keys = nil }
+        var canContinue = false
+        if case .writing(let session) = state { canContinue = session.ingestion.isIntact }
+        if failure.kind != .wait || !canContinue { discard() }
+        if failure.kind == .memory { tables.dropKeys(onlyDirty: false) }
+        if failure.kind == .stop || failure.kind == .memory { tables.fail(failure, context) }
         failures += 1
         if failure.description != problem?.description { note(failure.description) }
         // Losing a race is routine, unless it keeps happening.
@@ -439,11 +469,15 @@ package final class TopicTableWriter {
     }
 
     private func discard() {
-        if session != nil { enter(.opening) }
-        if data?.keys?.isDirty == true { data?.keys = nil }
+        if case .closed = state { return }
+        // A chore that was interrupted may have left the index incomplete.
+        var isPreparing = false
+        if case .preparing = state { isPreparing = true }
+        enter(.opening)
+        tables.dropKeys(onlyDirty: !isPreparing)
     }
 
     private func note(_ line: String) {
-        if notices.count < Self.maxNotices { notices.append(line) }
+        if notices.count < Self.maxNotices { notices.append(WriterNotice(text: line)) }
     }
 }

@@ -27,6 +27,13 @@ final class WriterSession {
     /// The end offsets at the opening, until they are committed. Reaching them commits at once,
     /// whatever the interval.
     var backlog: TopicExtent?
+    /// The ms between the table's last commit and the opening, until the backlog is committed.
+    var absenceMs: Int64?
+    /// Whether offsets that compaction has removed were found harmless.
+    var hasPassedCompacted = false
+    var hasReportedBadRecord = false
+    /// The start of a snapshot without markers, and the topic's extent once that was complete.
+    var snapshotEnd: (start: Int64, extent: TopicExtent)?
     /// The deadlines of the periodic work, on the environment's `uptime`.
     var maintainAt: Int64
     var checkAt: Int64

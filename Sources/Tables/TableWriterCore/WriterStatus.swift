@@ -9,6 +9,8 @@ package struct WriterStatus: Equatable, Sendable {
         /// The table has not been opened yet.
         case starting
         case running
+        /// A successor is being filled. Readers see the table as it was.
+        case rebuilding
         /// The catalog, the store, the registry or a broker failed. The writer retries.
         case retrying
         /// An operator must act. The writer checks periodically, and resumes by itself.
@@ -35,8 +37,31 @@ package struct WriterStatus: Equatable, Sendable {
     /// The rows of the error table, including those of earlier writers; 0 until it is opened.
     package var badRecords: Int64 = 0
 
+    /// The rows that were written with a value in `_kafka_overflow`, and the last one's field.
+    package var overflowRows: Int64 = 0
+    package var overflowField: String?
+    /// The connector that copies the table, and the ways in which the table can differ from it.
+    package var connector: String?
+    package var caveats: [String] = []
+    /// The last request that has ended.
+    package var request: Request?
+
+    /// The end of a `TableRequest`.
+    package struct Request: Equatable, Sendable {
+        package let id: Int64
+        package let isRefused: Bool
+        package let result: String
+    }
+
     /// Creates the status of a writer that has not opened its table.
     package init(table: String) { self.table = table }
+}
+
+/// A line for the log.
+package struct WriterNotice: Equatable, Sendable {
+    package let text: String
+    /// Whether it describes a session's first bad record.
+    package var isBadRecord = false
 }
 
 /// An error, classified by what the writer does next.

@@ -7,10 +7,15 @@ import TableWriterCore
 /// Stores the tables' offsets and reports in the group `TableStatus.group`.
 struct GroupReports {
     private let queries: TopicQueries
+    private let warehouse: String?
     /// The last stored progress by topic, and its monotonic time in ms.
     private var stored: [String: (progress: TableProgress, ms: Int64)] = [:]
 
-    init(_ queries: TopicQueries) { self.queries = queries }
+    /// - Parameter warehouse: see `TableStatus.warehouse`.
+    init(_ queries: TopicQueries, warehouse: String?) {
+        self.queries = queries
+        self.warehouse = warehouse
+    }
 
     /// Stores the tables that have changed, or whose reports are `TableStatus.intervalMs` old.
     mutating func store(_ tables: [String: TableProgress]) throws {
@@ -49,6 +54,7 @@ struct GroupReports {
             let first = TopicPartition(topic: topic, partition: 0)
             var status = progress.status
             status.reportedMs = Clocks.wall
+            status.warehouse = warehouse
             for (index, position) in progress.offsets.enumerated() {
                 offsets[TopicPartition(topic: topic, partition: Int32(index))] = CommittedOffset(
                     Offset(position.offset), leaderEpoch: LeaderEpoch(position.leaderEpoch))
@@ -101,5 +107,6 @@ extension TableProgress {
         offsets != old.offsets || status.table != old.status.table
             || status.state != old.status.state || status.errors != old.status.errors
             || status.commits != old.status.commits || status.badRecords != old.status.badRecords
+            || status.request != old.status.request
     }
 }

@@ -32,11 +32,19 @@ struct TableProgress {
         status.commits = writer.commits
         status.records = writer.records
         status.badRecords = writer.badRecords
+        status.overflowRows = writer.overflowRows
+        status.overflowField = writer.overflowField
+        status.connector = writer.connector
+        status.caveats = writer.caveats
+        status.request = writer.request.map {
+            .init(id: $0.id, isRefused: $0.isRefused, result: $0.result)
+        }
         updateLag(now: now)
         let state: TableStatus.State =
             switch writer.state {
             case .starting: .starting
             case .running: readError == nil ? .running : .failing
+            case .rebuilding: readError == nil ? .rebuilding : .failing
             case .retrying: .failing
             case .stopped: .stopped
             }

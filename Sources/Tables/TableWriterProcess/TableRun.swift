@@ -17,13 +17,16 @@ package final class TableContext: TableMemory, Sendable {
     let version: String
     let network: NetworkSettings
     let catalog: any IcebergCatalog & Sendable
+    /// See `TableStatus.warehouse`.
+    let warehouse: String?
     let schemas: GuardedSchemas
     let log: Logger
     private let used = Mutex<[MemoryUse: Int]>([:])
 
     package init(
         nodeID: Int32, clusterID: String, version: String, memoryMax: Int, network: NetworkSettings,
-        catalog: any IcebergCatalog & Sendable, schemas: any SchemaSource, log: Logger
+        catalog: any IcebergCatalog & Sendable, warehouse: String?, schemas: any SchemaSource,
+        log: Logger
     ) {
         self.nodeID = nodeID
         self.clusterID = clusterID
@@ -31,6 +34,7 @@ package final class TableContext: TableMemory, Sendable {
         self.network = network
         self.version = version
         self.catalog = catalog
+        self.warehouse = warehouse
         self.schemas = GuardedSchemas(schemas)
         self.log = log
     }
@@ -109,6 +113,15 @@ final class TableRun {
         log.queries = queries
         writer.close(committing: true)
         printNotices()
+        // If the brokers do not respond, the table has probably moved, or the node is stopping.
+        guard (try? queries.isMissing(topic)) == true else { return }
+        let status = writer.status
+        let offsets = status.committed.map { "\($0.offset)" }.joined(separator: ",")
+        context.log.warning(
+            """
+            table \(status.table) may be incomplete: its topic \(topic) was deleted, and the table \
+            lacks any records from the offsets \(offsets) on
+            """, metadata: ["event": "table-topic-deleted"])
     }
 
     private var isReadable: Bool {
@@ -154,6 +167,8 @@ final class TableRun {
                 writer.append($0, partition: $1, leaderEpoch: $2)
             } passed: { [writer] in
                 writer.advance($0, to: $1)
+            } compacted: { [writer] in
+                writer.passCompacted($0)
             }
             if outcome == .diverged {
                 checkLog()
@@ -179,8 +194,10 @@ final class TableRun {
 
     private func printNotices() {
         // An error is logged with the table's state.
-        for notice in writer.takeNotices() where notice != writer.status.error {
-            context.log.info("table \(writer.status.table): \(notice)")
+        for notice in writer.takeNotices() where notice.text != writer.status.error {
+            context.log.log(
+                level: notice.isBadRecord ? .warning : .info,
+                "table \(writer.status.table): \(notice.text)")
         }
     }
 }

@@ -8,30 +8,54 @@ import RowConversion
 import SchemaLanguages
 import Synchronization
 
+/// The part of a topic's records that needs a schema.
+package struct SchemaUse: Sendable {
+    let topic: String
+    let isKey: Bool
+
+    /// The subject under Confluent's default strategy.
+    package var subject: String { topic + (isKey ? "-key" : "-value") }
+
+    /// The result for a schema that `accepts` rejects.
+    package var otherSchema: SchemaLookupResult { .invalid("the schema is not one of \(subject)") }
+
+    /// Returns whether a schema with these subjects may be used. A key, such as a long, can start
+    /// like one with an ID by chance, so its schema must be that of this topic's keys, of the topic
+    /// that this one mirrors, or of a record's name.
+    package func accepts(_ id: SchemaID, subjects: @autoclosure () throws -> [String]) rethrows
+        -> Bool
+    {
+        guard isKey, case .number = id else { return true }
+        return try subjects().contains {
+            $0.hasSuffix("-key") ? subject.hasSuffix($0) : !$0.hasSuffix("-value")
+        }
+    }
+}
+
 /// A schema registry, which all tables share.
 package protocol SchemaSource: Sendable {
-    /// Returns the schema of a value of `topic`. It blocks, and throws if the registry is unusable.
+    /// Returns the schema of a key or value. It blocks, and throws if the registry is unusable.
     ///
-    /// - Parameter sinceMs: a monotonic time at which the value existed. The result must cover
+    /// - Parameter sinceMs: a monotonic time at which the record existed. The result must cover
     ///   every schema that was registered before it.
-    func schema(id: Int32, topic: String, sinceMs: Int64) throws -> SchemaLookupResult
+    func schema(_ id: SchemaID, of use: SchemaUse, sinceMs: Int64) throws -> SchemaLookupResult
 }
 
 /// A registry that is not queried for a while after a failure, so that its timeouts occupy few
 /// threads however many tables wait for it.
-final class GuardedSchemas: Sendable {
+package final class GuardedSchemas: Sendable {
     private let source: any SchemaSource
     private let outage = Mutex<(reason: String, untilMs: Int64)?>(nil)
 
-    init(_ source: any SchemaSource) { self.source = source }
+    package init(_ source: any SchemaSource) { self.source = source }
 
     /// Returns the source's result, or its recent failure.
-    func schema(id: Int32, topic: String, sinceMs: Int64) -> SchemaLookupResult {
+    func schema(_ id: SchemaID, of use: SchemaUse, sinceMs: Int64) -> SchemaLookupResult {
         let start = Clocks.monotonic
         if let known = outage.withLock({ $0 }), start < known.untilMs {
             return .unavailable(known.reason)
         }
-        do { return try source.schema(id: id, topic: topic, sinceMs: sinceMs) } catch {
+        do { return try source.schema(id, of: use, sinceMs: sinceMs) } catch {
             let end = Clocks.monotonic
             outage.withLock { $0 = (error.cause, end + (end - start)) }
             return .unavailable(error.cause)
@@ -40,30 +64,34 @@ final class GuardedSchemas: Sendable {
 }
 
 /// The schema lookups of one table.
-final class TableSchemas: SchemaLookup {
+package final class TableSchemas: SchemaLookup {
     private let topic: String
     private let source: GuardedSchemas
-    /// The IDs in the current Fetch response that have no usable schema, with the reason.
-    private var invalid: [Int32: String] = [:]
+    /// The IDs in the current Fetch response that have no usable schema, with the reason: first those
+    /// of values, then those of keys.
+    private var invalid: [[SchemaID: String]] = [[:], [:]]
     private var firstLookupMs: Int64?
 
-    init(topic: String, _ source: GuardedSchemas) {
+    package init(topic: String, _ source: GuardedSchemas) {
         self.topic = topic
         self.source = source
     }
 
     /// Forgets the unknown IDs, which may be registered before the next records are written.
     func willFetch() {
-        invalid = [:]
+        invalid = [[:], [:]]
         firstLookupMs = nil
     }
 
-    func schema(id: Int32) -> SchemaLookupResult {
-        if let reason = invalid[id] { return .invalid(reason) }
+    package func schema(_ id: SchemaID, isKey: Bool) -> SchemaLookupResult {
+        let part = isKey ? 1 : 0
+        if let reason = invalid[part][id] { return .invalid(reason) }
         let sinceMs = firstLookupMs ?? Clocks.monotonic
         firstLookupMs = sinceMs
-        let result = source.schema(id: id, topic: topic, sinceMs: sinceMs)
-        if case .invalid(let reason) = result, invalid.count < 1000 { invalid[id] = reason }
+        let result = source.schema(id, of: SchemaUse(topic: topic, isKey: isKey), sinceMs: sinceMs)
+        if case .invalid(let reason) = result, invalid[part].count < 1000 {
+            invalid[part][id] = reason
+        }
         return result
     }
 }
@@ -114,7 +142,9 @@ package struct ExternalSchemas: SchemaSource {
         tls = network.tls
     }
 
-    package func schema(id: Int32, topic: String, sinceMs: Int64) throws -> SchemaLookupResult {
+    package func schema(_ id: SchemaID, of use: SchemaUse, sinceMs: Int64) throws
+        -> SchemaLookupResult
+    {
         let type = Language()
         let context = try tls?.makeContext()
         let requests = SchemaRequests(addresses: addresses, authorization: authorization) {
@@ -133,7 +163,7 @@ package struct ExternalSchemas: SchemaSource {
                     "no response from the schema registry \(url): \(error)")
             }
             // `SchemaRequests` reports a body that is not JSON.
-            if url.hasSuffix("/schemas/ids/\(id)"), let json = try? JSONValue(parsing: body) {
+            if url.hasSuffix("ids/\(id)"), let json = try? JSONValue(parsing: body) {
                 // A wrong URL may cause another 404, which must not make records bad.
                 if status == 404, json["error_code"]?.integer == 40403 { throw UnknownID() }
                 type.name.withLock { $0 = json["schemaType"]?.string ?? $0 }
@@ -141,7 +171,15 @@ package struct ExternalSchemas: SchemaSource {
             return (status, body)
         }
         do {
-            let found = try blocking { try await requests.schema(id: id) }
+            let found = try blocking {
+                guard case .number(let number) = id else {
+                    return try await requests.schema(guid: "\(id)")
+                }
+                return try await requests.schema(id: number)
+            }
+            let isAccepted = try use.accepts(
+                id, subjects: Array(blocking { try await requests.versions(id: found.id) }.keys))
+            guard isAccepted else { return use.otherSchema }
             guard !found.text.isEmpty else { throw Failure("the registry returned no schema") }
             return Self.parse(found, type.name.withLock { $0 })
         } catch is UnknownID { return .invalid("the schema registry has no schema with ID \(id)") }
@@ -151,12 +189,12 @@ package struct ExternalSchemas: SchemaSource {
 
     private static func parse(_ found: SchemaRequests.Found, _ type: String) -> SchemaLookupResult {
         guard let language = SchemaLanguage(rawValue: type) else {
-            return .invalid("schema \(found.id) has the unknown type \(type)")
+            return .invalid("the schema has the unknown type \(type)")
         }
         let imports = found.imports.map { SchemaImport(name: $0.name, text: $0.text) }
         do throws(DataError) {
             return .found(
                 try ParsedSchema(language, found.text, imports: imports, checks: .structure))
-        } catch { return .invalid("schema \(found.id) is invalid: \(error)") }
+        } catch { return .invalid("the schema is invalid: \(error)") }
     }
 }

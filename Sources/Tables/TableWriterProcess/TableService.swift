@@ -42,7 +42,8 @@ package final class TableService: Sendable {
         self.context = context
         self.send = send
         queue = TableQueue(node: context.nodeID, threads: Self.threads)
-        reports = Mutex(GroupReports(try TopicQueries(context.network, log: context.log)))
+        let reporting = try TopicQueries(context.network, log: context.log)
+        reports = Mutex(GroupReports(reporting, warehouse: context.warehouse))
         for _ in 0..<Self.threads {
             let queries = try TopicQueries(context.network, log: context.log)
             Self.loop("table-writer") { self.takeTurn(queries) }

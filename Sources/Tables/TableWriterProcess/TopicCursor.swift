@@ -53,9 +53,12 @@ package struct TopicCursor {
     ///   - take: receives each record with its partition and leader epoch. It returns false to
     ///     decline the record and the rest of the response.
     ///   - passed: receives a partition's position after each batch, also one without records.
+    ///   - compacted: receives a partition before a batch that compaction has thinned, or that
+    ///     follows missing offsets. It returns false to decline the rest of the response.
     package mutating func fetch(
         _ view: TopicView, with queries: TopicQueries, take: (Record, Int32, Int32) -> Bool,
-        passed: (Int32, LogPosition) -> Void = { _, _ in }
+        passed: (Int32, LogPosition) -> Void = { _, _ in },
+        compacted: (Int32) -> Bool = { _ in true }
     ) throws -> Outcome {
         let unread = unread(in: view)
         guard let next = unread.first else { return .atEnd }
@@ -77,7 +80,9 @@ package struct TopicCursor {
             }
             do throws(BatchError) {
                 let bytes = reply.frame.span.bytes.extracting(range)
-                guard try read(bytes, of: part, take, passed) else { return .interrupted }
+                guard try read(bytes, of: part, take, passed, compacted) else {
+                    return .interrupted
+                }
             } catch {
                 throw ClientError.corruptRecords(
                     "\(view.topic.name)-\(index) at offset \(positions[index].offset): \(error)")
@@ -114,7 +119,8 @@ package struct TopicCursor {
     /// Passes on the committed records in one partition's bytes. Returns false if one is declined.
     mutating func read(
         _ bytes: RawSpan, of part: FetchResponse.PartitionData,
-        _ take: (Record, Int32, Int32) -> Bool, _ passed: (Int32, LogPosition) -> Void
+        _ take: (Record, Int32, Int32) -> Bool, _ passed: (Int32, LogPosition) -> Void,
+        _ compacted: (Int32) -> Bool = { _ in true }
     ) throws(BatchError) -> Bool {
         let partition = part.partitionIndex
         let index = Int(part.partitionIndex)
@@ -130,6 +136,8 @@ package struct TopicCursor {
             }
             if header.isControl { aborted.remove(header.producerID.rawValue) }
             guard header.nextOffset.rawValue > start else { continue }
+            let span = header.nextOffset.rawValue - min(start, header.baseOffset.rawValue)
+            if header.magic == 2, span > header.recordCount, !compacted(partition) { return false }
             let epoch = header.magic == 2 ? header.partitionLeaderEpoch.rawValue : -1
             let isAborted = header.isTransactional && aborted.contains(header.producerID.rawValue)
             if !header.isControl, !isAborted {

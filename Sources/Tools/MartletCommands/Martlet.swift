@@ -6,6 +6,7 @@ import MartletGateway
 import NodeCommands
 import RecordTools
 import Supervision
+import TableTools
 import ToolSupport
 
 /// The single binary that contains the server and all tools.

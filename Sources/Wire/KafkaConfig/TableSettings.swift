@@ -28,7 +28,11 @@ package struct TableSettings: Sendable, Equatable {
     /// Whether values are written as bytes, without decoding.
     package let isRaw: Bool
     package let commitIntervalMs: Int64
+    /// The partitioning of a new table.
     package let partitioning: [PartitionTerm]
+    /// Whether an existing table must have `partitioning` too, because the topic sets it.
+    package let setsPartitioning: Bool
+    package let request: TableRequest?
     /// Whether a bad record stops the table instead of going to the error table.
     package let stopsAtErrors: Bool
 
@@ -49,6 +53,8 @@ package struct TableSettings: Sendable, Equatable {
         partitioning = try Self.terms(
             values.text(.martletTablePartitionBy)
                 ?? (mode == .append ? "day(_kafka_timestamp)" : ""))
+        setsPartitioning = values.text(.martletTablePartitionBy) != nil
+        request = try values.text(.martletTableRequest).map(TableRequest.init(parsing:))
         isRaw = values.text(.martletTableFormat) == "raw"
         guard let mode else { return nil }
         try require(

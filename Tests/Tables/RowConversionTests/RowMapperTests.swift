@@ -7,27 +7,33 @@ import SchemaLanguages
 import Testing
 
 @Suite struct RowMapperTests {
-    @Test func jsonFitsExactlyOrIsBadWithoutChangingTheSchema() {
+    @Test func jsonFitsExactlyOrOverflows() {
         let table = TestTable()
         let cases = [
-            (#"{"later":[],"n":1,"d":0.5,"s":"a"}"#, "n=1 d=0.5 s='a'"),
-            (#"{"new":1,"n":1.5}"#, #"bad: field "n": 1.5 does not fit a column of type long"#),
+            (#"{"later":[],"n":1,"d":0.5,"s":"a"}"#, #"n=1 d=0.5 s='a' +{"later":[]}"#),
+            (#"{"new":1,"n":1.5}"#, #"new=1 +{"n":1.5}"#),
             (#"{"s":"b","d":2,"n":1200e-2}"#, "n=12 d=2.0 s='b'"),
             (#"{"n":9007199254740993.0}"#, "n=9007199254740993"),
             (#"{"n":0e99999999999,"d":1e20}"#, "n=0 d=1e+20"),
-            (#"{"d":9007199254740993}"#, "bad: 9007199254740993 does not fit"),
-            (#"{"d":1e999}"#, "bad: 1e999"), (#"{"n":1e99999999999}"#, "bad: 1e99999999999"),
-            (#"{"big":9223372036854775808}"#, "bad: type long"), (#"{"n":"1"}"#, #"bad: "1" does"#),
-            (#"{"s":1}"#, "bad: type string"), (#"{"s":{"a":1}}"#, "bad: an object"),
-            (#"{"mixed":[1,"a"]}"#, "bad: mixed.element"),
+            (#"{"d":9007199254740993}"#, #"+{"d":9007199254740993}"#),
+            (#"{"d":9007199254740993.0}"#, #"d=9007199254740992.0 +{"d":9007199254740993.0}"#),
+            (#"{"d":0.10000000000000001}"#, "d=0.1"),
+            (#"{"d":0.100000000000000001}"#, #"d=0.1 +{"d":0.100000000000000001}"#),
+            (#"{"d":1e999}"#, #"+{"d":1e999}"#), (#"{"d":1e-999}"#, #"d=0.0 +{"d":1e-999}"#),
+            (#"{"n":9223372036854775808}"#, #"+{"n":9223372036854775808}"#),
+            (#"{"n":"1"}"#, #"+{"n":"1"}"#), (#"{"s":1}"#, #"s='1' +{"s":1}"#),
+            (#"{"s":{"a":1}}"#, #"s='{"a":1}' +{"s":{"a":1}}"#),
+            (#"{"mixed":[1,"a"]}"#, #"mixed=[1 null] +{"mixed":[1,"a"]}"#),
             (#"{"n":"x","n":3,"gone":1,"gone":null}"#, "n=3"),
             (#"{"later":"x","later":4}"#, "later=4"),
-            (#"{"gone":[{"a":1,"a":{}}]}"#, ""),
+            (#"{"gone":[{"a":1,"a":{}}]}"#, #"+{"gone":[{"a":{}}]}"#),
             (#"{"s":"é, then more than a word\\, \"é\""}"#, #"s='é, then more than a word\, "é"'"#),
             ("{\"s\":\"a raw tab:\t, in a word\"}", "bad: control character"),
-            (#"{"n":{},"N":null,"s":[null]}"#, ""), (#"{"N":1}"#, #"bad: "N" conflicts with"#),
-            (#"{"o":{"p":1},"o.p":1}"#, "bad: conflicts"), (#"{"":1}"#, "bad: needs a name"),
-            (#"{"_kafka_offset":1}"#, "bad: reserved"), (#"{"_KAFKA_KEY":1}"#, "bad: conflicts"),
+            (#"{"n":{},"N":null}"#, #"+{"n":{}}"#), (#"{"N":1,"n":2}"#, "n=2 N_=1"),
+            (#"{"o":{"p":1},"o.p":2}"#, "o={1} o.p_=2"), (#"{"":1}"#, #"+{"":1}"#),
+            (#"{"o":{"p":"x","q":{}}}"#, #"o={null} +{"o":{"q":{},"p":"x"}}"#),
+            (#"{"_kafka_offset":1}"#, "_kafka_offset_=1"), (#"{"_deleted":1}"#, "_deleted_=1"),
+            (#"{"_deleted_":2,"_deleted":3}"#, "_deleted_=3 _deleted__=2"),
             ("{\"é\":1,\"e\u{301}\":2}", "é=1 e\u{301}=2"),
             ("[1]", "bad: neither a JSON object"), ("", "bad: is empty"),
             (#"{"n":1}x"#, "bad: byte 7"), ("\u{feff}{\"n\":1.0}\r\n", "n=1"),
@@ -45,7 +51,9 @@ import Testing
         check(table.add(#"{""#.utf8 + [0xff] + #"":1}"#.utf8), "bad: not valid UTF-8")
         check(
             table.types,
-            "n:long d:double s:string later:long é:long e\u{301}:long schema:string payload:long")
+            "n:long d:double s:string new:long mixed:[long] later:long N_:long o:{p:long} "
+                + "o.p_:long _kafka_offset_:long _deleted_:long _deleted__:long "
+                + "é:long e\u{301}:long schema:string payload:long")
         #expect(table.replaysAlike)
     }
 
@@ -53,13 +61,11 @@ import Testing
         let table = TestTable()
         table.mapper = RowMapper(mode: .cdc, hidesValues: true)
         check(table.add(#"{"op":"c","after":{"n":1,"s":"a"}}"#), "n=1 s='a'")
-        let bytes = #"{"field":"after","type":"struct","fields":[{"field":"b","type":"bytes"}]}"#
+        table.alter { $0[5].isRequired = true }
         let cases = [
             (#"{"op":"c","after":{"n":"4711"}}"#, #"field "n": a string does not fit"#),
             (#"{"op":"c","after":{"n":4711.5}}"#, "a number does not fit"),
-            (#"{"op":"c","after":{"s":4711}}"#, "an integer does not fit"),
             (#"{"op":"c","after":4711}"#, "got an integer"), (#"{"op":"4711"}"#, "got a string"),
-            (connect(bytes, #"{"op":"c","after":{"b":"4711!"}}"#), "a string is not valid Base64"),
             ("4711", "starts with 0x34, "),
         ]
         for (json, reason) in cases { check(table.add(json), "bad: " + reason) }
@@ -79,7 +85,7 @@ import Testing
             [
                 (int, "02", "f=1", "int"), (long, "04", "f=2", "long"), (int, "06", "f=3", "long"),
                 (#"["long","string"]"#, "0008", "f=4", "long"), (millis, "0a", "f=5", "long"),
-                (#"["long","string"]"#, "0200", "bad: does not fit", "long"),
+                (#"["long","string"]"#, "0200", #"+{"f":{"string":""}}"#, "long"),
                 (#"["null","string"]"#, "00", "", "long"),
             ],
             [
@@ -90,7 +96,7 @@ import Testing
                 (decimal(3, 1), "0201", "f=1", "decimal(3,1)"),
                 (decimal(9, 1), "0201", "f=1", "decimal(9,1)"),
                 (decimal(9, 2), "020a", "f=1", "decimal(9,1)"),
-                (decimal(9, 2), "0201", "bad: the decimal 0.01", "decimal(9,1)"),
+                (decimal(9, 2), "0201", #"+{"f":0.01}"#, "decimal(9,1)"),
             ],
             [
                 (record("a"), "00", "", "{a:int}"),
@@ -98,11 +104,11 @@ import Testing
             ],
             [
                 (#""string""#, "00", "f=''", "string"),
-                (#""bytes""#, "02ff", "bad: UTF-8", "string"),
+                (#""bytes""#, "02ff", #"f='"/w=="' +{"f":"/w=="}"#, "string"),
             ],
             [
                 (millis, "02", "f=1000", "timestamptz"),
-                (long, "02", "bad: 1 does not", "timestamptz"),
+                (long, "02", #"+{"f":1}"#, "timestamptz"),
             ],
         ]
         for history in histories {
@@ -127,19 +133,19 @@ import Testing
         }
         check(
             table.add(#"{"c0":1,"c1":0.5,"c2":0.001,"c3":"1969-12-31"}"#), "c0=1 c1=0.5 c2=1 c3=-1")
-        check(table.add(#"{"c3":"2023-02-29"}"#), "bad: type date")
-        check(table.add(#"{"c2":0.0001}"#), "bad: 0.0001")
+        check(table.add(#"{"c3":"2023-02-29"}"#), #"+{"c3":"2023-02-29"}"#)
+        check(table.add(#"{"c2":0.0001}"#), #"+{"c2":0.0001}"#)
         check(
             table.add(#"{"dropped":1,"renamed":2,"c0":2147483648,"c1":0.1,"c2":1E+2}"#),
             "c0=2147483648 c1=0.1 c2=x000000000000000000000000000186a0 dropped=1 renamed=2")
         check(
             table.types,
             "other:long c0:long c1:double c2:decimal(38,3) c3:date dropped:long renamed:long")
-        #expect(table.mapper.schema.fields.suffix(3).map(\.id) == [51, 52, 53])
+        #expect(table.mapper.schema.fields.suffix(3).map(\.id) == [52, 53, 54])
         table.alter { $0[5].isRequired = true }
         check(table.add("{}"), #"bad: "c0" is null, but its column is required"#)
-        table.mapper.use(table.mapper.schema, lastColumnID: 60, reservedNames: ["c3_day"])
-        check(table.add(#"{"c0":1,"c3_day":1}"#), "bad: partition field")
+        table.use(table.mapper.schema, lastID: 60, reservedNames: ["c3_day"])
+        check(table.add(#"{"c0":1,"c3_day":1}"#), "c0=1 c3_day_=1")
         table.alter { $0[0].type = .string }
         check(table.add(#"{"c0":1}"#), "stop: _kafka_partition")
     }
@@ -165,7 +171,7 @@ import Testing
         ]
         for (hex, expected) in cases { check(try table.add(codec, hex: "040200" + hex), expected) }
         check(table.add(#"{"m":{"k":1}}"#), "m=[{'k' 1}]")
-        check(table.add(#"{"m":{"k":null}}"#), "")
+        check(table.add(#"{"m":{"k":null}}"#), "m=[{'k' null}]")
         check(try table.add(codec, hex: "00"), "")
         check(try table.add(codec, hex: "020a"), "bad: no message at the indexes [5]")
         check(try table.add(codec, hex: ""), "bad: message indexes")
@@ -183,11 +189,6 @@ import Testing
             (#""string""#, "01", #"field "f": invalid Avro data at byte 6: -1 is not a valid"#),
             (#"["int"]"#, "01", "no branch"),
             (#"{"type":"enum","name":"E","symbols":["A"]}"#, "02", "no symbol"),
-            (
-                #"{"type":"long","logicalType":"timestamp-millis"}"#, "feffffffffffffffff01",
-                "64 bits"
-            ),
-            (#"{"type":"int","logicalType":"time-millis"}"#, "01", "type time"),
             (#"{"type":"array","items":"null"}"#, "ffffffffffffffffff01 00", "1000000 values"),
         ]
         for (type, hex, reason) in cases {
@@ -223,7 +224,7 @@ import Testing
         check(table.add(nil, key: nil), "bad: no key")
         check(TestTable().add(nil), "skip")
         record = Record(timestamp: .max, key: nil, value: nil)
-        table.mapper.use(KafkaColumns.errorSchema, lastColumnID: 10)
+        table.use(KafkaColumns.errorSchema)
         #expect(
             table.mapper.mapError(record, partition: 1, reason: "why", into: &table.row) == .row)
         check(table.cells(isMetadata: false), "error='why'")
@@ -237,7 +238,7 @@ import Testing
             (#"{"after":{"id":1},"before":{"id":"ignored"},"op":"u"}"#, "id=1"),
             (#"{"after":null,"op":"d"}"#, "delete"), (#"{"op":"m"}"#, "skip"),
             (#"{"ts_ms":1}"#, "skip"),
-            (#"{"op":"t"}"#, "stop: truncated"), (#"{"op":"x"}"#, #"bad: got "x""#),
+            (#"{"op":"t"}"#, "truncate"), (#"{"op":"x"}"#, #"bad: got "x""#),
             (#"{"id":1}"#, "bad: mode=upsert"),
             (#"{"op":"c","after":"{}"}"#, "bad: expected a row"),
             (#"{"op":"c","after":{"s":"\#(text)!"}}"#, "s='\(text)!'"),
@@ -249,9 +250,11 @@ import Testing
             #"["b68a35a7-17ad-35b3-af2a-ae46edb4545a"]"#,
         ]
         for value in placeholders {
-            check(table.add(#"{"op":"u","after":{"id":0.5,"v":\#(value)}}"#), #"stop: field "v""#)
+            check(
+                table.add(#"{"op":"u","after":{"id":0.5,"v":\#(value)}}"#),
+                #"inapplicable: field "v""#)
         }
-        check(table.add(Array(#"{"op":"t"}"#.utf8), key: nil), "stop: truncated")
+        check(table.add(Array(#"{"op":"t"}"#.utf8), key: nil), "truncate")
         check(table.add(Array(#"{"op":"d"}"#.utf8), key: nil), "bad: no key")
         let after = #"{"field":"after","type":"struct","fields":[{"field":"n","type":"int32"}]}"#
         check(table.add(connect(after, #"{"op":"r","after":{"n":2}}"#)), "n=2")
@@ -266,7 +269,8 @@ import Testing
         check(try table.add(avro, hex: "00 02000261 0263"), "s='a'")
         check(try table.add(avro, hex: "00 0202 0275"), "")
         check(
-            try table.add(avro, hex: "00 020038\(Hex.encode(text.utf8)) 0275"), #"stop: field "s""#)
+            try table.add(avro, hex: "00 020038\(Hex.encode(text.utf8)) 0275"),
+            #"inapplicable: field "s""#)
         let proto = try table.register(
             .protobuf,
             #"syntax="proto3"; message E { V after=2; string op=3; } message V { int32 n=1; }"#)
@@ -287,16 +291,15 @@ import Testing
         func wide(_ count: Int) -> String {
             "{\"a\":[{\((0..<count).map { "\"c\($0)\":1" }.joined(separator: ","))}]}"
         }
-        let cases: [(limit: Int, record: (Int) -> String, reason: String)] = [
-            (RowLimits.depth, { nested($0, "1") }, "30 levels"),
-            (99, { nested($0, "") }, "100 levels"),
-            (RowLimits.nameLength, named, "1000 bytes"),
-            (RowLimits.decimalDigits, decimal, "scale 1001"),
-            (RowLimits.columns, wide, "1000 columns"),
+        check(TestTable().add(nested(100, "")), "bad: 100 levels")
+        #expect(TestTable().add(nested(99, "")).hasPrefix("+"))
+        let cases: [(limit: Int, record: (Int) -> String)] = [
+            (RowLimits.depth, { nested($0, "1") }), (RowLimits.nameLength, named),
+            (RowLimits.decimalDigits, decimal), (RowLimits.columns, wide),
         ]
-        for (limit, record, reason) in cases {
-            #expect(!TestTable().add(record(limit)).hasPrefix("bad"), "\(reason)")
-            check(TestTable().add(record(limit + 1)), "bad: " + reason)
+        for (limit, record) in cases {
+            #expect(!TestTable().add(record(limit)).contains("+{"), "\(limit)")
+            #expect(TestTable().add(record(limit + 1)).contains("+{"), "\(limit)")
         }
         let table = TestTable()
         let chain = (0...200).map { "message M\($0) { optional M\($0 + 1) m=1; }" }.joined()
@@ -309,7 +312,7 @@ import Testing
                 #"{"type":"record","name":"T\#(level)","fields":[{"name":"a","type":\#(type)},"#
                 + #"{"name":"b","type":"T\#(level - 1)"}]}"#
         }
-        check(try TestTable().add(avro: #"["null",\#(type)]"#, "00"), "bad: 1000 columns")
+        check(try TestTable().add(avro: #"["null",\#(type)]"#, "00"), "")
     }
 
     @Test func smallRecordsCannotExpandWithoutLimit() throws {

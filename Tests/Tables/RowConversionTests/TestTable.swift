@@ -12,6 +12,8 @@ import Testing
 final class TestTable: SchemaLookup {
     var mapper: RowMapper
     var row = ParquetRow()
+    /// Without it, the table is as an earlier version has left it.
+    var ownsColumns = false
     var isRegistryDown = false
     private(set) var lookups = 0
     private var schemas: [ParsedSchema] = []
@@ -21,10 +23,22 @@ final class TestTable: SchemaLookup {
         mapper = RowMapper(mode: mode, isRaw: isRaw)
     }
 
-    func schema(id: Int32) -> SchemaLookupResult {
+    func schema(_ reference: SchemaID, isKey: Bool) -> SchemaLookupResult {
+        let id =
+            switch reference {
+            case .number(let number): Int(number)
+            case .guid(let bits): Int(truncatingIfNeeded: bits)
+            }
         lookups += 1
         if isRegistryDown { return .unavailable("down") }
-        return schemas.indices.contains(Int(id)) ? .found(schemas[Int(id)]) : .invalid("not found")
+        return schemas.indices.contains(id) ? .found(schemas[id]) : .invalid("not found")
+    }
+
+    func use(_ schema: IcebergSchema, lastID: Int = 0, reservedNames: [String] = []) {
+        var columns = TableColumns(schema: schema, lastID: lastID)
+        columns.reservedNames = reservedNames
+        if ownsColumns { columns.firstOwnID = KafkaColumns.schema.highestFieldID + 1 }
+        mapper.use(columns)
     }
 
     /// Registers a schema, and returns its codec.
@@ -58,11 +72,12 @@ final class TestTable: SchemaLookup {
         add(Record(key: key, value: value))
     }
 
-    /// Maps a record, evolving the schema, and returns its non-null columns or its outcome.
+    /// Maps a record, evolving the schema, and returns its outcome, or its non-null columns
+    /// followed by `+` and its overflow.
     func add(_ record: Record) -> String {
         var outcome = mapper.map(record, partition: 7, schemas: self, into: &row)
         if case .evolve(let schema) = outcome {
-            mapper.use(schema, lastColumnID: schema.highestFieldID)
+            use(schema)
             outcome = mapper.map(record, partition: 7, schemas: self, into: &row)
             #expect(outcome == .row)
         }
@@ -71,6 +86,7 @@ final class TestTable: SchemaLookup {
         case .row: cells(isMetadata: false)
         case .bad(let reason): "bad: \(reason)"
         case .stop(let reason): "stop: \(reason)"
+        case .inapplicable(let reason): "inapplicable: \(reason)"
         default: "\(outcome)"
         }
     }
@@ -78,7 +94,10 @@ final class TestTable: SchemaLookup {
     /// Whether the final schema judges every record as the schema of its time did.
     var replaysAlike: Bool {
         history.allSatisfy {
-            (mapper.map($0.record, partition: 7, schemas: self, into: &row) == .row) == $0.isRow
+            switch mapper.map($0.record, partition: 7, schemas: self, into: &row) {
+            case .row, .evolve: $0.isRow
+            default: !$0.isRow
+            }
         }
     }
 
@@ -86,11 +105,11 @@ final class TestTable: SchemaLookup {
     func alter(lastID: Int = 50, _ change: (inout [IcebergField]) -> Void) {
         var schema = mapper.schema
         change(&schema.fields)
-        mapper.use(schema, lastColumnID: lastID)
+        use(schema, lastID: lastID)
     }
 
     /// The columns of the values.
-    var types: String { Self.text(mapper.schema.fields.filter { !$0.name.hasPrefix("_kafka_") }) }
+    var types: String { Self.text(mapper.schema.fields.filter { !KafkaColumns.contains($0.name) }) }
 
     static func text(_ fields: [IcebergField]) -> String {
         fields.map { "\($0.name):\(text($0.type))" }.joined(separator: " ")
@@ -110,9 +129,14 @@ final class TestTable: SchemaLookup {
             let layout = try mapper.schema.parquetLayout()
             var writer = ParquetWriter(layout, .none, createdBy: "test", groupSize: 1 << 30)
             _ = try writer.append(row)
-            return layout.fields.filter { $0.name.hasPrefix("_kafka_") == isMetadata }
+            let cells = layout.fields.filter { KafkaColumns.contains($0.name) == isMetadata }
                 .map { ($0.name, row.value(of: $0)) }.filter { $1 != .null }
-                .map { "\($0)=\(Self.text($1))" }.joined(separator: " ")
+                .map { "\($0)=\(Self.text($1))" }
+            let overflow = layout.fields.first { $0.name == KafkaColumns.overflow }
+            guard !isMetadata, case .string(let json)? = overflow.map(row.value(of:)) else {
+                return cells.joined(separator: " ")
+            }
+            return (cells + ["+" + json]).joined(separator: " ")
         } catch { return "malformed: \(error)" }
     }
 
@@ -133,7 +157,7 @@ final class TestTable: SchemaLookup {
 
 /// Expects exactly this row, or an outcome of the same kind whose reason contains the rest.
 func check(_ actual: String, _ expected: String, _ location: SourceLocation = #_sourceLocation) {
-    let kind = ["bad: ", "stop: "].first(where: expected.hasPrefix)
+    let kind = ["bad: ", "stop: ", "inapplicable: "].first(where: expected.hasPrefix)
     let matches =
         kind.map { actual.hasPrefix($0) && actual.contains(expected.dropFirst($0.count)) }
         ?? (actual == expected)

@@ -41,7 +41,7 @@ import Testing
         frozen.poll()
         #expect(
             frozen.status.commits == 1
-                && frozen.writer.takeNotices().last?.contains("Another writer") == true)
+                && frozen.writer.takeNotices().last?.text.contains("Another writer") == true)
         lake.produce(5..<7)
         try frozen.expectComplete()
     }
@@ -134,7 +134,7 @@ import Testing
         shell.run()
         try lake.update(.setRef("main", SnapshotRef(snapshotID: first)))
         try shell.expectComplete()
-        #expect(shell.writer.takeNotices().contains { $0.contains("rolled back") })
+        #expect(shell.writer.takeNotices().contains { $0.text.contains("rolled back") })
         try lake.update(.removeRef("main"))
         shell.expectStopped("rolled back or replaced", "martlet.accept.gap")
         try lake.applyRemedy(of: shell)
@@ -253,7 +253,7 @@ import Testing
         #expect(peak.live <= 30 && peak.stored <= 200 && peak.metadata <= 20_000, "\(peak)")
         #expect(shell.status.commits == commits && shell.status.maintenanceError == nil)
         // The index follows the writer's own compactions, so the table is never opened again.
-        #expect(shell.writer.takeNotices() == ["Created the table kafka.t."])
+        #expect(shell.writer.takeNotices().map(\.text) == ["Created the table kafka.t."])
         try lake.expectComplete()
     }
 }

@@ -18,6 +18,7 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
         /// The integer fields of the value; `nil` for a tombstone.
         var fields: [String: Int]?
         var isBad = false
+        var isCompacted = false
     }
 
     static let name = TableIdentifier(namespace: ["kafka"], name: "t")
@@ -32,6 +33,8 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
     var beforeQuery: () throws -> Void = {}
     var registry = SchemaLookupResult.invalid("There is no such schema.")
     var limit = 1 << 30
+    /// Set for a compacted topic.
+    var deleteRetentionMs: Int64?
     private(set) var used: [MemoryUse: Int] = [:]
     private var seed: UInt64 = 0
 
@@ -51,7 +54,15 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
         Int64(log[Int(partition)].prefix { $0.epoch <= epoch }.count)
     }
 
-    func schema(id: Int32) -> SchemaLookupResult { registry }
+    func read(_ partition: Int32, from offset: Int64) throws -> (records: [Record], end: Int64) {
+        try beforeQuery()
+        let entries = log[Int(partition)].dropFirst(Int(offset)).prefix(3)
+        return (entries.compactMap(\.record), offset + Int64(entries.count))
+    }
+
+    func tombstoneRetentionMs() -> Int64? { deleteRetentionMs }
+
+    func schema(_ id: SchemaID, isKey: Bool) -> SchemaLookupResult { registry }
 
     func add(_ bytes: Int, to use: MemoryUse) -> Int {
         used[use, default: 0] += bytes
@@ -75,6 +86,16 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
 
     func produce(bad text: String, key: String = "k", to partition: Int = 0) {
         append(text, key: key, to: partition, Entry(epoch: epoch, isBad: true))
+    }
+
+    /// Appends a record that `expected` does not know, a millisecond after the last.
+    func send(_ value: String?, key: String?, headers: [String] = [], to partition: Int = 0) {
+        catalog.now += 1
+        let record = Record(
+            offset: Offset(Int64(log[partition].count)), timestamp: catalog.now,
+            key: key.map { Array($0.utf8) }, value: value.map { Array($0.utf8) },
+            headers: headers.map { RecordHeader(key: $0, value: Array("why".utf8)) })
+        log[partition].append(Entry(record: record, epoch: epoch))
     }
 
     func mark(_ partition: Int = 0) { log[partition].append(Entry(epoch: epoch)) }
@@ -177,6 +198,13 @@ final class Shell {
     var status: WriterStatus { writer.status }
     var error: String { status.error ?? "" }
 
+    /// Sets a request with a new ID, as `martlet tables` does.
+    func request(_ action: TableRequest.Action) throws {
+        lake.catalog.now += 1
+        let request = TableRequest(id: lake.catalog.now, action)
+        writer.reconfigure(try lake.settings(["request": request.description]))
+    }
+
     /// Runs a step, and passes up to `count` offsets of each partition.
     func poll(_ count: Int = .max) {
         writer.step()
@@ -187,6 +215,7 @@ final class Shell {
                 return writer.checkLog()
             }
             for entry in lake.log[partition].dropFirst(Int(cursor)).prefix(count) {
+                if entry.isCompacted, !writer.passCompacted(Int32(partition)) { return }
                 cursors[partition] += 1
                 guard let record = entry.record else {
                     let next = LogPosition(offset: cursors[partition], leaderEpoch: entry.epoch)

@@ -121,15 +121,15 @@ import Testing
 
     @Test func anUnknownSchemaIsLookedUpAgainForTheNextRecords() {
         struct Source: SchemaSource {
-            func schema(id: Int32, topic: String, sinceMs: Int64) -> SchemaLookupResult {
+            func schema(_ id: SchemaID, of use: SchemaUse, sinceMs: Int64) -> SchemaLookupResult {
                 .invalid("\(UUID())")
             }
         }
         let schemas = TableSchemas(topic: "t", GuardedSchemas(Source()))
-        let first = "\(schemas.schema(id: 1))"
-        #expect("\(schemas.schema(id: 1))" == first)
+        let first = "\(schemas.schema(.number(1), isKey: false))"
+        #expect("\(schemas.schema(.number(1), isKey: false))" == first)
         schemas.willFetch()
-        #expect("\(schemas.schema(id: 1))" != first)
+        #expect("\(schemas.schema(.number(1), isKey: false))" != first)
     }
 
     @Test(arguments: [

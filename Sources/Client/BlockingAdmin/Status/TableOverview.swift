@@ -74,6 +74,9 @@ package struct TableOverview: Sendable {
             "reportedMs": number(status?.reportedMs), "badRecords": number(status?.badRecords),
             "lastError": .stringOrNull(status?.lastError),
             "lastErrorMs": number(status?.lastErrorMs),
+            "overflowRows": number(status?.overflowRows),
+            "connector": .stringOrNull(status?.connector),
+            "caveats": .array((status?.caveats ?? []).map { .string($0) }),
             "partitions": withPartitions ? .array(rows) : nil,
         ])
     }

@@ -66,6 +66,8 @@ struct ClusterSnapshot {
         var isTable = false
         /// `martlet.table.commit.interval.ms`
         var commitIntervalMs: Int64?
+        /// `martlet.table.retention.wait.ms`, if the topic sets it.
+        var tableWaitMs: Int64?
     }
 
     /// How old the records of a partition are, by their timestamps.

@@ -8,6 +8,9 @@ extension ClusterSnapshot {
     /// `KafkaTableLagging`.
     static let maxTableLagMs: Int64 = 900_000
 
+    /// The default of `martlet.table.retention.wait.ms`.
+    private static let defaultTableWaitMs: Int64 = 7 * 86_400_000
+
     /// Returns a finding for each table that reports an error in this state.
     func tables(thatAre state: TableStatus.State) -> [Finding] {
         tables.filter { $0.state == state }.map { table in
@@ -71,7 +74,7 @@ extension ClusterSnapshot {
             command: describing(table))
     }
 
-    /// Returns a finding for each table whose next records retention will soon delete.
+    /// Returns a finding for each table whose next records only retention's wait still protects.
     func tablesLosingRecords() -> [Finding] {
         guard let group = now.groups.first(where: \.isOfTables) else { return [] }
         let earlier = before?.groups.first(where: \.isOfTables)
@@ -79,10 +82,15 @@ extension ClusterSnapshot {
             grouping: group.committed.keys.filter { isEndangered($0, group, earlier) }, by: \.topic)
         return tables.compactMap { table in
             guard let partitions = endangered[table.topic]?.sorted() else { return nil }
+            let waitMs = topics[table.topic]?.tableWaitMs ?? Self.defaultTableWaitMs
+            // A table that is being written has the whole wait to catch up.
+            let behindMs = table.status?.behindSinceMs.map { now.time - $0 } ?? 0
+            guard table.state != .running || behindMs >= waitMs / 2 else { return nil }
             return Finding(
                 subject: "table \(table.table)",
-                cause: "retention will soon delete records that are not in the table, in "
-                    + Formatting.list(partitions),
+                cause: "records that are not in the table are near or past their retention, in "
+                    + Formatting.list(partitions) + ", and retention waits for them for "
+                    + (waitMs > 0 ? "at most \(Formatting.duration(waitMs))" : "no time"),
                 command: alter("topics", table.topic, longerRetention(table.topic)))
         }
     }

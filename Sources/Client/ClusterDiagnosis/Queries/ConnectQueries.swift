@@ -224,7 +224,7 @@ struct ConnectQueries {
     }
 
     /// Returns the URLs that the members of a Connect group advertise.
-    private static func members(of group: String, _ admin: Admin) async throws -> [String] {
+    fileprivate static func members(of group: String, _ admin: Admin) async throws -> [String] {
         guard let found = try await admin.describeGroups(exactIDs: [group])[group]?.get(),
             !found.members.isEmpty
         else { return [] }
@@ -254,5 +254,19 @@ struct ConnectQueries {
     private static func isPlain(_ url: String) -> Bool {
         url.split(separator: "/").count == 2 && !url.contains { "?#@".contains($0) }
             && HTTPEndpoint(url) != nil
+    }
+}
+
+extension Admin {
+    /// Returns the URL of one worker of each Connect group. Any client that may join a group can
+    /// advertise any address, so no secret may be sent to these.
+    package func connectWorkerURLs() async throws -> [String] {
+        var urls: [String] = []
+        for group in try await listGroups().filter({ $0.protocolType == "connect" }).map(\.id)
+            .sorted()
+        {
+            urls += try await ConnectQueries.members(of: group, self).prefix(1)
+        }
+        return urls
     }
 }

@@ -79,7 +79,7 @@ struct SnapshotQueries {
     private static let topicKeys = [
         "min.insync.replicas", "unclean.leader.election.enable", "retention.ms", "retention.bytes",
         "cleanup.policy", "errors.deadletterqueue.group.enable", "martlet.table.mode",
-        "martlet.table.commit.interval.ms",
+        "martlet.table.commit.interval.ms", "martlet.table.retention.wait.ms",
     ]
 
     private func topics(_ sample: ClusterSnapshot.Sample) -> [String: ClusterSnapshot.Topic] {
@@ -120,6 +120,7 @@ struct SnapshotQueries {
         topic.takesDeadLetters = entry("errors.deadletterqueue.group.enable")?.value == "true"
         topic.isTable = entry("martlet.table.mode")?.value ?? "none" != "none"
         topic.commitIntervalMs = number("martlet.table.commit.interval.ms")
+        topic.tableWaitMs = number("martlet.table.retention.wait.ms")
         let unclean = entry("unclean.leader.election.enable")
         topic.allowsUncleanElections = unclean?.value == "true" && unclean?.source == .topic
         if entry("cleanup.policy")?.value?.contains("delete") == true {

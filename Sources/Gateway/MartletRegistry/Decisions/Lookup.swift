@@ -52,6 +52,20 @@ extension RegistryState {
         SchemaHandle(schema: try schema(id: id, near: SubjectName(subject)))
     }
 
+    /// Returns the schema with a GUID.
+    ///
+    /// - Throws: `RegistryError` 40403 for an unknown one.
+    package func handle(guid: String) throws(RegistryError) -> SchemaHandle {
+        guard let found = ids(guid: guid).first.flatMap(schema) else { throw .schemaNotFound(guid) }
+        return SchemaHandle(schema: found)
+    }
+
+    /// Returns the names of the subjects that have a schema's ID, in its context.
+    package func subjects(of handle: SchemaHandle) -> [String] {
+        let id = ContextID(context: handle.schema.subject.context, id: handle.schema.id)
+        return (places[id] ?? []).map(\.subject.name)
+    }
+
     /// Parses a schema for encoding and decoding data.
     package func parse(_ handle: SchemaHandle, budget: SchemaBudget) throws(RegistryError)
         -> ParsedSchema

@@ -12,6 +12,13 @@ package final class PendingSnapshot {
     /// The live files that `added` replaces without a change to the rows; nil for other changes.
     private let replaced: [DataFile]?
     private var addedManifests: [ManifestFile]?
+    private var successor: StagedTable?
+
+    /// Creates a snapshot that has the rows of the table's successor, and no others.
+    package convenience init(_ table: OpenTable, publishing successor: StagedTable) {
+        self.init(table, adding: [], replacing: nil)
+        self.successor = successor
+    }
 
     /// Creates a snapshot that adds data files and position delete files, or nothing.
     package convenience init(_ table: OpenTable, adding files: [DataFile]) {
@@ -32,6 +39,7 @@ package final class PendingSnapshot {
     /// - Throws: `StaleChange` if the table has this snapshot already, if a delete refers to a file
     ///   that is no longer live, or if orphan removal may have deleted a new file.
     package func prepare() throws -> TableCommit {
+        if let successor { return try Self.publish(successor, as: id, in: table) }
         let metadata = table.metadata
         let parent = metadata.currentSnapshot
         let inherited = try table.manifests(of: parent)

@@ -4,29 +4,44 @@ import MartletParquet
 
 /// Writes decoded values to the cells of a plan's columns.
 ///
-/// A value is judged against the widest type that its column can be promoted to, and a value that
-/// adds no column fits every column. A record is therefore judged alike when it is replayed after
-/// later records have evolved the schema.
+/// A value that its column does not hold exactly is added to `overflow`. Its cell is null, or the
+/// nearest value that the column can hold. Within a list or a map, the whole container is added.
 struct RowFiller {
     var values = Values()
+    /// The values of the last `fill` that the cells do not have.
+    private(set) var overflow = Overflow()
     /// For each struct that is being filled from an object, the index of each column's value.
     private var members: [Int] = []
     /// The number of cells in the row above which the record is bad.
     private var maxCells = 0
     /// Where the row has its copy of `values.bytes`. One copy is cheaper than one for each string.
     private var copied = 0..<0
+    /// Whether a member without a column overflows, instead of requiring one.
+    private var isSchemaFinal = false
+    /// Whether the cells lack a part of the struct member that is being added.
+    private var isInexact = false
 
     /// Adds the cells of a record or object.
+    ///
+    /// - Parameter isSchemaFinal: whether the plan has all columns that the value can get.
     mutating func fill(
-        _ value: Value, _ plan: borrowing RowPlan, _ row: inout ParquetRow, maxCells: Int
-    )
-        throws(Misfit)
-    {
+        _ value: Value, _ plan: borrowing RowPlan, _ row: inout ParquetRow, maxCells: Int,
+        isSchemaFinal: Bool = false
+    ) throws(Misfit) {
         if !members.isEmpty { members.removeAll(keepingCapacity: true) }
+        forgetOverflow()
         self.maxCells = maxCells
+        self.isSchemaFinal = isSchemaFinal || plan.isFull
+        isInexact = false
         copied = row.bytes.count..<row.bytes.count + values.bytes.count
         if !copied.isEmpty { row.bytes += values.bytes }
         try structure(value, 0, repetition: 0, plan, &row)
+        if !overflow.isEmpty { try overflow.write(from: &values, plan) }
+    }
+
+    /// Empties `overflow`.
+    @inline(__always) mutating func forgetOverflow() {
+        if overflow.isUsed { overflow = Overflow() }
     }
 
     private mutating func structure(
@@ -35,7 +50,11 @@ struct RowFiller {
     ) throws(Misfit) {
         let children = plan.columns[parent].children
         let base = members.count
-        if value.kind == .object { try match(value, parent, plan) }
+        if value.kind == .object {
+            try match(value, parent, plan)
+        } else if !plan.columns[parent].unplaced.isEmpty {
+            spillUnplaced(of: value, parent, plan)
+        }
         for child in children {
             var member = Value()
             if value.kind == .object {
@@ -48,8 +67,31 @@ struct RowFiller {
             if parent == 0, member.kind == .null, plan.columns[child].slot.isOptional { continue }
             if addUnchanged(member, plan.columns[child], repetition: repetition, &row) { continue }
             try add(member, child, repetition: repetition, plan, &row)
+            if isInexact, !plan.columns[child].isRepeated {
+                isInexact = false
+                spill(member, plan.fieldName(of: child), plan.columns[child].shape, parent, plan)
+            }
         }
         if value.kind == .object { members.removeLast(children.count) }
+    }
+
+    private mutating func spill(
+        _ value: Value, _ name: String, _ shape: Int, _ parent: Int, _ plan: borrowing RowPlan
+    ) {
+        guard !plan.columns[parent].isRepeated else { return isInexact = true }
+        overflow.add(
+            Overflow.Member(parent: parent, name: name, value: value, shape: shape),
+            isEmpty: values.isVoid(value), plan)
+    }
+
+    private mutating func spillUnplaced(of record: Value, _ parent: Int, _ plan: borrowing RowPlan)
+    {
+        let first = plan.shapes[plan.columns[parent].shape].fields.lowerBound
+        for field in plan.unplaced[plan.columns[parent].unplaced] {
+            let value = values[record.start + field - first]
+            guard value.kind != .null else { continue }
+            spill(value, plan.shapes.names[field], plan.shapes.fields[field].shape, parent, plan)
+        }
     }
 
     /// A shortcut for the most common cells. Returns false if the value needs `add`.
@@ -99,54 +141,54 @@ struct RowFiller {
             let key = values[index]
             index = values[key.next].next
             if key.kind == .duplicate { continue }
-            guard key.kind == .string else { throw misfit(object, parent, plan) }
-            if let child = plan.column(named: key, in: parent, guess: guess, values) {
+            if key.kind == .string,
+                let child = plan.column(named: key, in: parent, guess: guess, values)
+            {
                 members[base + child] = key.next
                 guess = child + 1
-            } else if !values.isVoid(values[key.next]) {
+            } else if values[key.next].kind != .null {
                 if !isMarked { values.markDuplicates(in: object) }
                 isMarked = true
-                guard values[key.next].kind == .null else { throw .needsColumn }
+                try spillMember(key, of: parent, plan)
             }
         }
+    }
+
+    /// Handles a member of an object that has no column.
+    private mutating func spillMember(_ key: Value, of parent: Int, _ plan: borrowing RowPlan)
+        throws(Misfit)
+    {
+        let value = values[key.next]
+        guard value.kind != .null else { return }
+        guard isSchemaFinal || values.isVoid(value) else { throw .needsColumn }
+        guard let name = key.kind == .string ? values.text(key) : values.describe(key) else {
+            throw .bad("the name \(values.describe(key)) is not valid UTF-8")
+        }
+        let shape = plan.shapes.member(named: name, of: plan.shapes[plan.columns[parent].shape])
+        spill(value, name, shape, parent, plan)
     }
 
     private mutating func add(
         _ decoded: Value, _ index: Int, repetition: Int, _ plan: borrowing RowPlan,
         _ row: inout ParquetRow
     ) throws(Misfit) {
-        var value = decoded
-        if value.kind != .null, plan.columns[index].isInterpreted {
-            let shape = plan.shapes[plan.columns[index].shape]
-            value = try interpret(value, shape, index, plan, isText: plan.columns[index].isText)
-        }
-        if try addPrimitive(value, index, repetition: repetition, plan, &row) { return }
         let column = plan.columns[index]
         let shape = plan.shapes[column.shape]
+        var value = decoded
+        if value.kind != .null, column.isInterpreted {
+            guard let meant = try interpret(value, shape, index, plan) else {
+                return try addMisfit(decoded, index, repetition: repetition, plan, &row)
+            }
+            value = meant
+        }
+        if try addPrimitive(value, index, repetition: repetition, plan, &row) { return }
         switch (column.kind, value.kind) {
         case (.structure, .object),
-            (.structure, .record) where shape.meaning == .plain:
+            (.structure, .record) where shape.meaning == .plain || shape.meaning == .presence:
             try structure(value, index, repetition: repetition, plan, &row)
-        // Undeclared nulls need no column, so their keys must not be judged by a later one.
-        case (.list, .list),
-            (.map, .object) where shape.kind == .map || value.count == 0 || !values.isVoid(value):
-            if value.count == 0 { return row.addEmptyList(column.slot, repetition: repetition) }
-            if column.kind == .map { values.markDuplicates(in: value) }
-            var next = value.start
-            var repetition = repetition
-            for _ in 0..<value.count / column.children.count {
-                let isDuplicate = values[next].kind == .duplicate
-                for child in column.children {
-                    let element = values[next]
-                    next = element.next
-                    if !isDuplicate { try add(element, child, repetition: repetition, plan, &row) }
-                }
-                if !isDuplicate { repetition = column.slot.repetition }
-                guard row.cells.count <= maxCells else {
-                    throw .bad("its row has more than \(RowLimits.cells) cells")
-                }
-            }
-        case _ where values.isVoid(value):
+        case (.list, .list), (.map, .object):
+            try addElements(of: value, column, repetition: repetition, plan, &row)
+        case (_, .null):
             guard column.slot.isOptional else {
                 throw .bad(
                     "field \(plan.fields[index].path.excerpt) is null, but its column is required")
@@ -156,25 +198,96 @@ struct RowFiller {
             // The field has become a union since its column was added.
             for (field, slot) in zip(shape.fields, value.range) where values[slot].kind != .null {
                 let branch = plan.shapes[plan.shapes.fields[field].shape]
-                value = try interpret(values[slot], branch, index, plan, isText: false)
+                if let meant = try interpret(values[slot], branch, index, plan),
+                    try addPrimitive(meant, index, repetition: repetition, plan, &row)
+                {
+                    return
+                }
             }
-            guard try addPrimitive(value, index, repetition: repetition, plan, &row) else {
-                throw misfit(value, index, plan)
-            }
-        default: throw misfit(value, index, plan)
+            fallthrough
+        default: try addMisfit(decoded, index, repetition: repetition, plan, &row)
         }
     }
 
+    private mutating func addElements(
+        of value: Value, _ column: RowPlan.Column, repetition: Int, _ plan: borrowing RowPlan,
+        _ row: inout ParquetRow
+    ) throws(Misfit) {
+        if value.count == 0 { return row.addEmptyList(column.slot, repetition: repetition) }
+        if column.kind == .map { values.markDuplicates(in: value) }
+        var next = value.start
+        var repetition = repetition
+        for _ in 0..<value.count / column.children.count {
+            let isDuplicate = values[next].kind == .duplicate
+            for child in column.children {
+                let element = values[next]
+                next = element.next
+                if !isDuplicate { try add(element, child, repetition: repetition, plan, &row) }
+            }
+            if !isDuplicate { repetition = column.slot.repetition }
+            guard row.cells.count <= maxCells else {
+                throw .bad("its row has more than \(RowLimits.cells) cells")
+            }
+        }
+    }
+
+    /// Adds the cell of a value that does not fit: its JSON in a column of strings, or else null.
+    private mutating func addMisfit(
+        _ value: Value, _ index: Int, repetition: Int, _ plan: borrowing RowPlan,
+        _ row: inout ParquetRow
+    ) throws(Misfit) {
+        let column = plan.columns[index]
+        let (field, path) = plan.fields[index]
+        isInexact = true
+        if column.isRetyped { overflow.noteRetyped(path, field.type) }
+        let isFraction = [.number, .float, .double].contains(value.kind) && value.real.isFinite
+        if isFraction, column.mayWiden, column.kind == .int || column.kind == .long {
+            overflow.noteFraction(in: field.id)
+        }
+        if column.kind == .string {
+            do {
+                let text = try values.jsonText(
+                    value, plan.shapes[column.shape], in: plan.shapes, isReadable: true)
+                return addBytes(text, column.slot, repetition: repetition, &row)
+            } catch { throw .bad("field \(path.excerpt): \(error)") }
+        }
+        guard column.slot.isOptional else {
+            throw .bad(
+                "field \(path.excerpt): \(values.quote(value)) does not fit its required column of "
+                    + "type \(field.type)")
+        }
+        row.addNull(column.slot, repetition: repetition)
+    }
+
+    /// Returns a value with its logical type, in its column's unit; nil if it has no such form.
     private mutating func interpret(
-        _ value: Value, _ shape: Shape, _ index: Int, _ plan: borrowing RowPlan, isText: Bool
-    ) throws(Misfit) -> Value {
-        do {
-            let isDecimalText =
-                shape.meaning == .decimal && plan.columns[index].kind == .string
-                && [.integer, .number, .bigInteger].contains(value.kind)
-            if isText || isDecimalText { return try values.jsonText(value, shape, in: plan.shapes) }
-            return try values.interpret(value, shape, in: plan.shapes)
-        } catch { throw .bad("field \(plan.fields[index].path.excerpt): \(error)") }
+        _ value: Value, _ shape: Shape, _ index: Int, _ plan: borrowing RowPlan
+    ) throws(Misfit) -> Value? {
+        let column = plan.columns[index]
+        let isNumber = column.kind == .int || column.kind == .long
+        if value.kind == .integer, isNumber, shape.kind == .int || shape.kind == .long {
+            guard let source = shape.unit, let target = column.unit else {
+                return plan.mixesUnits || shape.unit == column.unit ? value : nil
+            }
+            return source.convert(value.bits, to: target).map { Value(.integer, $0) }
+        }
+        if value.kind == .integer, shape.meaning == .plain, let source = shape.unit {
+            let kind: Value.Kind =
+                column.kind == .time ? .time : column.kind == .timestamp ? .timestamp : .timestamptz
+            return column.unit.flatMap { source.convert(value.bits, to: $0) }.map {
+                Value(kind, $0)
+            }
+        }
+        let isDecimalText =
+            shape.meaning == .decimal && column.kind == .string
+            && [.integer, .number, .bigInteger].contains(value.kind)
+        guard column.isText || isDecimalText else {
+            // The overflow keeps a value that is not valid for its logical type.
+            return try? values.interpret(value, shape, in: plan.shapes)
+        }
+        do { return try values.jsonText(value, shape, in: plan.shapes) } catch {
+            throw .bad("field \(plan.fields[index].path.excerpt): \(error)")
+        }
     }
 
     /// Adds the cell of a primitive column. Returns false if the value does not fit.
@@ -193,6 +306,7 @@ struct RowFiller {
         case (.float, .float): row.add(float: Float(value.real), slot, repetition: repetition)
         case (.double, _):
             guard let number = values.double(value) else { return false }
+            if values.exceedsDouble(value) { isInexact = true }
             row.add(double: number, slot, repetition: repetition)
         case (.string, .string), (.string, .bytes):
             guard values.bytes.span.extracting(value.range).isUTF8 else { return false }
@@ -225,19 +339,24 @@ struct RowFiller {
             if !number.isNaN, Float(exactly: number) == nil { promotion = .double }
             row.add(float: Float(number), column.slot, repetition: repetition)
         case .decimal:
-            guard let number = values.unscaled(value, scale: column.scale), number.fits(digits: 38)
+            guard
+                let number = values.unscaled(
+                    values.number(in: value) ?? value, scale: column.scale),
+                number.fits(digits: 38)
             else { return false }
             if number.fits(digits: column.size) {
                 row.add(decimal: number, column.slot, repetition: repetition)
             } else {
                 promotion = .decimal(precision: 38, scale: column.scale)
             }
-        case .date, .timestamptz:
-            guard let time = values.instant(value, isDate: column.kind == .date) else {
-                return false
-            }
-            let number = column.kind == .date ? time / 86_400_000_000 : time
-            row.add(integer: number, column.slot, repetition: repetition)
+        case .date, .time, .timestamp, .timestamptz:
+            let shape = plan.shapes[column.shape]
+            guard let time = values.text(value).flatMap({ TimeText($0, for: column.kind) }),
+                shape.meaning != .timestamptz || column.kind == .timestamptz
+            else { return false }
+            // A schema's format names the type, which is documented to have microseconds.
+            if !time.isExact, shape.meaning == .plain { isInexact = true }
+            row.add(integer: time.number, column.slot, repetition: repetition)
         case .uuid:
             guard let bytes = values.uuid(value) else { return false }
             row.add(bytes: bytes, column.slot, repetition: repetition)
@@ -251,16 +370,5 @@ struct RowFiller {
         }
         if let promotion { throw .needsPromotion(plan.fields[index].field.id, promotion) }
         return true
-    }
-
-    private func misfit(_ value: Value, _ index: Int, _ plan: borrowing RowPlan) -> Misfit {
-        let (field, path) = plan.fields[index]
-        let isText = field.type == .string && (value.kind == .string || value.kind == .bytes)
-        let problem =
-            isText
-            ? "is not valid UTF-8"
-            : "does not fit a column of type \(field.type). For another type, create an empty "
-                + "table with that column, and set martlet.table.name to it"
-        return .bad("field \(path.excerpt): \(values.quote(value)) \(problem)")
     }
 }

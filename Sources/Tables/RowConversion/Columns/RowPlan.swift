@@ -37,6 +37,17 @@ struct RowPlan {
         var children = 0..<0
         /// The range of the name in `RowPlan.names`.
         var name = 0..<0
+        var parent = 0
+        /// Whether the column is within a list or a map.
+        var isRepeated = false
+        /// The unit of the column's numbers, if they are dates or times.
+        var unit: NumberUnit?
+        /// Whether the declared type is neither the column's nor a narrower one.
+        var isRetyped = false
+        /// Whether a fraction may turn this column of integers into one of doubles.
+        var mayWiden = false
+        /// The range in `RowPlan.unplaced` of a struct's declared fields that have no column.
+        var unplaced = 0..<0
     }
 
     let shapes: Shapes
@@ -48,55 +59,92 @@ struct RowPlan {
     /// Columns by the hash of their parent and name.
     private var hashed: [UInt64: Int] = [:]
 
+    /// Indexes in `Shapes.fields`.
+    private(set) var unplaced: [Int] = []
+    /// Whether the table can get no further column.
+    let isFull: Bool
+    /// Whether a number with a unit and one without may share a column, as they do in Avro.
+    let mixesUnits: Bool
+
     /// Compiles a plan.
     ///
     /// - Parameter isMetadata: whether it fills `KafkaColumns`, or else all other columns.
-    init(_ schema: IcebergSchema, shape: Int, in shapes: Shapes, isMetadata: Bool = false)
+    init(_ table: TableColumns, shape: Int, in shapes: Shapes, isMetadata: Bool = false)
         throws(DataError)
     {
         self.shapes = shapes
-        let nodes = try schema.parquetLayout().fields
-        let own = zip(schema.fields, nodes).filter {
+        let nodes = try table.schema.parquetLayout().fields
+        let own = zip(table.schema.fields, nodes).filter {
             KafkaColumns.contains($0.0.name) == isMetadata
         }
         guard let slot = nodes.first?.slot else { throw DataError("the table has no columns") }
+        isFull = table.remainingColumns <= 0
+        mixesUnits = !table.isChange
         columns = [Column(kind: .structure, slot: slot, shape: shape)]
         fields = [(IcebergField(id: 0, name: "", type: .structure([])), "")]
-        add(own, to: 0, ancestors: [shape])
+        add(own, to: 0, ancestors: [shape], table)
     }
 
     private mutating func add(
-        _ children: [(IcebergField, ParquetNode)], to parent: Int, ancestors: [Int]
+        _ children: [(IcebergField, ParquetNode)], to parent: Int, ancestors: [Int],
+        _ table: TableColumns
     ) {
-        let outer = shapes[columns[parent].shape]
         let first = columns.count
         columns[parent].children = first..<first + children.count
         for (field, node) in children {
             var column = Column(kind: .structure, slot: node.slot, shape: Shapes.any)
-            if columns[parent].kind == .structure {
-                column.shape = shapes.member(named: field.name, of: outer)
-                column.position =
-                    shapes.field(named: field.name, of: outer).map { $0 - outer.fields.lowerBound }
-                    ?? -1
-            } else if columns[parent].kind == .list || columns.count > first {
-                column.shape = shapes.element(of: outer)
-            } else if outer.kind == .map {
-                column.shape = shapes.fields[outer.fields.lowerBound].shape
-            }
-            column.name = names.count..<names.count + field.name.utf8.count
-            names += field.name.utf8
-            hashed[Self.hash(names.span.extracting(column.name), parent)] = columns.count
+            let note = ColumnNote(of: field)
+            bind(&column, names: note.fieldNames(of: field), in: parent)
             column.set(
-                field.type, shapes[column.shape], isRecursive: ancestors.contains(column.shape))
+                field.type, note, shapes[column.shape],
+                isRecursive: ancestors.contains(column.shape))
+            column.mayWiden = table.isOwn(field.id) && column.unit == nil && !field.isRequired
             columns.append(column)
             fields.append(
                 (field, parent == 0 ? field.name : "\(fields[parent].path).\(field.name)"))
         }
+        let outer = shapes[columns[parent].shape]
+        if columns[parent].kind == .structure, outer.kind == .record || outer.kind == .union {
+            let placed = Set(columns[first...].map { $0.position + outer.fields.lowerBound })
+            let start = unplaced.count
+            unplaced += outer.fields.filter { !placed.contains($0) }
+            columns[parent].unplaced = start..<unplaced.count
+        }
         for (index, (field, node)) in zip(first..., children) where !field.type.isPrimitive {
             let nodes = columns[index].kind == .map ? node.children[0].children : node.children
             let ancestors = ancestors + [columns[index].shape]
-            add(Array(zip(field.type.children, nodes)), to: index, ancestors: ancestors)
+            add(Array(zip(field.type.children, nodes)), to: index, ancestors: ancestors, table)
         }
+    }
+
+    /// Matches the next column with the field that fills it.
+    ///
+    /// - Parameter known: the names that the field has had, oldest first.
+    private mutating func bind(_ column: inout Column, names known: [String], in parent: Int) {
+        let outer = shapes[columns[parent].shape]
+        let name =
+            known.last { shapes.field(named: $0, of: outer) != nil } ?? known[known.count - 1]
+        if columns[parent].kind == .structure {
+            column.shape = shapes.member(named: name, of: outer)
+            column.position =
+                shapes.field(named: name, of: outer).map { $0 - outer.fields.lowerBound } ?? -1
+        } else if columns[parent].kind == .list
+            || columns.count > columns[parent].children.lowerBound
+        {
+            column.shape = shapes.element(of: outer)
+        } else if outer.kind == .map {
+            column.shape = shapes.fields[outer.fields.lowerBound].shape
+        }
+        column.parent = parent
+        column.isRepeated = columns[parent].isRepeated || columns[parent].kind != .structure
+        column.name = names.count..<names.count + name.utf8.count
+        names += name.utf8
+        hashed[Self.hash(names.span.extracting(column.name), parent)] = columns.count
+    }
+
+    /// Returns the name of the field that fills a column.
+    func fieldName(of column: Int) -> String {
+        String(decoding: names[columns[column].name], as: UTF8.self)
     }
 
     /// Returns the column of a struct's member. `guess` saves the search.
@@ -139,7 +187,9 @@ final class SharedPlan {
 }
 
 extension RowPlan.Column {
-    fileprivate mutating func set(_ type: IcebergType, _ declared: Shape, isRecursive: Bool) {
+    fileprivate mutating func set(
+        _ type: IcebergType, _ note: ColumnNote, _ declared: Shape, isRecursive: Bool
+    ) {
         switch type {
         case .boolean: kind = .boolean
         case .int: kind = .int
@@ -166,8 +216,17 @@ extension RowPlan.Column {
         }
         isText =
             kind == .string && (declared.meaning == .json || isRecursive && shape != Shapes.any)
-        // A number that has become a date or time keeps filling the column that it had before.
+        // A column of numbers receives a date or a time as a number.
         let isNumber = (kind == .int || kind == .long) && [.int, .long].contains(declared.kind)
-        isInterpreted = isText || declared.meaning != .plain && !isNumber
+        let isEmptyStruct = declared.meaning == .presence && kind != .boolean
+        unit = note.unit ?? NumberUnit(of: type)
+        isInterpreted =
+            isText || declared.meaning != .plain && !isNumber && !isEmptyStruct
+            || isNumber && declared.unit != unit || declared.unit != nil && !isNumber
+        isRetyped =
+            isNumber
+            ? declared.unit != unit
+            : declared.primitive.map { $0 != type && !$0.canPromote(to: type) }
+                ?? (declared.kind != .any && type.isPrimitive && !isText)
     }
 }

@@ -64,64 +64,6 @@ extension Values {
         return store(.string, try reader.string().utf8)
     }
 
-    /// Returns a value as a string of JSON. Logical types keep their encoded form.
-    mutating func jsonText(_ value: Value, _ shape: Shape, in shapes: Shapes) throws(DataError)
-        -> Value
-    {
-        let start = bytes.count
-        try write(value, shape, shapes)
-        return Value(.string, start..<bytes.count)
-    }
-
-    private mutating func write(_ value: Value, _ shape: Shape, _ shapes: Shapes) throws(DataError)
-    {
-        try checkSize()
-        switch value.kind {
-        case .string:
-            guard let text = text(value) else { throw DataError("a string is not valid UTF-8") }
-            bytes.append(quoted: text)
-        case .bytes: bytes.append(quoted: Base64.encode(Array(bytes[value.range])))
-        case .integer where shape.kind == .enumeration:
-            if shape.meaning == .json {
-                bytes += "null".utf8
-                return
-            }
-            bytes.append(quoted: shapes.symbol(value.bits, of: shape))
-        case .float where !value.real.isFinite, .double where !value.real.isFinite:
-            bytes.append(quoted: describe(value))
-        case .list:
-            bytes.append(.bracket)
-            for (position, index) in children(of: value).enumerated() {
-                if position > 0 { bytes.append(.comma) }
-                try write(self[index], shapes[shapes.element(of: shape)], shapes)
-            }
-            bytes.append(.closingBracket)
-        case .record, .object: try writeMembers(value, shape, shapes)
-        case .number, .bigInteger: bytes += Array(bytes[value.range])
-        default: bytes += describe(value).utf8
-        }
-    }
-
-    private mutating func writeMembers(_ value: Value, _ shape: Shape, _ shapes: Shapes)
-        throws(DataError)
-    {
-        var members = try members(of: value, shape, in: shapes)
-        let isUnwrapped = value.kind == .record && [.json, .wrapper].contains(shape.meaning)
-        if isUnwrapped || shape.kind == .union { members.removeAll { $0.value.kind == .null } }
-        if isUnwrapped {
-            return try write(
-                members.first?.value ?? Value(), shapes[members.first?.shape ?? 0], shapes)
-        }
-        bytes.append(.brace)
-        for (position, member) in members.enumerated() {
-            if position > 0 { bytes.append(.comma) }
-            bytes.append(quoted: member.name)
-            bytes.append(.colon)
-            try write(member.value, shapes[member.shape], shapes)
-        }
-        bytes.append(.closingBrace)
-    }
-
     /// Returns the members of a record or object, without duplicates. Only those of a record or a
     /// map have their shape. It allocates, so it is for rare paths.
     mutating func members(of value: Value, _ shape: Shape, in shapes: Shapes) throws(DataError)

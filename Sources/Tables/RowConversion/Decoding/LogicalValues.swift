@@ -39,6 +39,7 @@ extension Values {
             try checkSize()
             return symbol
         case (.wrapper, .record): return self[value.start]
+        case (.presence, .record): return Value(.boolean, 1)
         case (.base64, .string): return try base64(value)
         case (.real, .string):
             let special = ["NaN": Double.nan, "Infinity": .infinity, "-Infinity": -.infinity]
@@ -157,10 +158,42 @@ extension Values {
         case .float, .double: value.real
         case .number: value.real.isFinite ? value.real : nil
         case .integer: Double(exactly: value.bits)
-        // It is bad without a column, and must stay so if a later record adds one.
-        case .bigInteger: nil
         default: unscaled(value, scale: 0).flatMap { Double(exactly: $0) }
         }
+    }
+
+    /// Returns whether a JSON number has digits that its nearest double loses. Up to 17 digits
+    /// count as the text of that double, unless they are those of a large integer.
+    @inline(__always) func exceedsDouble(_ value: Value) -> Bool {
+        guard value.kind == .number else { return false }
+        let size = value.real.magnitude
+        return (value.count > 18 || size == 0 || size >= 0x1p53) && losesDigits(value)
+    }
+
+    private func losesDigits(_ value: Value) -> Bool {
+        let digits = bytes[value.range].prefix { $0 | 0x20 != UInt8(ascii: "e") }
+        let isSignificant = { (byte: UInt8) in byte > UInt8(ascii: "0") }
+        guard let first = digits.firstIndex(where: isSignificant),
+            let last = digits.lastIndex(where: isSignificant)
+        else { return false }
+        let count = digits[first...last].count { $0 != UInt8(ascii: ".") }
+        if count > 17 || value.real == 0 { return true }
+        guard count > 15, digits.count == value.count, value.real.magnitude >= 0x1p53 else {
+            return false
+        }
+        return unscaled(value, scale: 0) != Int128(exactly: value.real)
+    }
+
+    /// Returns a string that is a plain decimal, such as `-12.50`, as a number.
+    func number(in value: Value) -> Value? {
+        guard value.kind == .string, value.count <= RowLimits.decimalDigits else { return nil }
+        var text = bytes[value.range]
+        if text.first == UInt8(ascii: "-") { text.removeFirst() }
+        let parts = text.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty && $0.allSatisfy(digits.contains) })
+        else { return nil }
+        return Value(.number, value.range)
     }
 
     /// Returns a decimal without an exponent; nil if it has too many digits.
@@ -194,30 +227,6 @@ extension Values {
     }
 
     // MARK: Strings
-
-    /// Parses an ISO 8601 date and time to microseconds, rounded down. The default zone is UTC.
-    func instant(_ value: Value, isDate: Bool = false) -> Int64? {
-        guard value.count < 64, var text = text(value) else { return nil }
-        if !isDate, text.hasSuffix("infinity") {
-            return ["infinity": .max, "-infinity": -.max][text]
-        }
-        // The calendar repeats every 400 years, which extends the parser to years with a sign.
-        var cycles = 0
-        if text.first == "+" || text.first == "-" {
-            let end = text.dropFirst().firstIndex(of: "-") ?? text.endIndex
-            guard let year = Int(text[..<end]), year.magnitude < 290_000 else { return nil }
-            cycles = year / 400 - 5
-            text = "\(2000 + year % 400)\(text[end...])"
-        }
-        guard isDate ? text.utf8.count == 10 : text.utf8.count >= 16,
-            let instant = ISOInstant(text, .partial) ?? ISOInstant(text, .rfc3339),
-            let year = Int(text.prefix(4)), let month = Int(text.dropFirst(5).prefix(2)),
-            let day = Int(text.dropFirst(8).prefix(2)), (1...12).contains(month),
-            day <= CalendarDate.length(ofMonth: month, in: year)
-        else { return nil }
-        let seconds = instant.seconds + Int64(cycles) * 146_097 * 86_400
-        return seconds * 1_000_000 + Int64(instant.nanoseconds / 1000)
-    }
 
     /// Parses the hyphenated form of a UUID.
     func uuid(_ value: Value) -> [UInt8]? {

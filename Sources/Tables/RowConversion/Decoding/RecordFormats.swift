@@ -4,11 +4,18 @@ import SchemaLanguages
 
 /// A compiled schema of records, with its plan for the table's current schema.
 final class RecordFormat {
+    /// The part of a record that has the format.
+    enum Role: String {
+        case key, value
+        /// A value that is a Debezium envelope.
+        case change
+    }
+
     let shapes: Shapes
     /// The type of the whole value.
     let root: Shapes.Field
     /// The shape whose fields are the columns: Debezium's `after`, the root, or a record that has
-    /// the root as its field `value`.
+    /// the root as its field `key` or `value`.
     let row: Int
     /// Whether `row` is that last kind.
     let isWrapped: Bool
@@ -16,19 +23,23 @@ final class RecordFormat {
     var plan: SharedPlan?
     /// The version of the table's schema that `plan` was compiled for.
     var version = -1
+    /// How keys of this format are compared; nil until the first one.
+    var keyFields: KeyFields?
 
-    init(_ shapes: Shapes, root: Shapes.Field, isChange: Bool = false, isJSON: Bool = false) {
+    init(_ shapes: Shapes, root: Shapes.Field, role: Role = .value, isJSON: Bool = false) {
+        let isChange = role == .change
         var shapes = shapes
         shapes.isJSON = isJSON
         let isRecord = { (shape: Shape) in
             [.record, .union, .any].contains(shape.kind) && shape.meaning == .plain
         }
+        if shapes[root.shape].meaning == .presence { shapes[root.shape].meaning = .plain }
         isWrapped = !isChange && !isRecord(shapes[root.shape])
         if isChange {
             let after = shapes.member(named: "after", of: shapes[root.shape])
             row = isRecord(shapes[after]) ? after : Shapes.any
         } else {
-            row = isWrapped ? shapes.add(.record, of: [("value", root)]) : root.shape
+            row = isWrapped ? shapes.add(.record, of: [(role.rawValue, root)]) : root.shape
         }
         self.shapes = shapes
         self.root = root
@@ -59,9 +70,9 @@ struct RecordFormats {
         init(_ schema: ParsedSchema) { self.schema = schema }
     }
 
-    private let isChange: Bool
+    private let role: RecordFormat.Role
     private let plain: RecordFormat
-    private var registered: [Int32: Registered] = [:]
+    private var registered: [SchemaID: Registered] = [:]
     /// The formats of JsonConverter's schemas, by their text; nil for other text.
     private var connect: [[UInt8]: RecordFormat?] = [:]
     /// The bytes before the payload of JsonConverter's last value, and its format.
@@ -69,34 +80,40 @@ struct RecordFormats {
     /// The number of cached formats, where each 64 KiB of JsonConverter's schemas counts as one.
     private(set) var count = 0
 
-    /// - Parameter isChange: whether the values are Debezium's envelopes.
-    init(isChange: Bool) {
-        self.isChange = isChange
+    init(_ role: RecordFormat.Role) {
+        self.role = role
         plain = RecordFormat(Shapes(), root: .init(shape: Shapes.any), isJSON: true)
     }
 
-    /// Decodes a value. Returns nil for JsonConverter's form of a tombstone.
-    mutating func decode(_ input: [UInt8], schemas: some SchemaLookup, into values: inout Values)
-        throws(Failure) -> (Value, RecordFormat)?
-    {
-        if count > RowLimits.schemas { self = RecordFormats(isChange: isChange) }
+    /// Decodes a key or value. Returns nil for JsonConverter's form of a tombstone.
+    ///
+    /// - Parameter header: the content of the header with the schema's ID, if there is one.
+    mutating func decode(
+        _ input: [UInt8], header: [UInt8]?, schemas: some SchemaLookup, into values: inout Values
+    ) throws(Failure) -> (Value, RecordFormat)? {
+        if count > RowLimits.schemas { self = RecordFormats(role) }
         values.reset(to: input)
-        guard input.first == 0 else {
+        guard header != nil || input.first == 0 else {
             do { return try json(input, &values) } catch { throw .bad(error) }
         }
-        guard input.count >= 5 else { throw .bad(DataError("the value ends within its schema ID")) }
-        let id = (1..<5).reduce(Int32(0)) { $0 << 8 | Int32(input[$1]) }
+        guard let id = SchemaID(prefixOf: header ?? input) else {
+            let reason =
+                header == nil
+                ? "the value ends within its schema ID"
+                : "the header \(SchemaID.valueHeader) has no valid schema ID"
+            throw .bad(DataError(reason))
+        }
         let entry = try lookUp(id, schemas)
-        do { return try decode(input, entry, &values) } catch {
+        do { return try decode(input, header, after: id.length, entry, &values) } catch {
             throw .bad(DataError("schema ID \(id): \(error)"))
         }
     }
 
-    private mutating func lookUp(_ id: Int32, _ schemas: some SchemaLookup) throws(Failure)
+    private mutating func lookUp(_ id: SchemaID, _ schemas: some SchemaLookup) throws(Failure)
         -> Registered
     {
         if let known = registered[id] { return known }
-        switch schemas.schema(id: id) {
+        switch schemas.schema(id, isKey: role == .key) {
         case .invalid(let reason): throw .bad(DataError("schema ID \(id): \(reason)"))
         case .unavailable(let reason): throw .unavailable(reason)
         case .found(let schema):
@@ -107,19 +124,24 @@ struct RecordFormats {
         }
     }
 
-    private mutating func decode(_ input: [UInt8], _ entry: Registered, _ values: inout Values)
-        throws(DataError) -> (Value, RecordFormat)
-    {
+    /// - Parameter length: the bytes of the schema's ID, which Protobuf's message indexes follow.
+    private mutating func decode(
+        _ input: [UInt8], _ header: [UInt8]?, after length: Int, _ entry: Registered,
+        _ values: inout Values
+    ) throws(DataError) -> (Value, RecordFormat) {
         let language = entry.schema.language
-        var start = language == .protobuf ? 6 : 5
+        let prefix = header ?? input
+        var start = language == .protobuf ? length + 1 : length
         var known = entry.first
-        if language == .protobuf, input.count < 6 || input[5] != 0 {
-            guard let (prefix, count) = MessagePrefix.read(input, hasIndexes: true) else {
+        if language == .protobuf, prefix.count <= length || prefix[length] != 0 {
+            let padded = MessagePrefix(schemaID: 0).bytes + prefix[length...].prefix(1024)
+            guard let (read, count) = MessagePrefix.read(padded, hasIndexes: true) else {
                 throw DataError("the value has no valid Protobuf message indexes")
             }
             start = count
-            known = try format(entry, prefix.messageIndexes)
+            known = try format(entry, read.messageIndexes)
         }
+        if header != nil { start = 0 }
         let format = if let known { known } else { try format(entry, [0]) }
         if language == .avro {
             var decoder = AvroValueDecoder(input, from: start, format.shapes)
@@ -155,18 +177,18 @@ struct RecordFormats {
         case .avro(let schema):
             var compiler = AvroShapes(schema)
             let root = try compiler.field(schema.root)
-            return RecordFormat(compiler.shapes, root: root, isChange: isChange)
+            return RecordFormat(compiler.shapes, root: root, role: role)
         case .json(let schema):
             var compiler = JSONShapes(schema)
             let root = Shapes.Field(shape: try compiler.shape())
-            return RecordFormat(compiler.shapes, root: root, isChange: isChange, isJSON: true)
+            return RecordFormat(compiler.shapes, root: root, role: role, isJSON: true)
         case .protobuf(let schema):
             guard let name = schema.message(at: indexes) else {
                 throw DataError("the schema has no message at the indexes \(indexes)")
             }
             var compiler = ProtobufShapes(schema)
             let root = Shapes.Field(shape: try compiler.shape("." + name, in: ""))
-            return RecordFormat(compiler.shapes, root: root, isChange: isChange)
+            return RecordFormat(compiler.shapes, root: root, role: role)
         }
     }
 
@@ -216,7 +238,7 @@ struct RecordFormats {
         guard let json = try? JSONValue(parsing: text) else { return nil }
         var shapes = Shapes()
         let format = shapes.add(connectSchema: json).map {
-            RecordFormat(shapes, root: .init(shape: $0), isChange: isChange, isJSON: true)
+            RecordFormat(shapes, root: .init(shape: $0), role: role, isJSON: true)
         }
         count += 1 + text.count >> 16
         connect[text] = json == .null ? plain : format

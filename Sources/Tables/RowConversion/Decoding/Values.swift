@@ -92,8 +92,8 @@ struct Values {
     }
 
     /// Throws if decoding has added too many bytes.
-    func checkSize() throws(DataError) {
-        guard bytes.count > maxBytes else { return }
+    func checkSize(adding count: Int = 0) throws(DataError) {
+        guard bytes.count + count > maxBytes else { return }
         throw DataError("decoding adds more than \(RowLimits.addedBytes) bytes to the record")
     }
 

@@ -71,6 +71,12 @@ struct AvroShapes {
         switch definition.kind {
         case .record(let fields, _):
             for one in fields { members.append((one.name, try field(one.type, depth: depth))) }
+            for (position, one) in zip(shapes.fields.count..., fields) {
+                if !one.aliases.isEmpty { shapes.aliases[position] = one.aliases }
+                shapes.defaults[position] = one.defaultValue?.description
+            }
+            shapes.recordNames[index] = name
+            if fields.isEmpty, shapes[index].meaning == .plain { shapes[index].meaning = .presence }
         case .enumeration(let symbols, _):
             shapes[index] = Shape(.enumeration, .symbol)
             members = symbols.enumerated().map { ($1, .init(shape: Shapes.any, number: $0)) }
@@ -94,25 +100,15 @@ struct AvroShapes {
             parameters: properties["connect.parameters"])
         guard shape.meaning == .plain else { return shape }
         switch (properties["logicalType"]?.string, shape.kind) {
-        case ("date", .int): shape.meaning = .date
-        case ("time-millis", .int):
-            shape.meaning = .time
-            shape.scale = 1000
-        case ("time-micros", .long):
-            shape.meaning = .time
-            shape.scale = 1
-        case ("timestamp-millis", .long):
-            shape.meaning = .timestamptz
-            shape.scale = 1000
-        case ("timestamp-micros", .long):
-            shape.meaning = .timestamptz
-            shape.scale = 1
-        case ("local-timestamp-millis", .long):
-            shape.meaning = .timestamp
-            shape.scale = 1000
-        case ("local-timestamp-micros", .long):
-            shape.meaning = .timestamp
-            shape.scale = 1
+        case ("date", .int): shape.set(.date, in: .days)
+        case ("time-millis", .int): shape.set(.time, in: .timeMillis)
+        case ("time-micros", .long): shape.set(.time, in: .timeMicros)
+        case ("timestamp-millis", .long): shape.set(.timestamptz, in: .timestampMillis)
+        case ("timestamp-micros", .long): shape.set(.timestamptz, in: .timestampMicros)
+        case ("local-timestamp-millis", .long): shape.set(.timestamp, in: .timestampMillis)
+        case ("local-timestamp-micros", .long): shape.set(.timestamp, in: .timestampMicros)
+        case ("timestamp-nanos", .long), ("local-timestamp-nanos", .long):
+            shape.unit = .timestampNanos
         case ("uuid", .string): shape.meaning = .uuid
         case ("uuid", .fixed) where shape.size == 16: shape.meaning = .uuid
         case ("decimal", .bytes), ("decimal", .fixed):

@@ -164,6 +164,7 @@ extension Shapes {
                 members.append((name, Field(shape: shape)))
             }
             index = add(.record, of: members)
+            recordNames[index] = json["name"]?.string
         case "array":
             guard let element = add(connectSchema: json["items"]) else { return nil }
             index = add(.list, of: [("element", Field(shape: element))])

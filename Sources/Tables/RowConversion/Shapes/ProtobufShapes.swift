@@ -13,6 +13,7 @@ struct ProtobufShapes {
     init(_ schema: ProtobufSchema) {
         self.schema = schema
         isImplicit = Self.presence(schema.file.options) == "IMPLICIT"
+        shapes.isNumbered = true
     }
 
     /// Adds a scalar, message or enum type, as it is written in `scope`.
@@ -48,6 +49,10 @@ struct ProtobufShapes {
             shapes.define(index, members)
             if shapes[index].meaning == .wrapper, members.count != 1 {
                 shapes[index].meaning = .plain
+            }
+            shapes.recordNames[index] = name
+            if members.isEmpty, shapes[index].meaning == .plain {
+                shapes[index].meaning = .presence
             }
         }
         return index

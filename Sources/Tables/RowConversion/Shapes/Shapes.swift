@@ -18,6 +18,8 @@ struct Shape: Equatable {
         case json
         /// A Protobuf message that stands for its only field.
         case wrapper
+        /// A record without fields, which is only present or absent.
+        case presence
         /// The JSON forms of bytes, of floating-point numbers, and of maps with other keys than
         /// strings.
         case base64, real, pairs
@@ -34,6 +36,8 @@ struct Shape: Equatable {
     var size = 0
     /// The scale of a decimal, or the microseconds in one unit of a time.
     var scale = 0
+    /// The unit of a number that is a date or a time.
+    var unit: NumberUnit?
 
     init(_ kind: Kind, _ meaning: Meaning = .plain) {
         self.kind = kind
@@ -48,6 +52,7 @@ struct Shape: Equatable {
         case .timestamp: .timestamp
         case .timestamptz: .timestamptz
         case .uuid: .uuid
+        case .presence: .boolean
         case .decimal where max(size - min(scale, 0), scale) <= 38:
             .decimal(precision: max(size - min(scale, 0), scale), scale: max(scale, 0))
         case .decimal, .variableDecimal, .symbol, .json: .string
@@ -80,6 +85,13 @@ struct Shape: Equatable {
         if size < 1 { size = limit }
     }
 
+    /// Makes this number a date or a time.
+    mutating func set(_ meaning: Meaning, in unit: NumberUnit) {
+        self.meaning = meaning
+        self.unit = unit
+        if unit != .days { scale = Int(unit.nanoseconds / 1000) }
+    }
+
     /// Applies a logical type of Connect or Debezium. Debezium's times of day stay numbers, since
     /// MySQL's exceed a day, and so do nanoseconds, which Iceberg's format 2 lacks.
     mutating func apply(connectName name: String?, parameters: JSONValue?) {
@@ -87,19 +99,15 @@ struct Shape: Equatable {
         let debezium = name?.droppingBytePrefix("io.debezium.")
         let isInteger = kind == .int || kind == .long
         switch connect ?? debezium {
-        case "Date" where isInteger, "time.Date" where isInteger: meaning = .date
-        case "Time" where isInteger:
-            meaning = .time
-            scale = 1000
-        case "Timestamp" where isInteger:
-            meaning = .timestamptz
-            scale = 1000
-        case "time.Timestamp" where isInteger:
-            meaning = .timestamp
-            scale = 1000
-        case "time.MicroTimestamp" where isInteger:
-            meaning = .timestamp
-            scale = 1
+        case "Date" where isInteger, "time.Date" where isInteger: set(.date, in: .days)
+        case "Time" where isInteger: set(.time, in: .timeMillis)
+        case "Timestamp" where isInteger: set(.timestamptz, in: .timestampMillis)
+        case "time.Timestamp" where isInteger: set(.timestamp, in: .timestampMillis)
+        case "time.MicroTimestamp" where isInteger: set(.timestamp, in: .timestampMicros)
+        case "time.NanoTimestamp" where isInteger: unit = .timestampNanos
+        case "time.Time" where isInteger: unit = .timeMillis
+        case "time.MicroTime" where isInteger: unit = .timeMicros
+        case "time.NanoTime" where isInteger: unit = .timeNanos
         case "time.ZonedTimestamp" where kind == .string: meaning = .timestamptz
         case "data.Uuid" where kind == .string: meaning = .uuid
         case "data.VariableScaleDecimal" where kind == .record: meaning = .variableDecimal
@@ -133,6 +141,13 @@ struct Shapes {
 
     /// Whether values are JSON, whose objects may have members that are not declared.
     var isJSON = false
+    /// Whether the fields' numbers identify them, as in Protobuf.
+    var isNumbered = false
+    /// The full names of records, by the index of their shapes.
+    var recordNames: [Int: String] = [:]
+    /// The Avro aliases, and the Avro defaults as JSON, by the index in `fields`.
+    var aliases: [Int: [String]] = [:]
+    var defaults: [Int: String] = [:]
     private(set) var all = [Shape(.any)]
     private(set) var fields: [Field] = []
     /// The name of each of `fields`.
@@ -189,6 +204,11 @@ struct Shapes {
     func field(named name: String, of shape: Shape) -> Int? {
         guard shape.kind == .record || shape.kind == .union else { return nil }
         return shape.fields.first { names[$0].hasSameBytes(as: name) }
+    }
+
+    /// Returns the message and number of a Protobuf field, which a new name does not change.
+    func identity(of field: Int, in shape: Int) -> String? {
+        isNumbered ? recordNames[shape].map { "\($0)#\(fields[field].number)" } : nil
     }
 
     /// Returns the shape of a list's elements or of a map's values; otherwise `any`.

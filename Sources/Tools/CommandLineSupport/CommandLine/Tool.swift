@@ -13,6 +13,8 @@ package protocol Tool: SendableMetatype {
     /// The tool's own subcommands (verbs), such as `format` and `info` of `storage`; empty if it
     /// has none.
     static var verbs: [Verb] { get }
+    /// Whether a tool that has verbs needs one. Otherwise `Invocation.verb` may be empty.
+    static var requiresVerb: Bool { get }
     /// Whether arguments that belong to no option are allowed.
     static var allowsOperands: Bool { get }
     /// The placeholder for the positional arguments in the usage line, such as `worker.properties`.
@@ -57,6 +59,7 @@ package struct Invocation {
 extension Tool {
     package static var kafkaNames: [String] { [] }
     package static var verbs: [Verb] { [] }
+    package static var requiresVerb: Bool { true }
     package static var allowsOperands: Bool { false }
     package static var operands: String? { nil }
     package static var readsArgumentFiles: Bool { false }
@@ -103,7 +106,7 @@ extension Tool {
         var rest = arguments
         var specs = options
         var name = ""
-        if !verbs.isEmpty {
+        if !verbs.isEmpty, try findVerb(rest) != nil || requiresVerb {
             guard let (index, verb) = try findVerb(rest) else {
                 let known = verbs.map(\.name).joined(separator: ", ")
                 throw .usage("Specify a command: \(known).")
@@ -115,7 +118,7 @@ extension Tool {
             throw .usage(summary)
         }
         let parsed = try ParsedOptions(
-            rest, specs: specs, allowsOperands: allowsOperands, allowsAbbreviations: !verbs.isEmpty)
+            rest, specs: specs, allowsOperands: allowsOperands, allowsAbbreviations: !name.isEmpty)
         return Invocation(verb: name, options: parsed, arguments: arguments)
     }
 

@@ -6,6 +6,7 @@ import NodeCommands
 import NodeStatus
 import Supervision
 import TableCatalog
+import TableTools
 import TableWriterProcess
 import ToolSupport
 
@@ -38,10 +39,12 @@ extension TableAddOn: RunnableAddOn {
     package func start() throws -> @Sendable () async -> Void {
         let log = Logger(label: Self.label)
         let network = try Self.network(clientProperties)
+        let catalog = try CatalogSettings(warehouse)
         let context = TableContext(
             nodeID: nodeID, clusterID: clusterID, version: Version.martlet, memoryMax: memoryMax,
             network: network,
-            catalog: try CatalogSettings(warehouse).open(network: network, log: log),
+            catalog: try catalog.open(network: network, log: log),
+            warehouse: catalog.externalURI == nil ? catalog.location : nil,
             schemas: try ExternalSchemas(registry) ?? ClusterSchemas(network, log: log), log: log)
         // After a failure here the process is useless, and the node replaces it.
         @Sendable func exitOnError(_ body: () throws -> Void) {

@@ -125,7 +125,7 @@ final class NodeTables: TableObserver, ChildDialogue {
             tables.add([("topic", topic), ("table", status.table)])
             statuses.append(status)
             // A zero from before the error table is read would look like a reset of the counter.
-            if status.state == .running || status.badRecords > 0 {
+            if status.state == .running || status.state == .rebuilding || status.badRecords > 0 {
                 opened.add([("topic", topic), ("table", status.table)])
                 badRecords.append(Int(status.badRecords))
             }

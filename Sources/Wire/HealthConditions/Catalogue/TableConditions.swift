@@ -11,8 +11,7 @@ extension Condition {
         Condition(
             "table-stopped", .critical, "a table that is not written until an operator acts",
             effect: "queries miss the topic's new records",
-            remedy: "correct the cause that martlet tables --describe shows; the table then "
-                + "resumes by itself",
+            remedy: "correct the cause, or run the command, that martlet tables --describe shows",
             manual: "reference/tables.md#stopped-tables",
             .fault(
                 events: ["table-stopped"], metric: "martlet_table_state",
@@ -46,8 +45,8 @@ extension Condition {
             "a table that lacks records, because they went to its error table",
             effect: "queries miss these records; with upsert and cdc, their keys keep the "
                 + "previous rows",
-            remedy: "query the error table for the causes, and correct the producer or the "
-                + "table's columns. Drop the error table once you no longer need its records",
+            remedy: "query the error table for the causes, correct them, and run martlet tables "
+                + "replay. Drop the error table once you no longer need its other records",
             manual: "guides/tables.md#bad-records",
             .fault(
                 events: ["table-bad-records"], metric: "martlet_table_bad_records_total",

@@ -9,6 +9,8 @@ package struct TableStatus: Equatable, Sendable {
         /// No writer has opened the table yet.
         case starting
         case running
+        /// A successor is being filled, and readers see the table as it was.
+        case rebuilding
         /// An operation has failed, and is retried.
         case failing
         /// The table needs an operator.
@@ -47,6 +49,30 @@ package struct TableStatus: Equatable, Sendable {
     package var records: Int64 = 0, commits: Int64 = 0, errors: Int64 = 0
     /// The rows of the error table.
     package var badRecords: Int64 = 0
+    /// The rows that were written with a value in `_kafka_overflow`, and the last one's field.
+    package var overflowRows: Int64 = 0
+    package var overflowField: String?
+    /// The connector that copies a `cdc` table, and the ways in which the table can differ.
+    package var connector: String?
+    package var caveats: [String] = []
+    /// The location of the built-in catalog's warehouse; nil for an external catalog.
+    package var warehouse: String?
+    /// The last request that has ended.
+    package var request: Request?
+
+    /// The end of a `TableRequest`.
+    package struct Request: Equatable, Sendable {
+        package let id: Int64
+        package let isRefused: Bool
+        /// What the writer has done, or why it could not.
+        package let result: String
+
+        package init(id: Int64, isRefused: Bool, result: String) {
+            self.id = id
+            self.isRefused = isRefused
+            self.result = result
+        }
+    }
 
     package init(table: String, node: Int32) {
         self.table = table
@@ -74,35 +100,54 @@ package struct TableStatus: Equatable, Sendable {
         badRecords = number("badRecords") ?? 0
         commits = number("commits") ?? 0
         errors = number("errors") ?? 0
+        overflowRows = number("overflowRows") ?? 0
+        overflowField = value["overflowField"]?.string
+        connector = value["connector"]?.string
+        caveats = value["caveats"]?.array?.compactMap(\.string) ?? []
+        warehouse = value["warehouse"]?.string
+        request = number("requestId").map {
+            Request(
+                id: $0, isRefused: value["requestRefused"] == .boolean(true),
+                result: value["requestResult"]?.string ?? "")
+        }
     }
 
-    /// The report as one line of JSON. An error that exceeds `maxBytes` loses its middle, because
-    /// it starts with the cause and ends with the remedy.
+    /// The report as one line of JSON. If that exceeds `maxBytes`, the longest texts lose their
+    /// middles, because they start with the cause and end with the remedy.
     package var json: String {
-        var text = json(error: lastError)
-        guard text.utf8.count > Self.maxBytes, let error = lastError?.unicodeScalars else {
-            return text
-        }
-        var kept = Self.maxBytes / 2
-        while text.utf8.count > Self.maxBytes, kept > 0 {
-            kept = min(kept, error.count / 2) * 3 / 4
-            let start = Substring(error.prefix(kept))
-            let end = Substring(error.suffix(kept))
-            text = json(error: "\(start)…\(end)")
+        var text = json(limit: .max)
+        var limit = Self.maxBytes
+        while text.utf8.count > Self.maxBytes, limit > 0 {
+            limit = limit * 3 / 4
+            text = json(limit: limit)
         }
         return text
     }
 
-    private func json(error: String?) -> String {
+    /// - Parameter limit: the maximum number of characters of each text.
+    private func json(limit: Int) -> String {
+        func text(_ value: String?) -> JSONValue? {
+            guard let scalars = value?.unicodeScalars, scalars.count > limit else {
+                return value.map { .string($0) }
+            }
+            let start = Substring(scalars.prefix(limit / 2))
+            return .string("\(start)…\(Substring(scalars.suffix(limit / 2)))")
+        }
         func number(_ value: Int64?) -> JSONValue? { value.map { .integer($0) } }
         let value = JSONValue.members([
             "version": .integer(Self.version), "table": .string(table),
             "state": .string(state.rawValue), "node": .integer(node),
             "reportedMs": number(reportedMs), "lastCommitMs": number(lastCommitMs),
-            "lastError": error.map { .string($0) }, "lastErrorMs": number(lastErrorMs),
+            "lastError": text(lastError), "lastErrorMs": number(lastErrorMs),
             "lagRecords": number(lagRecords), "behindSinceMs": number(behindSinceMs),
             "records": number(records), "badRecords": number(badRecords),
             "commits": number(commits), "errors": number(errors),
+            "overflowRows": overflowRows > 0 ? number(overflowRows) : nil,
+            "overflowField": text(overflowField), "connector": text(connector),
+            "caveats": caveats.isEmpty ? nil : .array(caveats.compactMap(text)),
+            "warehouse": text(warehouse), "requestId": number(request?.id),
+            "requestRefused": request.map { .boolean($0.isRefused) },
+            "requestResult": text(request?.result),
         ])
         return "\(value)"
     }

@@ -3,47 +3,29 @@ import KafkaText
 import NodeStatus
 import ToolSupport
 
-extension ToolGroup {
-    /// The tool for topics that are written as tables.
-    package static let tables = ToolGroup("Query topics with SQL", [TablesTool.self])
-}
-
-/// `martlet tables`. It reads the writers' reports, and needs no access to the catalog (ADR 68).
-enum TablesTool: Tool {
-    static let name = "tables"
-    static let summary = "Show the state and lag of the topics' Iceberg tables."
-    static let options: [OptionSpec] =
-        ClientOptions.specs + [
-            .flag("--list", help: "Show a line for each table."),
-            .flag(
-                "--describe",
-                help: "Show each table's last error and offsets. Exits with 1 if a table is "
-                    + "stopped, failing or silent."),
-            .value("--topic", label: "topic", help: "Show only this topic's table."),
-            .flag("--json", help: "Print the result as JSON."),
-        ]
-
-    static func run(_ invocation: Invocation, _ console: Console) throws -> Int32 {
-        let options = invocation.options
+/// `martlet tables --list` and `--describe`, which show the writers' reports.
+enum TableListing {
+    static func run(_ options: ParsedOptions, _ console: Console) throws -> Int32 {
         let isList = try options.exactlyOne(of: ["--list", "--describe"], "action") == "--list"
-        let topic = options.value("--topic")
-        let cluster = try AdminSession(options, id: name)
+        let cluster = try AdminSession(options, id: TablesTool.name)
         defer { cluster.close() }
-        let tables = try cluster.call { try await $0.tables(of: topic.map { [$0] }) }
-        let remedy = "Set the topic config martlet.table.mode to append, upsert or cdc."
-        if let topic, tables.isEmpty {
-            throw Failure(
-                "Topic '\(topic)' is not a table, does not exist, or needs the DESCRIBE_CONFIGS "
-                    + "permission.", remedy: remedy)
-        }
+        let tables =
+            try options.value("--topic").map { [try cluster.table(of: $0)] }
+            ?? cluster.call { try await $0.tables() }
         if options.has("--json") {
             console.print("\(JSONValue.array(tables.map { $0.json(withPartitions: !isList) }))")
         } else if tables.isEmpty {
-            console.print("No topic is a table. \(remedy)")
+            console.print("No topic is a table. \(AdminSession.tableRemedy)")
         } else {
             console.print(isList ? list(tables) : tables.map(description).joined(separator: "\n\n"))
         }
-        return isList || tables.allSatisfy { [.starting, .running].contains($0.state) } ? 0 : 1
+        let uncertain = tables.count { $0.status?.caveats.isEmpty == false }
+        if isList, uncertain > 0, !options.has("--json") {
+            console.error(
+                "Tables that can differ from their databases: \(uncertain). See --describe.")
+        }
+        let healthy: [TableStatus.State] = [.starting, .running, .rebuilding]
+        return isList || tables.allSatisfy { healthy.contains($0.state) } ? 0 : 1
     }
 
     private static func list(_ tables: [TableOverview]) -> String {
@@ -65,9 +47,14 @@ enum TablesTool: Tool {
             "Mode": table.mode, "Node": text(status?.node), "Lag": text(table.lagRecords),
             "Last commit": age(status?.lastCommitMs), "Last report": age(status?.reportedMs),
             "Bad records": text(status?.badRecords),
+            "Rows with overflow": status?.overflowField.map {
+                "\(status?.overflowRows ?? 0) written, most recently for the field \($0)"
+            },
+            "Connector": status?.connector,
             "Last error": status?.lastError.map { "\(age(status?.lastErrorMs)): \($0)" },
         ]
         lines += facts.compactMap { name, value in value.map { "  \(name): \($0)" } }
+        lines += (status?.caveats ?? []).map { "  Can differ from its database: \($0)" }
         if status == nil || table.state == .silent {
             lines.append("No writer has reported lately. \(TableOverview.silenceRemedy).")
         }

@@ -13,7 +13,7 @@ import ToolSupport
 
 /// The cluster's own schema registry, read from its topic, so that tables need no gateway. It reads
 /// only when a table needs a schema, and never creates the topic.
-final class ClusterSchemas: SchemaSource {
+package final class ClusterSchemas: SchemaSource {
     private struct Copy {
         var state = RegistryState()
         var cursor: TopicCursor?
@@ -30,12 +30,15 @@ final class ClusterSchemas: SchemaSource {
     private let log: Logger
     private let copy = Mutex(Copy())
 
-    init(_ network: NetworkSettings, log: Logger) throws(ClientError) {
+    /// Connects only when a schema is needed.
+    package init(_ network: NetworkSettings, log: Logger) throws(ClientError) {
         queries = try TopicQueries(network, log: log)
         self.log = log
     }
 
-    func schema(id: Int32, topic: String, sinceMs: Int64) throws -> SchemaLookupResult {
+    package func schema(_ id: SchemaID, of use: SchemaUse, sinceMs: Int64) throws
+        -> SchemaLookupResult
+    {
         let state = try copy.withLock { copy in
             do {
                 if copy.completeMs <= sinceMs { try catchUp(&copy) }
@@ -43,7 +46,14 @@ final class ClusterSchemas: SchemaSource {
             return copy.state
         }
         do throws(RegistryError) {
-            let handle = try state.handle(id: Int(id), subject: topic + "-value")
+            let handle =
+                switch id {
+                case .number(let number): try state.handle(id: Int(number), subject: use.subject)
+                case .guid: try state.handle(guid: id.description)
+                }
+            guard use.accepts(id, subjects: state.subjects(of: handle)) else {
+                return use.otherSchema
+            }
             return .found(try state.parse(handle, budget: SchemaBudget()))
         } catch {
             return .invalid(

@@ -1,0 +1,216 @@
+import KafkaRecords
+import KafkaText
+
+/// Decodes the keys of records, so that a key stays the same when its schema changes.
+///
+/// A key with a registered or embedded schema is compared by the name of its type and by its
+/// fields. Any other key is compared by its bytes.
+package struct RecordKeys {
+    /// The result of `read`.
+    package enum Outcome: Equatable {
+        case read
+        /// The schema registry is unavailable.
+        case wait(String)
+    }
+
+    /// Fills the columns of the key's fields.
+    var filler = RowFiller()
+    /// The last key as a record or object; nil if it has no fields.
+    private(set) var decoded: (value: Value, format: RecordFormat)?
+    /// Whether those fields can fill columns.
+    private(set) var hasColumns = true
+    /// The bytes by which the last key is compared; empty if those are its own.
+    package private(set) var identity: [UInt8] = []
+    private var formats = RecordFormats(.key)
+    /// Whether a field that has its default is the same as an absent one. A database's defaults
+    /// change without changing any key.
+    private let omitsDefaults: Bool
+
+    /// - Parameter isChange: whether the keys are those of a database table.
+    package init(isChange: Bool) { omitsDefaults = !isChange }
+
+    /// Returns whether a key could have fields, which is cheaper to find out than `read`.
+    @inline(__always) package static func mayHaveFields(
+        _ key: some Collection<UInt8>, hasHeader: Bool
+    ) -> Bool {
+        hasHeader || key.first == .brace || key.first == 0 && key.count > 5
+    }
+
+    /// Forgets the last key.
+    @inline(__always) mutating func clear() {
+        guard decoded != nil else { return }
+        decoded = nil
+        identity.removeAll(keepingCapacity: true)
+        filler.forgetOverflow()
+        hasColumns = true
+    }
+
+    /// Keeps the last key's fields out of the row.
+    mutating func dropFields() {
+        filler.forgetOverflow()
+        hasColumns = false
+    }
+
+    /// Decodes a key. One that cannot be decoded is only bytes.
+    ///
+    /// - Parameter header: the record's `SchemaID.keyHeader`.
+    package mutating func read(_ key: [UInt8], header: [UInt8]?, schemas: some SchemaLookup)
+        -> Outcome
+    {
+        clear()
+        guard Self.mayHaveFields(key, hasHeader: header != nil),
+            header != nil || SchemaID(prefixOf: key) != .number(0)
+        else { return .read }
+        do {
+            guard
+                case (var value, let format)? = try formats.decode(
+                    key, header: header, schemas: schemas, into: &filler.values)
+            else { return .read }
+            if format.isWrapped {
+                filler.values[0] = value
+                value = Value(.record, 0..<1)
+            }
+            guard value.kind == .record || value.kind == .object else { return .read }
+            decoded = (value, format)
+            if format.row != Shapes.any { identify(value, format) }
+        } catch {
+            if case .unavailable(let reason) = error { return .wait(reason) }
+        }
+        return .read
+    }
+
+    private mutating func identify(_ key: Value, _ format: RecordFormat) {
+        let fields = format.keyFields ?? KeyFields(format)
+        format.keyFields = fields
+        let shapes = format.shapes
+        let shape = shapes[format.row]
+        identity += fields.prefix
+        for (field, label) in fields.sorted {
+            let value = filler.values.member(shapes.names[field], of: key, shape, in: shapes)
+            guard value.kind != .null, !isDefault(value, of: field, shapes) else { continue }
+            identity += label
+            guard append(value, shapes[shapes.fields[field].shape], shapes) else {
+                return identity.removeAll()
+            }
+        }
+        // JSON Schema allows members that it does not declare.
+        if key.kind == .object, key.count > 2 * fields.sorted.count, !append(key, shape, shapes) {
+            identity.removeAll()
+        }
+    }
+
+    private mutating func isDefault(_ value: Value, of field: Int, _ shapes: Shapes) -> Bool {
+        guard omitsDefaults else { return false }
+        if shapes.fields[field].absent != .null { return value.bits == 0 && value.count == 0 }
+        guard let text = shapes.defaults[field],
+            let json = try? filler.values.jsonText(
+                value, shapes[shapes.fields[field].shape], in: shapes)
+        else { return false }
+        return filler.values.equals(json, text)
+    }
+
+    /// Appends a tag, a length and the content. Returns false if the value is not valid.
+    private mutating func append(_ value: Value, _ shape: Shape, _ shapes: Shapes) -> Bool {
+        func append(_ tag: UInt8, _ number: Int64, to bytes: inout [UInt8]) {
+            bytes.append(tag)
+            for shift in stride(from: 0, to: 64, by: 8) {
+                bytes.append(UInt8(truncatingIfNeeded: number >> shift))
+            }
+        }
+        if value.kind == .integer, shape.kind != .enumeration {
+            append(0, value.bits, to: &identity)
+            return true
+        }
+        let isBytes = value.kind == .string || value.kind == .bytes
+        guard let content = isBytes ? value : try? filler.values.jsonText(value, shape, in: shapes)
+        else { return false }
+        append(isBytes ? 1 : 2, Int64(content.count), to: &identity)
+        identity += filler.values.bytes[content.range]
+        return true
+    }
+
+    /// A hash of the names and types of the last key's fields. Keys of different forms are never
+    /// equal, even if they identify the same row.
+    package var form: UInt64 {
+        guard let (key, format) = decoded else { return 0 }
+        if let fields = format.keyFields { return fields.form }
+        var hash: UInt64 = 1
+        var index = key.start
+        for _ in 0..<key.count / 2 {
+            let name = filler.values[index]
+            for position in name.range {
+                hash = hash &* 31 &+ UInt64(filler.values.bytes[position])
+            }
+            hash &*= 131
+            index = filler.values[name.next].next
+        }
+        return hash
+    }
+
+    /// Removes the fields that the record's value has too, whose columns are the value's.
+    mutating func removeFields(of value: Value, _ format: RecordFormat, _ values: borrowing Values)
+    {
+        guard let (key, own) = decoded else { return }
+        func isInValue(_ name: String) -> Bool {
+            format.shapes.field(named: name, of: format.shapes[format.row]) != nil
+                || values.hasMember(name, in: value)
+        }
+        if key.kind == .record {
+            for (field, slot) in zip(own.shapes[own.row].fields, key.range)
+            where isInValue(own.shapes.names[field]) {
+                filler.values[slot].kind = .null
+            }
+            return
+        }
+        var index = key.start
+        for _ in 0..<key.count / 2 {
+            let name = filler.values[index]
+            if filler.values.text(name).map(isInValue) ?? true {
+                filler.values[name.next].kind = .null
+            }
+            index = filler.values[name.next].next
+        }
+    }
+}
+
+/// The fields of one format of keys, in the order in which they are compared.
+struct KeyFields {
+    /// The start of each identity, with the name of the key's type.
+    let prefix: [UInt8]
+    /// The indexes in `Shapes.fields`, each with the bytes that stand for its name.
+    let sorted: [(field: Int, label: [UInt8])]
+    /// See `RecordKeys.form`.
+    let form: UInt64
+
+    init(_ format: RecordFormat) {
+        let shapes = format.shapes
+        let name = shapes.recordNames[format.row] ?? ""
+        // No text starts with this byte, so an identity is not the bytes of a plain key.
+        prefix = [0xff] + name.utf8 + [0]
+        sorted = shapes[format.row].fields.map { field in
+            let label =
+                shapes.identity(of: field, in: format.row) ?? shapes.aliases[field]?.first
+                ?? shapes.names[field]
+            return (field, Array(label.utf8) + [0])
+        }.sorted { $0.label.lexicographicallyPrecedes($1.label) }
+        form =
+            sorted.reduce(name) { text, entry in
+                let shape = shapes[shapes.fields[entry.field].shape]
+                let kind = shape.kind == .int ? .long : shape.kind
+                return "\(text),\(shapes.names[entry.field]):\(kind):\(shape.unit?.rawValue ?? ""):"
+                    + "\(shape.scale)"
+            }.stableHash
+    }
+}
+
+extension Values {
+    /// Returns whether a value is an object with a member of this name, which may be null.
+    fileprivate func hasMember(_ name: String, in object: Value) -> Bool {
+        var index = object.start
+        for _ in 0..<(object.kind == .object ? object.count / 2 : 0) {
+            if equals(self[index], name) { return true }
+            index = self[self[index].next].next
+        }
+        return false
+    }
+}

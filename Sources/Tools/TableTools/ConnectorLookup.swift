@@ -1,0 +1,126 @@
+import ClusterDiagnosis
+import KafkaText
+import MartletHTTPClient
+import ToolSupport
+
+/// The REST API of a Connect worker.
+struct ConnectService {
+    let url: String
+
+    /// Returns the body of a successful response.
+    ///
+    /// - Throws: `Failure` with the worker's message.
+    @discardableResult
+    func send(_ method: String, _ path: String, _ body: JSONValue? = nil) throws -> JSONValue {
+        guard
+            let endpoint = HTTPEndpoint((url.hasSuffix("/") ? String(url.dropLast()) : url) + path)
+        else { throw Failure.usage("--connect expects a URL, such as http://localhost:8083.") }
+        var call = HTTPCall(
+            method, endpoint, headers: [("Content-Type", "application/json")],
+            body: body?.bytes ?? [])
+        call.maxResponseBytes = 32 << 20
+        // The worker validates a config by connecting to the database.
+        call.timeout = .seconds(120)
+        let reply: HTTPReply
+        do { reply = try blocking { [call] in try await call.send() } } catch {
+            throw Failure(
+                "Cannot reach the Connect worker \(url): \(error)",
+                remedy: "Pass the URL of a running worker with --connect.")
+        }
+        let json = (try? JSONValue(parsing: reply.body)) ?? .null
+        guard (200...299).contains(reply.status) else {
+            throw Failure(
+                "The Connect worker has responded with status \(reply.status): "
+                    + (json["message"]?.string ?? ""))
+        }
+        return json
+    }
+}
+
+/// A PostgreSQL, MySQL or MariaDB source connector of a worker.
+struct RemoteConnector {
+    let name: String
+    let config: [String: String]
+    let service: ConnectService
+
+    var isPostgres: Bool { config["connector.class"]?.lowercased().contains("postgres") == true }
+
+    /// Returns whether the connector already sends copies of a topic's table (ADR 86).
+    func copies(_ topic: String) -> Bool {
+        config["martlet.table.copies"]?.lowercased() == "true"
+            || config[Self.tokenKey(topic)] != nil
+    }
+
+    /// Makes the connector copy a topic's table again.
+    func requestCopy(of topic: String, token: Int64) throws {
+        try service.send(
+            "PATCH", "/connectors/\(PercentEncoding.encode(name))/config",
+            .object(JSONObject([(Self.tokenKey(topic), .string("\(token)"))])))
+    }
+
+    private static func tokenKey(_ topic: String) -> String { "martlet.table.copy.\(topic)" }
+}
+
+/// Finds the connector that writes a `cdc` table's topic.
+struct ConnectorLookup {
+    static let options: [OptionSpec] = [
+        .value(
+            "--connect", label: "url",
+            help: "The REST API of a Connect worker. By default, the cluster's workers are asked."),
+        .value(
+            "--connector", label: "name", help: "The connector, if several could write the topic."),
+    ]
+
+    private let urls: [String]
+    private let name: String?
+
+    init(_ options: ParsedOptions, _ cluster: AdminSession) throws {
+        name = options.value("--connector")
+        urls =
+            try options.value("--connect").map { [$0] }
+            ?? cluster.call { try await $0.connectWorkerURLs() }
+    }
+
+    /// - Throws: `Failure` unless exactly one connector matches.
+    func connector(of table: TableOverview) throws -> RemoteConnector {
+        var found: [RemoteConnector] = []
+        var failure: (any Error)?
+        for url in urls {
+            do { found += try connectors(at: ConnectService(url: url)) } catch { failure = error }
+        }
+        let wanted = name ?? table.status?.connector
+        found = found.filter { connector in
+            wanted.map { $0 == connector.name }
+                ?? connector.config["topic.prefix"].map { table.topic.hasPrefix($0 + ".") } ?? false
+        }
+        let names = Set(found.map(\.name)).sorted()
+        if let connector = found.first, names.count == 1 { return connector }
+        guard names.isEmpty else {
+            throw Failure(
+                "The connectors \(names.joined(separator: ", ")) could write \(table.topic).",
+                remedy: "Select one with --connector.")
+        }
+        throw failure
+            ?? Failure(
+                "No PostgreSQL or MySQL connector of Martlet was found that writes \(table.topic).",
+                remedy: "Select it with --connect and --connector. To rebuild from another source, "
+                    + "use --from snapshot or --from topic.")
+    }
+
+    private func connectors(at service: ConnectService) throws -> [RemoteConnector] {
+        (try service.send("GET", "/connectors?expand=info").object?.members ?? []).compactMap {
+            entry in
+            var config: [String: String] = [:]
+            for one in entry.value["info"]?["config"]?.object?.members ?? [] {
+                config[one.name] = one.value.string
+            }
+            let kind = config["connector.class"]?.lowercased() ?? ""
+            guard
+                ["postgresconnector", "mysqlconnector", "mariadbconnector"].contains(
+                    where: kind.hasSuffix),
+                config["martlet.runtime"]?.lowercased() != "java"
+            else { return nil }
+            return RemoteConnector(name: entry.name, config: config, service: service)
+        }
+    }
+}

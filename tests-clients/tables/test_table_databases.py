@@ -1,0 +1,235 @@
+"""A `cdc` table equals its database, or is stopped with the reason and the command that repairs it.
+
+SEEDS sets the number of random tables, and SEED the first seed.
+"""
+
+import contextlib
+import os
+import random
+import shutil
+import signal
+
+import pytest
+
+from lake import TIMEOUT, child
+from martlet_server import wait_for
+from mysql_server import MySQLServer
+from postgres_server import PASSWORD, PostgresServer
+from random_sql import RandomTable, database_rows
+from test_capture import lake  # noqa: F401
+from test_postgres import source
+
+pytestmark = pytest.mark.slow
+SEEDS, FIRST_SEED = int(os.environ.get("SEEDS", "8")), int(os.environ.get("SEED", "1"))
+ROUNDS = ["calm", "node-tables", "calm", "node-connect", "calm", "lose the log", "node", "calm"]
+POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
+PLAIN, TWO = "id int PRIMARY KEY, a text", "(1, 'x'), (2, 'y')"
+
+
+class Database:
+    """A server whose schema or database `shop` has the tables."""
+
+    def __init__(self, lake, dialect="postgres"):  # noqa: F811
+        self.lake, self.is_postgres = lake, dialect == "postgres"
+        if self.is_postgres:
+            self.server = PostgresServer()
+            lake.callback(shutil.rmtree, self.server.folder)
+            lake.callback(self.server.stop, "immediate")
+        else:
+            self.server = lake.enter_context(contextlib.closing(MySQLServer()))
+        self.sql("CREATE SCHEMA shop")
+
+    def sql(self, text):
+        return self.server.sql("postgres", text) if self.is_postgres else self.server.sql(text)
+
+    def capture(self):
+        config = {"database.user": "postgres", "database.password": PASSWORD}
+        config = config if self.is_postgres else self.server.config("db")
+        scheme, name = ("postgresql", "postgres") if self.is_postgres else ("mariadb", "shop")
+        self.lake.tool(
+            "tables", "capture", "--name", "db", "--connect", f"http://127.0.0.1:{self.lake.api.port}",
+            "--database", f"{scheme}://{config['database.user']}@127.0.0.1:{self.server.port}/{name}",
+            "--config", f"database.password={config['database.password']}",
+            *["--config", "martlet.table.check.interval.ms=500"] * self.is_postgres,
+            "--topic-config", "martlet.table.commit.interval.ms=300")
+
+    def connect(self, **settings):
+        """Creates a connector with Debezium's defaults."""
+        self.lake.api.call("PUT", "/connectors/inventory/config", source(self.server, "postgres", "db", **{
+            "snapshot.mode": "when_needed", "topic.creation.default.partitions": "1",
+            "topic.creation.default.replication.factor": "1", "topic.creation.default.martlet.table.mode": "cdc",
+            "topic.creation.default.martlet.table.commit.interval.ms": "300"} | settings), 201)
+
+    def lose_log(self):
+        if self.is_postgres:
+            wait_for(lambda: self.sql("SELECT active FROM pg_replication_slots") == "f\n", "idle slot", TIMEOUT, 0.1)
+            self.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots")
+            return
+
+        def purge():
+            self.sql(f"PURGE BINARY LOGS TO '{self.sql('SHOW MASTER STATUS').split()[0]}'")
+            return len(self.sql("SHOW BINARY LOGS").splitlines()) == 1
+
+        self.server.disconnect_readers()
+        self.sql("FLUSH BINARY LOGS")
+        wait_for(purge, "purged binlog", TIMEOUT, 0.2)
+
+
+def table_rows(lake, name):  # noqa: F811
+    """Returns the rows of a database table's copy with all of their columns, in the order of their keys."""
+    rows = lake.rows(f"db_{name.replace('.', '_')}")
+    assert not any(row.get("_kafka_overflow") for row in rows), rows
+    rows = [{key: one for key, one in row.items() if not key.startswith("_kafka_")} for row in rows]
+    return sorted(rows, key=lambda row: row.get("id", row.get("ident")) or 0)
+
+
+def converge(lake, database, tables):  # noqa: F811
+    """Waits until each table equals its database table or, if that cannot be followed, is stopped for that reason."""
+    expected, waiting, found = database_rows(database.sql, tables), list(tables), {}
+
+    def is_right(table, status):
+        found[table.name] = status
+        if table.problem:
+            return status.get("state") == "stopped" and table.problem in status["lastError"]
+        if status.get("state") != "running" or status["lagRecords"] != 0:
+            return False
+        found[table.name] = status, table_rows(lake, table.name)
+        return found[table.name][1] == expected[table.name] and not status["badRecords"] and not status["caveats"]
+
+    def are_right():
+        statuses = lake.statuses()
+        waiting[:] = [one for one in waiting if not is_right(one, statuses.get(f"db.{one.name}", {}))]
+        return not waiting
+
+    try:
+        wait_for(are_right, "equal tables", TIMEOUT + SEEDS, 0.5)
+    except AssertionError:
+        name = waiting[0].name
+        pytest.fail(
+            f"{[one.name for one in waiting]} differ. Expected {waiting[0].problem or expected[name]!s:.2000}\n"
+            f"found {found[name]!s:.3000}\n{lake.api.get('/connectors/db/status')}\n{lake.tails()}")
+
+
+@pytest.mark.parametrize("dialect", [POSTGRES, pytest.param("mariadb", marks=pytest.mark.mariadb)])
+def test_random_tables_equal_their_database(lake, dialect):  # noqa: F811
+    database, chance = Database(lake, dialect), random.Random(FIRST_SEED)
+    tables = [RandomTable(dialect, f"shop.t{seed}", seed) for seed in range(FIRST_SEED, FIRST_SEED + SEEDS)]
+    had_problem = set()
+
+    def change(count):
+        steps = [(table.name, table.step()) for _ in range(count) for table in tables]
+        had_problem.update(name for name, step in steps if step.problem or step.kind == "recreate")
+        database.sql("".join(step.script for _, step in steps))
+
+    database.sql("".join(table.create().script for table in tables))
+    database.capture()
+    converge(lake, database, tables)
+    for accident in ROUNDS:
+        if accident == "lose the log":
+            lake.node.kill()
+        change(chance.randint(1, 3))
+        if accident == "lose the log":
+            database.lose_log()
+        elif accident == "node":
+            lake.node.kill()
+        elif accident != "calm":
+            os.kill(wait_for(lambda one=accident: child(lake.node, one), accident, TIMEOUT, 0.1), signal.SIGKILL)
+        if accident in ("lose the log", "node"):
+            lake.start()
+        change(2)
+        converge(lake, database, tables)
+    # Only a table without a key, or one that was dropped, may ever have stopped.
+    stopped = {line.split("table kafka.db_")[1].split()[0].replace("_", ".")
+               for line in lake.node.tail(10**6).splitlines() if " is stopped: " in line}
+    assert stopped <= had_problem, stopped - had_problem
+    followed = [table for table in tables if not table.problem]
+    for table in chance.sample(followed, min(len(followed), max(2, SEEDS // 10))):
+        lake.repair("verify", f"db.{table.name}")
+        lake.repair("verify", f"db.{table.name}", "--database")
+    lake.repair("rebuild", f"db.{followed[0].name}")
+    converge(lake, database, tables)
+
+
+# The columns, the first rows, a migration, and a part of the reason why the table stops; None if it must not.
+MIGRATIONS = {
+    "truncated": (PLAIN, TWO, "TRUNCATE @; INSERT INTO @ VALUES (3, 'z')", None),
+    "key_widened": (PLAIN, TWO, "ALTER TABLE @ ALTER id TYPE bigint; UPDATE @ SET a = 'z'; DELETE FROM @ WHERE id = 2", None),
+    "units": ("id int PRIMARY KEY, at time(0)", "(1, '10:00'), (2, '10:00')",
+              "ALTER TABLE @ ALTER at TYPE time; UPDATE @ SET at = at WHERE id = 1", None),
+    "key_renamed": (PLAIN, TWO, "ALTER TABLE @ RENAME id TO n; DELETE FROM @ WHERE n = 2", "fields of the key"),
+    "key_extended": (f"{PLAIN}, t int NOT NULL DEFAULT 1", TWO,
+                     "ALTER TABLE @ DROP CONSTRAINT key_extended_pkey, ADD PRIMARY KEY (t, id); UPDATE @ SET a = 'z'",
+                     "fields of the key"),
+    "zoned": ("id int PRIMARY KEY, at timestamp", "(1, '2024-03-01')",
+              "ALTER TABLE @ ALTER at TYPE timestamptz; UPDATE @ SET at = at", '"at" has changed'),
+    "finer": ("id int PRIMARY KEY, p numeric(9, 2)", "(1, 1.25)",
+              "ALTER TABLE @ ALTER p TYPE numeric(12, 4); UPDATE @ SET p = 1.2345", '"p" has changed'),
+    "epoch": ("id int PRIMARY KEY, at bigint", "(1, 1709287200), (2, 1709287200)",
+              "ALTER TABLE @ ALTER at TYPE timestamp USING to_timestamp(at); UPDATE @ SET at = at WHERE id = 1",
+              '"at" has changed'),
+    "large": (f"{PLAIN}, n int", "(1, (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i), 1)",
+              "UPDATE @ SET n = 2", "placeholder")}
+# Changes that no event of such a connector shows.
+UNSEEN = {
+    "nulls": ("id int PRIMARY KEY, a text DEFAULT 'new'", "(1, NULL)", "UPDATE @ SET a = NULL"),
+    "generated": ("id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (2 * n) STORED", "(1, 1)", "UPDATE @ SET n = 5"),
+    "shifted": ("id int PRIMARY KEY DEFERRABLE, a text", TWO, "ALTER TABLE @ REPLICA IDENTITY FULL; UPDATE @ SET id = id + 1"),
+    "created_again": (PLAIN, TWO, f"DROP TABLE @; CREATE TABLE @ ({PLAIN}); INSERT INTO @ VALUES (1, 'new')"),
+    "column_again": (PLAIN, TWO, "ALTER TABLE @ DROP a; ALTER TABLE @ ADD a text; INSERT INTO @ VALUES (3)")}
+
+
+def migrate(lake, database, cases):  # noqa: F811
+    """Creates the tables and a connector with Debezium's defaults. Returns a function that waits for the connector."""
+    def settle():
+        mark = int(database.sql("INSERT INTO shop.mark DEFAULT VALUES; SELECT max(id) FROM shop.mark"))
+        wait_for(lambda: lake.statuses().get("db.shop.mark", {}).get("lagRecords") == 0
+                 and {"id": mark} in table_rows(lake, "shop.mark"), "mark", TIMEOUT, 0.3)
+
+    database.sql("CREATE TABLE shop.mark (id serial PRIMARY KEY);" + "".join(
+        f"CREATE TABLE shop.{name} ({one[0]}); INSERT INTO shop.{name} VALUES {one[1]};" for name, one in cases.items()))
+    database.connect(**{"skipped.operations": "none"})
+    settle()
+    return settle
+
+
+@pytest.mark.postgres
+def test_another_connector_stops_the_table_or_is_named_as_a_caveat(lake):  # noqa: F811
+    database, cases = Database(lake), MIGRATIONS | UNSEEN
+    settle = migrate(lake, database, cases)
+    for name, case in cases.items():
+        database.sql(case[2].replace("@", f"shop.{name}"))
+    settle()
+    for name, (*_, reason) in MIGRATIONS.items():
+        if reason:
+            lake.await_state(f"db.shop.{name}", "stopped", reason)
+            lake.follow_advice(f"db.shop.{name}", "rebuild")
+        lake.catch_up(f"db.shop.{name}")
+        lake.repair("verify", f"db.shop.{name}", "--database")
+    assert [row["at"] for row in table_rows(lake, "shop.units")] == [36_000_000] * 2
+    assert table_rows(lake, "shop.key_widened") == [{"id": 1, "a": "z"}]
+    for name in UNSEEN:
+        topic = f"db.shop.{name}"
+        assert "Can differ from its database" in lake.tool("tables", "--describe", "--topic", topic)
+        assert "differs from its database" in lake.repair("verify", topic, "--database", code=1)
+        lake.repair("rebuild", topic)
+        lake.repair("verify", topic, "--database")
+        assert lake.statuses()[topic]["caveats"] == []
+    assert table_rows(lake, "shop.nulls") == [{"id": 1, "a": None}]
+    assert table_rows(lake, "shop.generated") == [{"id": 1, "n": 5, "twice": 10}]
+
+
+@pytest.mark.postgres
+def test_a_second_snapshot_that_lacks_rows_stops_the_table(lake):  # noqa: F811
+    database = Database(lake)
+    settle = migrate(lake, database, dict.fromkeys(["same", "kept", "rebuilt"], (PLAIN, TWO)))
+    lake.api.call("PUT", "/connectors/inventory/stop", None, 204)
+    database.lose_log()
+    database.sql("DELETE FROM shop.kept WHERE id = 2; DELETE FROM shop.rebuilt WHERE id = 2; UPDATE shop.same SET a = 'z'")
+    lake.api.call("PUT", "/connectors/inventory/resume", None, 202)
+    settle()
+    for name in "kept", "rebuilt":
+        lake.await_state(f"db.shop.{name}", "stopped", "lacks 1 of the table's rows")
+    lake.follow_advice("db.shop.kept", "resume")
+    lake.follow_advice("db.shop.rebuilt", "rebuild")
+    assert [len(table_rows(lake, f"shop.{name}")) for name in ("same", "kept", "rebuilt")] == [2, 2, 1]
+    assert all(one["state"] == "running" for one in lake.statuses().values())
