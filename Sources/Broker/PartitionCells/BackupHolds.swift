@@ -1,7 +1,7 @@
 import KafkaWire
 
-/// The work on a log that waits while a recovery point, a backup or a comparison needs it
-/// unchanged.
+/// The work on a log that waits while a recovery point, a backup, a comparison or a table needs
+/// it unchanged.
 package struct BackupHolds {
     /// On `__transaction_state`: the monotonic time in ms until which commits wait.
     package var commitsUntilMs = Int64.min
@@ -15,4 +15,6 @@ package struct BackupHolds {
     package var pausesCleaner: Bool { isUploadingCleaned || isCompared }
     /// Whether DeleteRecords and the pruning of share state must leave the log start offset.
     package var keepsStart = false
+    /// The first offset that the topic's table is not known to have (`PartitionCell.tableHold`).
+    package var tableOffset = Offset.zero
 }

@@ -12,6 +12,9 @@ extension Controller {
         let isFrozen =
             configs.flag(.martletReadOnly) || configs.numberIfSet(.martletRemoteDeleting) != nil
         config.access = access(to: topic, isFrozen: isFrozen)
+        if image.configs.tableTopics.contains(topic) {
+            config.tableWaitMs = configs.number(.martletTableRetentionWaitMs)
+        }
         guard !stores.isEmpty, let mode = tieringMode(of: topic) else { return config }
         let store = if case .readOnly = mode { stores.source } else { stores.own }
         if store != nil { config.tiering = TieringConfig(mode, configs) }

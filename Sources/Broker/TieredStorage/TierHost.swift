@@ -70,6 +70,8 @@ package protocol TierHost: Sendable {
     func onlineDirectory() -> String?
     /// Returns the bytes at `path` that the logs do not need; `nil` if that is unknown. Blocks.
     func spareBytes(at path: String) -> Int64?
+    /// Returns whether a log directory rejects produce requests for lack of space.
+    func isFull(_ directory: String) -> Bool
 }
 
 extension TierHost {

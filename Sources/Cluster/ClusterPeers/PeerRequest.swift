@@ -43,6 +43,8 @@ public enum PeerLane: Hashable, Sendable {
     case comparison
     /// The steps of a recovery point, one of which waits for transaction markers.
     case recoveryPoint
+    /// Queries for the offsets of tables, whose responses wait for replication.
+    case tableOffsets
     /// Fetches of the replica fetcher with this number.
     case replica(Int32)
 }

@@ -62,6 +62,8 @@ public struct LogConfig: Sendable, Equatable {
     package var isReadOnly = false
     /// The restriction by a link or by `martlet.read.only`.
     package var access = LogAccess.writable
+    /// `martlet.table.retention.wait.ms` if the topic is a table, and otherwise 0.
+    package var tableWaitMs: Int64 = 0
 
     public init() {}
 }

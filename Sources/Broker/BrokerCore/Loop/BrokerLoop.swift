@@ -45,6 +45,7 @@ public final class BrokerLoop {
     let fetchers = ReplicaFetchers()
     private let withdrawalDriver = WithdrawalDriver()
     private let repairs = ReplicaRepairs()
+    private let tableOffsets = TableOffsetPoll()
     private lazy var comparisons = view.scrub?.comparisons.map { LoopComparisonHost(self, $0) }
     private var links: LoopLinks?
     let meter = LoopMeter()
@@ -66,6 +67,7 @@ public final class BrokerLoop {
         fetchSessions = FetchSessions(slots: limits.fetchSessions)
         fetchers.reconcile(on: self)
         repairs.viewChanged(on: self)
+        tableOffsets.viewChanged(on: self)
         followLinks()
     }
 
@@ -188,6 +190,7 @@ public final class BrokerLoop {
         emit(.wake(fetchSessions.viewChanged()))
         fetchers.reconcile(on: self)
         repairs.viewChanged(on: self)
+        tableOffsets.viewChanged(on: self)
         followLinks()
     }
 

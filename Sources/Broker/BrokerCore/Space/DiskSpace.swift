@@ -37,6 +37,9 @@ public final class DiskSpace: @unchecked Sendable {
     /// The directories that reject produce requests.
     public var fullDirectories: [String] { all.filter(\.isFull).map(\.path) }
 
+    /// Returns whether a directory rejects produce requests.
+    func isFull(_ path: String) -> Bool { all.contains { $0.isFull && $0.path == path } }
+
     /// Applies a value of `martlet.disk.min.free.bytes`.
     func configure(minFreeBytes: Int64) {
         lock.locked {

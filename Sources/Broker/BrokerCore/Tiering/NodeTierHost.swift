@@ -90,6 +90,8 @@ package struct NodeTierHost: TierHost {
     package func spareBytes(at path: String) -> Int64? {
         view.directories.space.spareBytes(at: path)
     }
+
+    package func isFull(_ directory: String) -> Bool { view.directories.space.isFull(directory) }
 }
 
 extension BrokerLoop: TierLoop {

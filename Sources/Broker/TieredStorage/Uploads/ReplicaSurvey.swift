@@ -167,15 +167,36 @@ struct ReplicaSurvey: Sendable {
         }
         let retention = TotalRetention(
             lineage, remote: catalog?.segments ?? [], closed: closed, localBytes: bytes)
-        return try retention.expiredEnd(config, highWatermark: highWatermark, nowMs: expiryMs) {
-            offset throws(LogError) -> Int64 in
-            var found = try timestamp(ofSegmentAt: offset, localStart: localStart)
-            if !found.checks.isEmpty, expiryMs.saturatingDifference(found.ms) > config.retentionMs {
-                try outcome.verify(found.checks, of: cell)
-                found = try timestamp(ofSegmentAt: offset, localStart: localStart)
+        func end(under hold: TableHold?) throws(LogError) -> Offset? {
+            let minAgeMs = min(config.retentionMs, hold?.waitMs ?? .max)
+            return try retention.expiredEnd(
+                config, highWatermark: highWatermark, nowMs: expiryMs, hold: hold
+            ) { offset throws(LogError) in
+                try verifiedTimestamp(at: offset, localStart, ifOlderThan: minAgeMs, &outcome)
             }
-            return found.checks.isEmpty ? found.ms : .max
         }
+        let (hold, uploadedEnd) = cell.locked { (cell.tableHold, $0.log.uploadedEnd) }
+        // Local retention frees the uploaded segments, so only the others can fill the disk.
+        if hold != nil, host.isFull(cell.logDirectory), let unheld = try end(under: nil),
+            unheld > uploadedEnd ?? .zero
+        {
+            return unheld
+        }
+        return try end(under: hold)
+    }
+
+    /// Returns the largest timestamp of a local segment, or `.max` while it is unverified. Verifies
+    /// it if the segment seems to be older than `minAgeMs`.
+    private func verifiedTimestamp(
+        at offset: Offset, _ localStart: Offset, ifOlderThan minAgeMs: Int64,
+        _ outcome: inout MaintenanceOutcome
+    ) throws(LogError) -> Int64 {
+        var found = try timestamp(ofSegmentAt: offset, localStart: localStart)
+        if !found.checks.isEmpty, expiryMs.saturatingDifference(found.ms) > minAgeMs {
+            try outcome.verify(found.checks, of: cell)
+            found = try timestamp(ofSegmentAt: offset, localStart: localStart)
+        }
+        return found.checks.isEmpty ? found.ms : .max
     }
 
     /// Returns the largest timestamp of a local segment, and the checks that must confirm it.

@@ -51,10 +51,15 @@ extension PartitionLog {
     /// Advances the log start offset past the segments below `end` that are past retention, and
     /// returns the reason for each. A segment expires by age only once its timestamp is verified
     /// (`timestampChecksAwaitedByRetention`).
-    package func expire(now: Int64, upTo end: Offset) throws(LogError) -> [RetentionPlan.Reason] {
+    ///
+    /// - Parameter hold: the records that the topic's table still needs.
+    package func expire(now: Int64, upTo end: Offset, hold: TableHold? = nil) throws(LogError)
+        -> [RetentionPlan.Reason]
+    {
         advanceTime(to: now)
         guard expiresOwnRecords else { return [] }
-        let plan = try verifiedPart(of: self.plan(config, now: now, upTo: end))
+        let expired = try verifiedPart(of: self.plan(config, now: now, upTo: end))
+        let plan = try unheldPart(of: expired, hold, now: now)
         guard plan.count > 0 else { return [] }
         if plan.rollsActiveSegment {
             sometimes(.retentionRollsSegment)

@@ -40,9 +40,10 @@ package struct TotalRetention {
     ///
     /// - Parameters:
     ///   - nowMs: milliseconds since 1970.
+    ///   - hold: the records that the topic's table still needs.
     ///   - localTimestamp: returns the largest timestamp of the local segment at an offset.
     package func expiredEnd(
-        _ config: LogConfig, highWatermark: Offset, nowMs: Int64,
+        _ config: LogConfig, highWatermark: Offset, nowMs: Int64, hold: TableHold? = nil,
         localTimestamp: (Offset) throws(LogError) -> Int64
     ) throws(LogError) -> Offset? {
         guard config.delete else { return nil }
@@ -50,13 +51,21 @@ package struct TotalRetention {
         var end: Offset?
         for part in parts where part.offsets.upperBound <= highWatermark {
             remaining -= part.size
-            if config.retentionBytes < 0 || remaining < config.retentionBytes {
-                guard config.retentionMs >= 0 else { break }
-                let timestamp =
-                    if let known = part.maxTimestamp { known } else {
-                        try localTimestamp(part.offsets.lowerBound)
-                    }
-                guard nowMs.saturatingDifference(timestamp) > config.retentionMs else { break }
+            func timestamp() throws(LogError) -> Int64 {
+                if let known = part.maxTimestamp { return known }
+                return try localTimestamp(part.offsets.lowerBound)
+            }
+            let isExcess = config.retentionBytes >= 0 && remaining >= config.retentionBytes
+            if !isExcess {
+                guard config.retentionMs >= 0,
+                    nowMs.saturatingDifference(try timestamp()) > config.retentionMs
+                else { break }
+            }
+            if let hold, part.offsets.upperBound > hold.offset {
+                let since = try timestamp().saturatingSum(isExcess ? 0 : config.retentionMs)
+                if hold.keeps(segmentEndingAt: part.offsets.upperBound, since: since, now: nowMs) {
+                    break
+                }
             }
             end = part.offsets.upperBound
         }

@@ -138,6 +138,28 @@ import Testing
         #expect(found.groups.flatMap(\.topics).map(\.name) == ["orders"])
     }
 
+    /// Brokers need the tables' offsets for retention, and no others.
+    @Test func clusterActionRevealsOnlyTheOffsetsOfTables() throws {
+        let groups = ["martlet-tables", "readers"]
+        for group in groups {
+            let commit = OffsetCommitRequest(
+                groupID: group,
+                topics: [
+                    .init(
+                        name: "orders", partitions: [.init(partitionIndex: 0, committedOffset: 0)])
+                ])
+            _ = try guarded.admin.call(commit, version: 9)
+        }
+        func topics() throws -> [[String]] {
+            let request = OffsetFetchRequest(groups: groups.map { .init(groupID: $0, topics: nil) })
+            return try alice.call(request, version: 9).groups.map { $0.topics.map(\.name) }
+        }
+        try guarded.set([])
+        #expect(try topics() == [[], []])
+        try guarded.set([allow(.clusterAction, .cluster, ACLResource.clusterName)])
+        #expect(try topics() == [["orders"], []])
+    }
+
     /// The broker forwards the client's principal, and the controller authorizes that principal.
     @Test func controllerAuthorizesForwardedClient() throws {
         try guarded.set([allow(.create, .topic, "alices")])

@@ -1,6 +1,7 @@
 import KafkaCoordinators
 import KafkaProtocol
 import KafkaWire
+import PartitionCells
 
 extension API {
     static let offsetCommit = API(
@@ -34,15 +35,25 @@ private struct GroupOffsetsHandler {
         let version = context.apiVersion
         let groups = version >= 8 ? request.groups : [request.onlyGroup]
         let parts = groups.map { group in
-            GatheredPart<GroupMachine>(
-                cell: loop.groupShard(of: group.groupID, for: .describe, context)
+            // Brokers read the tables' offsets for retention, and may have no other ACL (ADR 87).
+            let isPeer =
+                group.groupID == TableOffsetQuery.group
+                && loop.view.allows(.clusterAction, context, auditsDenial: false)
+            let local = isPeer ? loop.view.groupShard(of: group.groupID) : nil
+            return GatheredPart<GroupMachine>(
+                cell: local.map { .success($0) }
+                    ?? loop.groupShard(of: group.groupID, for: .describe, context)
             ) {
                 OffsetFetchResponse(groups: [group.refusal($0)])
             } operation: { [view = loop.view] machine, caller, _ in
                 if request.requireStable { machine.confirmLeadership(for: group.groupID) }
                 machine.fetchOffsets(
                     group, requireStable: request.requireStable, version: version, caller
-                ) { view.allows(.describe, .topic, $0, context, auditsDenial: group.topics != nil) }
+                ) {
+                    isPeer
+                        || view.allows(
+                            .describe, .topic, $0, context, auditsDenial: group.topics != nil)
+                }
             }
         }
         loop.gather(context, parts) { parts in

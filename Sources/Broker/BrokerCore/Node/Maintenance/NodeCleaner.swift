@@ -342,11 +342,7 @@ public final class NodeCleaner: @unchecked Sendable {
                 let candidate = try cell.lookUp {
                     replica throws(LogError) -> CleaningSchedule.Candidate? in
                     guard !replica.log.isRetired, !replica.log.hasDamage else { return nil }
-                    let limit = cell.holds.pausesCleaner ? .zero : cell.holds.cleanableEnd
-                    let range = try replica.log.cleanableRange(
-                        checkpoint: view.directories.cleanedOffset(
-                            of: cell.topicPartition, in: cell.logDirectory),
-                        highWatermark: min(replica.confirmedHighWatermark, limit), now: now)
+                    let range = try cell.cleanableRange(replica, view.directories, now: now)
                     return .init(
                         topicPartition: cell.topicPartition, range: range,
                         minCleanableDirtyRatio: replica.log.config.minCleanableDirtyRatio)
@@ -383,6 +379,18 @@ extension PartitionReplica {
 }
 
 extension PartitionCell {
+    /// Returns the range that the locked replica may compact, within all its holds.
+    fileprivate func cleanableRange(
+        _ replica: PartitionReplica, _ directories: any DirectoryAccess, now: Int64
+    ) throws(LogError) -> CleanableRange {
+        let checkpoint = directories.cleanedOffset(of: topicPartition, in: logDirectory)
+        let hold = tableHold.flatMap { directories.space.isFull(logDirectory) ? nil : $0 }
+        let end = min(
+            replica.confirmedHighWatermark, holds.pausesCleaner ? .zero : holds.cleanableEnd,
+            try replica.log.cleanableEnd(under: hold, checkpoint: checkpoint, now: now))
+        return try replica.log.cleanableRange(checkpoint: checkpoint, highWatermark: end, now: now)
+    }
+
     /// Makes the manifest allow for the swap that `work` has ready. Returns the requests to wake.
     fileprivate func announceSwap(
         _ work: CleanerWork, _ durability: Durability

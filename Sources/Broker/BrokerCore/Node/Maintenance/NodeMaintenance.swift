@@ -114,7 +114,7 @@ public struct NodeMaintenance: Sendable {
                 guard replica.currentEpoch != nil else { return [] }
                 return try replica.log.timestampChecksAwaitedByRetention(
                     now: now, highWatermark: replica.highWatermark,
-                    expiringUpTo: replica.retentionEnd)
+                    expiringUpTo: limits(of: cell, replica).end)
             }
         }
         let checks = try awaitedChecks()
@@ -146,9 +146,20 @@ public struct NodeMaintenance: Sendable {
         guard replica.currentEpoch != nil else { return [] }
         replica.log.expireProducers(now: now)
         let start = replica.log.logStartOffset
-        let reasons = try replica.log.expire(now: now, upTo: replica.retentionEnd)
+        let (end, hold) = limits(of: cell, replica)
+        let reasons = try replica.log.expire(now: now, upTo: end, hold: hold)
         if replica.log.logStartOffset > start { outcome.wakes += replica.logStartOffsetMoved() }
         return reasons
+    }
+
+    /// Returns how far a locked replica may expire records. In a full directory it waits neither
+    /// for the topic's table nor for a leader that does (ADR 87).
+    private func limits(of cell: PartitionCell, _ replica: PartitionReplica)
+        -> (end: Offset, hold: TableHold?)
+    {
+        guard let hold = cell.tableHold else { return (replica.retentionEnd, nil) }
+        return view.directories.space.isFull(cell.logDirectory)
+            ? (replica.confirmedHighWatermark, nil) : (replica.retentionEnd, hold)
     }
 
     private func report(_ result: RetentionResult, of log: PartitionLog) {

@@ -13,6 +13,12 @@ extension GroupMachine {
             + offsets.pending.sorted { $0.key < $1.key }
             .flatMap { $0.value.positions(in: topic, id, isPending: true) }
     }
+
+    /// Returns one group's committed offsets in a topic, by partition.
+    package func offsets(of group: String, in topic: String, _ id: KafkaUUID) -> [Int32: Int64] {
+        (offsets.committed.partitions(group, topic) ?? [:])
+            .filter { $0.value.topicID == .zero || $0.value.topicID == id }.mapValues(\.offset)
+    }
 }
 
 extension GroupPartitionMap<CommittedOffset> {
