@@ -72,6 +72,32 @@ import Testing
         #expect(try cluster.create(TopicName.tables, configs: [mode: "append"]).errorMessage != nil)
     }
 
+    @Test func namesMustDifferByMoreThanCase() throws {
+        var cluster = try cluster()
+        try cluster.create("Orders", configs: [mode: "append"])
+        func error(_ topic: String, _ name: String?) throws -> String? {
+            var configs: [String: String?] = [mode: "append"]
+            if let name { configs["martlet.table.name"] = name }
+            return try cluster.create(topic, configs: configs).errorMessage
+        }
+        for name in [nil, "kafka.ORDERS", "Kafka.other", "KAFKA.eu.other", "kafka_Errors.other"] {
+            #expect(try error("orders", name)?.contains("only by case") == true, "\(name ?? "")")
+        }
+        #expect(try error("orders", "shop.orders") == nil)
+        #expect(try error("nested", "kafka.orders.lines") == nil)
+    }
+
+    @Test func anExistingPairOfNamesKeepsWorking() throws {
+        var cluster = try cluster()
+        try cluster.create("A", configs: [mode: "append"])
+        try cluster.create("a")
+        let record = ConfigRecord(.topic("a"), mode, "append")
+        try cluster.apply(Decision((), records: [.configRecord(record)]))
+        #expect(try alter(&cluster, "martlet.table.errors", "stop") == nil)
+        #expect(try alter(&cluster, "martlet.table.name", "kafka.b") == nil)
+        #expect(try alter(&cluster, "martlet.table.name", nil)?.contains("only by case") == true)
+    }
+
     @Test func partitioningHasTheSyntaxOfApachesConnector() throws {
         let configs = [mode: "upsert", "martlet.table.partition.by": "a.b, days(t),bucket( k, 16)"]
         let terms = try #require(try TableSettings(topic: "t", configs: configs)).partitioning

@@ -39,16 +39,29 @@ extension Controller {
             return "no broker has a warehouse. Set martlet.table.warehouse on a broker and "
                 + "restart it."
         }
-        let owner = image.configs.tableTopics.sorted().first { other in
-            let configs = image.configs[.topic(other)].texts
+        return nameConflict(of: table, ofTopic: name).map {
+            $0 + " Set another martlet.table.name."
+        }
+    }
+
+    /// Returns why a table's name cannot be told from that of another topic's table.
+    private func nameConflict(of table: TableSettings, ofTopic name: String) -> String? {
+        func stored(_ topic: String) -> TableSettings? {
             // An invalid config names no table, and its topic's status reports the error.
-            return other != name
-                && (try? TableSettings(topic: other, configs: configs))?.fullName == table.fullName
+            try? TableSettings(topic: topic, configs: image.configs[.topic(topic)].texts)
         }
-        return owner.map {
-            "topic \($0) already writes the table \(table.fullName). Set another "
-                + "martlet.table.name."
+        // Earlier releases accepted names that differ only by case.
+        let isNew = stored(name)?.fullName != table.fullName
+        for topic in image.configs.tableTopics.sorted() where topic != name {
+            guard let other = stored(topic) else { continue }
+            if other.fullName == table.fullName {
+                return "topic \(topic) already writes the table \(table.fullName)."
+            }
+            guard isNew, table.differsOnlyByCase(from: other) else { continue }
+            return "the table \(table.fullName) or its namespace differs only by case from "
+                + "\(other.fullName) of topic \(topic), so query engines would confuse them."
         }
+        return nil
     }
 
     /// Requires READ on a topic to change its table configs, which copy its records elsewhere.
@@ -64,6 +77,24 @@ extension Controller {
 
     fileprivate static func tableConfigs(_ configs: [String: String]) -> [String: String] {
         configs.filter { $0.key.hasPrefix(TableConfigs.prefix) }
+    }
+}
+
+extension TableSettings {
+    /// Returns whether the first part in which two tables' names differ, or those of their error
+    /// tables, differs only by case.
+    fileprivate func differsOnlyByCase(from other: TableSettings) -> Bool {
+        namespaces.contains { own in
+            other.namespaces.contains { theirs in
+                let parts = own == theirs ? zip([name], [other.name]) : zip(own, theirs)
+                return parts.first { $0 != $1 }.map { $0.lowercased() == $1.lowercased() } ?? false
+            }
+        }
+    }
+
+    /// The namespaces of the table and of its error table.
+    private var namespaces: [[String]] {
+        [namespace, namespace.dropLast() + namespace.suffix(1).map { $0 + Self.errorSuffix }]
     }
 }
 
