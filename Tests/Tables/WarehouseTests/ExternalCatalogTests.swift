@@ -1,3 +1,4 @@
+import Foundation
 import Iceberg
 import NIOCore
 import NIOHTTP1
@@ -12,8 +13,13 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
 
     let script: Mutex<[(status: Int, body: String)]>
     let requests = Mutex<[(line: String, headers: HTTPHeaders, body: String)]>([])
+    /// The headers of every response.
+    let headers: HTTPHeaders
 
-    init(_ script: [(Int, String)]) { self.script = Mutex(script) }
+    init(_ script: [(Int, String)], headers: HTTPHeaders = [:]) {
+        self.script = Mutex(script)
+        self.headers = headers
+    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         let request = unwrapInboundIn(data)
@@ -22,7 +28,8 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
         requests.withLock { $0.append(("\(head.method) \(head.uri)", head.headers, body)) }
         let (status, text) = script.withLock { $0.isEmpty ? (0, "") : $0.removeFirst() }
         guard status != 0 else { return context.close(promise: nil) }
-        let response = HTTPResponseHead(version: .http1_1, status: .init(statusCode: status))
+        let response = HTTPResponseHead(
+            version: .http1_1, status: .init(statusCode: status), headers: headers)
         for part in [
             HTTPServerResponsePart.head(response), .body(.byteBuffer(.init(string: text))),
             .end(nil),
@@ -63,11 +70,14 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
     private let request = CreateTableRequest(
         name: "t", schema: IcebergSchema(fields: [IcebergField(id: 1, name: "n", type: .long)]))
 
-    private func response(at location: String = "s3://bucket/t") throws -> String {
+    private func response(at location: String = "s3://bucket/t", config: [String: String] = [:])
+        throws -> String
+    {
         let uuid = "8a1f2c3e-0000-4000-8000-000000000001"
         let metadata = try TableMetadata(creating: request, location: location, uuid: uuid, now: 0)
         return String(
-            decoding: LoadTableResponse(metadata: metadata, metadataLocation: "m").bytes,
+            decoding: LoadTableResponse(metadata: metadata, metadataLocation: "m", config: config)
+                .bytes,
             as: UTF8.self)
     }
 
@@ -98,6 +108,69 @@ private final class ScriptedCatalog: ChannelInboundHandler, Sendable {
             ]
             #expect(errors.map { $0?.kind } == [load, commit], "\(status) \(body)")
             #expect(server.requests.withLock { $0.count } == 4 && !"\(errors)".contains("t0ken"))
+        }
+    }
+
+    @Test func commitsWithTheTablesOwnTokenAndRenewsIt() throws {
+        let server = ScriptedCatalog([
+            (200, "{}"), (200, try response(config: ["token": "first"])), (200, try response()),
+            (419, ""), (200, try response(config: ["token": "second"])),
+            (401, "no, second"),
+        ])
+        let error = try server.run(["token": "catalog"]) { catalog in
+            _ = try catalog.load(table)
+            _ = try catalog.commit(.init(requirements: [], updates: []), to: table)
+            return try catalog.commit(.init(requirements: [], updates: []), to: table)
+        }
+        let tokens = server.requests.withLock { $0.flatMap { $0.headers["authorization"] } }
+        let expected = ["catalog", "catalog", "first", "first", "catalog", "second"]
+        #expect(tokens == expected.map { "Bearer " + $0 })
+        #expect(error?.kind == .rejected && error?.description.contains("second") == false)
+    }
+
+    @Test(arguments: [
+        (503, "30", 30), (429, "600", 600), (429, "601", 600),
+        (503, "Tue, 05 Jan 2027 12:01:00 GMT", 60), (503, "Tue, 05 Jan 2027 11:00:00 GMT", 0),
+        (503, "soon", 0), (500, "30", 0),
+    ])
+    func sendsNothingUntilRetryAfter(status: Int, header: String, seconds: Int) throws {
+        let server = ScriptedCatalog(
+            [(200, "{}"), (status, ""), (200, try response())],
+            headers: ["Retry-After": header, "Date": "Tue, 05 Jan 2027 12:00:00 GMT"])
+        let error = try server.run { catalog in
+            #expect(throws: CatalogError.self) { try catalog.load(table) }
+            return try catalog.commit(.init(requirements: [], updates: []), to: table)
+        }
+        #expect(server.requests.withLock { $0.count } == (seconds > 0 ? 2 : 3))
+        #expect(error?.kind == (seconds > 0 ? .unavailable : nil))
+        #expect(error?.description.hasSuffix("for \(seconds) s") != false)
+    }
+
+    @Test func continuesAfterRetryAfter() throws {
+        let server = ScriptedCatalog(
+            [(200, "{}"), (429, ""), (200, try response())], headers: ["Retry-After": "1"])
+        let start = ContinuousClock.now
+        let error = try server.run { catalog in
+            while (try? catalog.load(table)) == nil, .now < start + .seconds(60) {
+                Thread.sleep(forTimeInterval: 0.05)
+            }
+            return ()
+        }
+        #expect(error == nil && server.requests.withLock { $0.count } == 3)
+        #expect(.now >= start + .seconds(1))
+    }
+
+    @Test func rejectsRemoteSigningByName() throws {
+        let key = "s3.remote-signing-enabled"
+        let enabled = #"{"defaults":{"\#(key)":"true"}}"#
+        let cases = [
+            (enabled, [:], true), ("{}", [key: "True"], true), (enabled, [key: "false"], false),
+        ]
+        for (service, config, isRejected) in cases {
+            let server = ScriptedCatalog([(200, service), (200, try response(config: config))])
+            let error = try server.run { try $0.load(table) }
+            #expect(error?.kind == (isRejected ? .rejected : nil))
+            #expect(error?.description.contains(key) != false)
         }
     }
 

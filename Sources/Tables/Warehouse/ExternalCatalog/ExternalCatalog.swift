@@ -24,7 +24,7 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
         }
     }
 
-    /// The storage settings that the catalog has sent with a table.
+    /// The storage settings and the token that the catalog has sent with a table.
     private struct Grant {
         let config: [String: String]
         let credentials: [StorageCredential]
@@ -65,7 +65,12 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
     package var isBuiltIn: Bool { false }
 
     package func load(_ table: TableIdentifier) throws(CatalogError) -> LoadedTable {
-        try loaded(table, try fetch(table), failing: .rejected)
+        let response = try fetch(table)
+        if FileLocation(response.metadata.location)?.bucket != nil {
+            let grant = grants.withLock { $0[table] }
+            try checkSupported(grant?.config(for: response.metadata.location) ?? [:])
+        }
+        return try loaded(table, response, failing: .rejected)
     }
 
     package func create(_ request: CreateTableRequest, in namespace: [String])
@@ -104,7 +109,9 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
         var commit = commit
         commit.identifier = table
         let body: [UInt8]
-        do { body = try send(table.namespace, Self.path(of: table), commit.bytes) } catch {
+        do {
+            body = try send(table.namespace, Self.path(of: table), commit.bytes, tokenOf: table)
+        } catch {
             throw error.kind == .alreadyExists ? CatalogError(.conflict, error.description) : error
         }
         return try loaded(table, try parse(table, body, .unknownOutcome), failing: .unknownOutcome)
@@ -160,9 +167,12 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
         "/tables/" + PercentEncoding.encode(table.name)
     }
 
-    private func send(_ namespace: [String], _ path: String, _ body: [UInt8]? = nil)
-        throws(CatalogError) -> [UInt8]
-    {
+    /// - Parameter table: the table whose own token, if it has one, authenticates the request. A
+    ///   load never uses it, because a load is how the token is obtained and renewed.
+    private func send(
+        _ namespace: [String], _ path: String, _ body: [UInt8]? = nil,
+        tokenOf table: TableIdentifier? = nil
+    ) throws(CatalogError) -> [UInt8] {
         let service = try service()
         var headers = service.headers
         let delegation = "x-iceberg-access-delegation"
@@ -172,7 +182,14 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
         let levels = namespace.map { PercentEncoding.encode($0) }.joined(
             separator: service.separator)
         let url = service.base + (namespace.isEmpty ? "" : "/" + levels) + path
-        return try session.send(url, body: body, headers: headers)
+        return try session.send(url, body: body, headers: headers) {
+            wasRejected throws(CatalogError) in
+            guard let table, grants.withLock({ $0[table]?.config["token"] }) != nil else {
+                return nil
+            }
+            if wasRejected { _ = try fetch(table) }
+            return grants.withLock { $0[table]?.config["token"] }
+        }
     }
 
     /// Creates a namespace and its parents, unless they exist.
@@ -242,9 +259,23 @@ package final class ExternalCatalog: IcebergCatalog, Sendable {
         }
         let properties = try service().properties
         let config = grant?.config(for: location) ?? [:]
-        guard config["s3.acl"] ?? properties["s3.acl"] == nil else {
-            throw DataError("the catalog requires s3.acl, which is not supported")
-        }
+        try checkSupported(config)
         return storage.settings.s3.overridden(by: properties).overridden(by: config)
+    }
+
+    /// Throws if a table's config, or else the catalog's, requires a way to access a bucket that is
+    /// not implemented.
+    private func checkSupported(_ config: [String: String]) throws(CatalogError) {
+        let config = try service().properties.merging(config) { $1 }
+        guard config["s3.acl"] == nil else {
+            throw CatalogError(.rejected, "the catalog requires s3.acl, which is not supported")
+        }
+        guard config["s3.remote-signing-enabled"]?.lowercased() != "true" else {
+            throw CatalogError(
+                .rejected,
+                "the catalog requires s3.remote-signing-enabled=true, which is not supported. Turn "
+                    + "remote signing off in the catalog, and either let it vend credentials or "
+                    + "give the node its own")
+        }
     }
 }

@@ -15,7 +15,12 @@ final class RESTSession: Sendable {
         let renewal: ContinuousClock.Instant
     }
 
+    /// The longest pause in seconds that a Retry-After header can cause.
+    private static let maxPauseSeconds: Int64 = 600
+
     private let settings: RESTSettings
+    /// Until when no request is sent, and the error that callers get instead.
+    private let pause = Mutex<(until: ContinuousClock.Instant, error: CatalogError)?>(nil)
     private let token = Mutex<Token?>(nil)
     private let supply: CredentialSupply
     /// The session token of the last signature.
@@ -30,14 +35,21 @@ final class RESTSession: Sendable {
 
     /// Sends a GET request, or a POST request if there is a body. Returns the body of a 2xx.
     ///
-    /// A request is sent again only after 401 or 419, which precede any change.
+    /// A request is sent again only after 401 or 419, which precede any change. After 429 or 503
+    /// with Retry-After, all calls fail with `unavailable` until that time, without a request.
+    ///
+    /// - Parameter ownToken: returns a token that replaces the catalog's, if there is one. Its
+    ///   argument is whether the catalog has rejected the previous one.
     func send(
         _ url: String, query: [(name: String, value: String)] = [], body: [UInt8]? = nil,
-        headers: [String: String] = [:]
+        headers: [String: String] = [:],
+        ownToken: (Bool) throws(CatalogError) -> String? = { _ in nil }
     ) throws(CatalogError) -> [UInt8] {
+        if let pause = pause.withLock({ $0 }), .now < pause.until { throw pause.error }
         var rejected: String?
         while true {
-            let bearer = try bearer(replacing: rejected)
+            let own = try ownToken(rejected != nil)
+            let bearer = if let own { own } else { try bearer(replacing: rejected) }
             var headers = headers.merging(settings.headers) { $1 }
             if let bearer { headers["authorization"] = "Bearer " + bearer }
             if body != nil { headers["content-type"] = "application/json" }
@@ -47,12 +59,39 @@ final class RESTSession: Sendable {
                 throw Self.failure(error, of: url, changes: body != nil)
             }
             if (200..<300).contains(reply.status) { return reply.body }
-            let mayRenew = settings.properties["credential"] != nil && rejected == nil
+            notePause(reply, of: url)
+            let mayRenew = (own ?? settings.properties["credential"]) != nil && rejected == nil
             guard mayRenew, reply.status == 401 || reply.status == 419 else {
                 throw failure(reply, of: url, changes: body != nil, hiding: bearer)
             }
             rejected = bearer
         }
+    }
+
+    /// Starts the pause that a response requires with Retry-After (RFC 9110, section 10.2.3).
+    private func notePause(_ reply: HTTPReply, of url: String) {
+        guard reply.status == 429 || reply.status == 503,
+            let seconds = Self.retryAfter(reply).map({ min($0, Self.maxPauseSeconds) }), seconds > 0
+        else { return }
+        let error = CatalogError(
+            .unavailable,
+            "\(url) responded with status \(reply.status) and Retry-After, so no request is sent "
+                + "to the catalog for \(seconds) s")
+        let until = ContinuousClock.now + .seconds(seconds)
+        pause.withLock { if until > $0?.until ?? .now { $0 = (until, error) } }
+    }
+
+    /// Returns the seconds of Retry-After. A date counts from the server's own, if it sent one.
+    private static func retryAfter(_ reply: HTTPReply) -> Int64? {
+        func instant(_ header: String) -> Int64? {
+            reply.header(header).flatMap {
+                (try? DatePattern("dd MMM yyyy HH:mm:ss 'GMT'"))?
+                    .milliseconds(String($0.dropFirst("Sun, ".count)))
+            }
+        }
+        if let seconds = reply.header("retry-after").flatMap({ Int64($0) }) { return seconds }
+        let now = instant("date") ?? Int64(Date().timeIntervalSince1970 * 1000)
+        return instant("retry-after").map { ($0 - now + 999) / 1000 }
     }
 
     private func call(
@@ -150,6 +189,7 @@ final class RESTSession: Sendable {
         do { reply = try Self.reply(to: call) } catch {
             throw Self.failure(error, of: url, changes: false)
         }
+        notePause(reply, of: url)
         let json = try? JSONValue(parsing: reply.body)
         guard reply.status == 200, let text = json?["access_token"]?.string,
             !text.utf8.contains(where: { $0 < 0x20 })
