@@ -116,7 +116,7 @@ def test_the_rest_api(new_lake):
         (f"POST {table}/metrics", {}, 204, ""),
         ("POST tables/rename", rename, 204, ""),
         (f"GET {table}", None, 404, "NoSuchTableException"),
-        (f"DELETE {TABLES}/t?purgeRequested=True", None, 400, "does not purge"),
+        (f"DELETE {TABLES}/t?purgeRequested=maybe", None, 400, "true or false"),
         (f"DELETE {TABLES}/t", None, 204, ""),
         ("POST namespaces/shop/register", {"name": "t", "metadata-location": first["metadata-location"]}, 200,
          "00000-"),

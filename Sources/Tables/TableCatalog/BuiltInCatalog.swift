@@ -23,6 +23,8 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
     private let warn: @Sendable (String) -> Void
     /// The last metadata of each table, by UUID.
     private let cache = Mutex<[String: (file: String, size: Int, metadata: TableMetadata)]>([:])
+    /// The UUIDs of the tables that have passed `checkIsCurrent`.
+    private let checked = Mutex<Set<String>>([])
 
     init(_ log: any CatalogLog, _ storage: TableStorage, warn: @escaping @Sendable (String) -> Void)
     {
@@ -40,7 +42,40 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
 
     package func load(_ table: TableIdentifier) throws(CatalogError) -> LoadedTable {
         let state = try log.read()
-        return try load(try state.pointer(of: table), in: state)
+        let pointer = try state.pointer(of: table)
+        let loaded = try load(pointer, in: state)
+        if !pointer.topics.isEmpty { try checkIsCurrent(pointer, loaded.files) }
+        return loaded
+    }
+
+    /// Throws if the warehouse has commits that follow a pointer, as after the restore of a log
+    /// directory. A writer that continued would start a second history, without their rows.
+    ///
+    /// A single later file may be from a failed commit. Each table is checked until it has passed.
+    private func checkIsCurrent(_ pointer: CatalogState.Table, _ files: any TableFiles)
+        throws(CatalogError)
+    {
+        guard !checked.withLock({ $0.contains(pointer.uuid) }) else { return }
+        if let newest = try newestMetadata(after: pointer, files),
+            newest.commits(since: pointer.metadataLocation) ?? 0 > 1,
+            try log.read()[pointer.identifier] == pointer
+        {
+            throw CatalogError(
+                .unavailable,
+                "the catalog has an older state of table \(pointer.identifier) than the warehouse, "
+                    + "as after a restore. If that is intended, move the later metadata files out "
+                    + "of the table's directory. Otherwise register the newest one. "
+                    + NewestMetadata.advice(toRegister: newest.location, as: pointer.identifier))
+        }
+        checked.withLock { _ = $0.insert(pointer.uuid) }
+    }
+
+    private func newestMetadata(after pointer: CatalogState.Table, _ files: any TableFiles)
+        throws(CatalogError) -> NewestMetadata?
+    {
+        try storing {
+            try NewestMetadata(after: pointer.metadataLocation, uuid: pointer.uuid, in: files)
+        }
     }
 
     /// Loads the table of a pointer, as it is or was at some time since `state` was read.
@@ -61,10 +96,14 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
             let state = try log.read()
             let latest = try state.pointer(of: pointer.identifier)
             if latest != pointer, latest.uuid == pointer.uuid { return try load(latest, in: state) }
+            let remedy = try newestMetadata(after: pointer, files).map {
+                "The catalog is older than the warehouse, so register the newest metadata file. "
+                    + NewestMetadata.advice(toRegister: $0.location, as: pointer.identifier)
+            }
             throw CatalogError(
                 .unavailable,
-                "cannot load table \(pointer.identifier): \(error). Restore the file, or drop the "
-                    + "table and register its newest metadata file")
+                "cannot load table \(pointer.identifier): \(error). "
+                    + (remedy ?? "The table has no later metadata file, so restore this one"))
         }
         let metadata = try Self.metadata(bytes, of: file, failing: .unavailable)
         remember(metadata, file, size: bytes.count)
@@ -119,9 +158,10 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         throw CatalogError(
             .unavailable,
             "the topic \(CatalogRecord.topic) has lost this cluster's catalog. To start new "
-                + "tables, delete the file \(note). To continue the old ones, first set "
-                + "martlet.table.mode=none on their topics, and afterward register each table's "
-                + "newest metadata file")
+                + "tables, delete the file \(note). To continue the old ones, set "
+                + "martlet.table.mode=none on their topics, delete that file, create their "
+                + "namespaces, register the newest metadata file of each table and error table, "
+                + "and set the modes again")
     }
 
     private func storing<Value>(_ body: () throws -> Value) throws(CatalogError) -> Value {
@@ -150,7 +190,11 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
     }
 
     /// Adds a table whose metadata file is in the warehouse, such as one that was dropped.
-    func register(_ file: String, as table: TableIdentifier) throws(CatalogError) -> LoadedTable {
+    ///
+    /// - Parameter overwrites: whether to replace a table of that name, whose files then stay.
+    func register(_ file: String, as table: TableIdentifier, overwrites: Bool = false)
+        throws(CatalogError) -> LoadedTable
+    {
         guard storage.settings.admits(tableAt: file) else { throw outside(file) }
         let state = try log.read()
         let files = try files(state)
@@ -161,7 +205,12 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
         let metadata = try Self.metadata(bytes, of: file, failing: .rejected)
         try checkLocations(of: metadata)
         try noteCatalog()
-        try move(nil, to: CatalogState.Table(table, metadata, at: file))
+        let new = CatalogState.Table(table, metadata, at: file)
+        try log.write { [settings = storage.settings] state throws(CatalogError) in
+            guard overwrites, state[table] != nil else { return try state.addition(new, settings) }
+            try state.checkIsApart(new, in: settings)
+            return [CatalogRecord(new)]
+        }
         return LoadedTable(metadata: metadata, metadataLocation: file, files: files)
     }
 
@@ -294,10 +343,7 @@ package final class BuiltInCatalog: IcebergCatalog, Sendable {
 
     private func move(_ old: CatalogState.Table?, to new: CatalogState.Table) throws(CatalogError) {
         try log.write { [settings = storage.settings] state throws(CatalogError) in
-            guard let old else {
-                try state.checkMayAdd(new, in: settings)
-                return state.creation(ofNamespace: new.identifier.namespace) + [CatalogRecord(new)]
-            }
+            guard let old else { return try state.addition(new, settings) }
             guard state[old.identifier] == old else {
                 throw CatalogError(.conflict, "table \(old.identifier) has changed")
             }

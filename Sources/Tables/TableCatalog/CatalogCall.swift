@@ -175,6 +175,7 @@ package struct CatalogCall: Sendable {
                 throw CatalogError(
                     .alreadyExists, "namespace \(levels.joined(separator: ".")) already exists")
             }
+            try state.checkCase(ofNamespace: levels)
             return [CatalogRecord(namespace)]
         }
         return Self.response(namespace)
@@ -253,8 +254,23 @@ package struct CatalogCall: Sendable {
             throw CatalogResponse(
                 status: 403, "Loading table \(route.table) requires \(permission)")
         }
-        return route.operation == .loadTable
-            ? Self.response(try catalog.load(pointer, in: state)) : .done
+        guard route.operation == .loadTable else { return .done }
+        let isBrief = try choice("snapshots", of: ["all", "refs"]) == "refs"
+        let table = try catalog.load(pointer, in: state)
+        let metadata = isBrief ? table.metadata.withReferencedSnapshotsOnly : table.metadata
+        return CatalogResponse(
+            body: LoadTableResponse(metadata: metadata, metadataLocation: table.metadataLocation)
+                .bytes)
+    }
+
+    /// Returns a query parameter in lowercase, or nil if it is absent.
+    private func choice(_ name: String, of values: [String]) throws(CatalogResponse) -> String? {
+        guard let text = query[name] else { return nil }
+        guard values.contains(text.lowercased()) else {
+            throw CatalogResponse(
+                status: 400, "\(name) must be \(values.joined(separator: " or ")), not \(text)")
+        }
+        return text.lowercased()
     }
 
     private func register() throws -> CatalogResponse {
@@ -262,24 +278,39 @@ package struct CatalogCall: Sendable {
         guard let name = json["name"]?.string, let file = json["metadata-location"]?.string else {
             throw DataError("it needs the strings name and metadata-location")
         }
-        guard json["overwrite"]?.boolean != true else {
-            throw CatalogResponse(status: 400, "overwrite is not supported; drop the table first")
-        }
+        guard let overwrites = json["overwrite"].map({ $0 == .null ? false : $0.boolean }) ?? false
+        else { throw DataError("overwrite must be true or false") }
         try checkExists(levels, in: try catalog.log.read())
-        return Self.response(
-            try catalog.register(file, as: TableIdentifier(namespace: levels, name: name)))
+        let table = TableIdentifier(namespace: levels, name: name)
+        return Self.response(try catalog.register(file, as: table, overwrites: overwrites))
     }
 
     private func dropTable() throws -> CatalogResponse {
-        guard query["purgeRequested"]?.lowercased() != "true" else {
-            throw CatalogResponse(
-                status: 400,
-                "The catalog does not purge tables. Drop the table without purging, and then delete its location"
-            )
+        if try choice("purgeRequested", of: ["true", "false"]) == "true" {
+            return try purgeTable()
         }
         try write { [table = route.table] state throws(CatalogError) in
             _ = try state.pointer(of: table)
             return [CatalogRecord(key: CatalogRecord.key(of: table), value: nil)]
+        }
+        return .done
+    }
+
+    private func purgeTable() throws(CatalogError) -> CatalogResponse {
+        let before = try catalog.log.read()
+        let pointer = try before.pointer(of: route.table)
+        let purge = try TablePurge(pointer, in: before, of: catalog)
+        try write { [table = route.table] state throws(CatalogError) in
+            guard try state.pointer(of: table).uuid == pointer.uuid else {
+                throw CatalogError(.unavailable, "table \(table) was replaced; check it and retry")
+            }
+            return [CatalogRecord(key: CatalogRecord.key(of: table), value: nil)]
+        }
+        do { try purge.run() } catch {
+            throw CatalogError(
+                .unknownOutcome,
+                "table \(route.table) was dropped, but files remain in \(pointer.location): \(error)"
+            )
         }
         return .done
     }
@@ -293,6 +324,7 @@ package struct CatalogCall: Sendable {
             var pointer = try state.pointer(of: source)
             try state.checkIsFree(target)
             pointer.identifier = target
+            try state.checkCase(of: pointer, formerly: source)
             let removal = CatalogRecord(key: CatalogRecord.key(of: source), value: nil)
             return state.creation(ofNamespace: target.namespace) + [
                 CatalogRecord(pointer), removal,

@@ -53,8 +53,14 @@ extension CatalogState {
     /// Throws unless a new table's name is free, and its location apart from all others.
     func checkMayAdd(_ new: Table, in warehouse: WarehouseSettings) throws(CatalogError) {
         try checkIsFree(new.identifier)
+        try checkCase(of: new)
+        try checkIsApart(new, in: warehouse)
+    }
+
+    /// Throws if a table's location overlaps that of a table with another name.
+    func checkIsApart(_ new: Table, in warehouse: WarehouseSettings) throws(CatalogError) {
         let own = warehouse.names(of: new.location) ?? []
-        for table in tables.values {
+        for table in tables.values where table.identifier != new.identifier {
             guard let other = warehouse.names(of: table.location),
                 own.isWithin(other) || other.isWithin(own)
             else { continue }
@@ -63,6 +69,14 @@ extension CatalogState {
                 "\(new.location) overlaps the location of table \(table.identifier); choose another, "
                     + "or drop that table")
         }
+    }
+
+    /// Returns the records that add a table and its namespace, or throws as `checkMayAdd` does.
+    func addition(_ new: Table, _ warehouse: WarehouseSettings) throws(CatalogError)
+        -> [CatalogRecord]
+    {
+        try checkMayAdd(new, in: warehouse)
+        return creation(ofNamespace: new.identifier.namespace) + [CatalogRecord(new)]
     }
 
     /// Returns the record that creates a namespace, unless it has one.

@@ -90,6 +90,8 @@ import Testing
         t.files.before = { operation, path in if operation == .delete { Issue.record("\(path)") } }
         for _ in 0..<3 { try t.maintain(after: 4 * KeyedTable.day, mayMoveRows: false) }
         #expect(t.maintenance.problem?.contains("File deletion is on hold") == true)
+        let advisesRegistration = t.maintenance.problem?.contains("Register that file") == true
+        #expect(advisesRegistration == (accident == "restored"))
     }
 
     @Test func onlyOwnOldOrphansAndOldMetadataAreDeleted() throws {

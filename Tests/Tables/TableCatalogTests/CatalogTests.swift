@@ -137,6 +137,46 @@ private struct Administrator: CatalogUser {
         #expect(restored.metadata == first.metadata)
     }
 
+    @Test func anExistingPairOfNamesStillGetsItsErrorTables() throws {
+        let catalog = try catalog()
+        func create(_ namespace: String, _ name: String, topic: String) throws -> LoadedTable {
+            var request = request
+            request.name = name
+            request.properties["martlet.offsets." + topic] = "{}"
+            return try catalog.create(request, in: [namespace])
+        }
+        _ = try create("n", "T", topic: "T")
+        #expect(kind { try create("n", "t", topic: "t") } == .rejected)
+        let second = try create("n", "other", topic: "t")
+        let other = TableIdentifier(namespace: ["n"], name: "other")
+        try log.write { [name, metadata = second.metadata, file = second.metadataLocation] _ in
+            [
+                CatalogRecord(CatalogState.Table(name, metadata, at: file)),
+                CatalogRecord(key: CatalogRecord.key(of: other), value: nil),
+            ]
+        }
+        _ = try catalog.commit(Self.setting("a"), to: name)
+        for name in ["T", "t"] { _ = try create("n_errors", name, topic: name) }
+        #expect(kind { try create("N", "u", topic: "u") } == .rejected)
+    }
+
+    @Test(arguments: [1, 2])
+    func aWriterDoesNotContinueAnOlderState(lostCommits: Int) throws {
+        var request = request
+        request.properties["martlet.offsets.t"] = "{}"
+        var newest = try catalog().create(request, in: ["n"])
+        let backup = log.read()
+        for index in 0..<lostCommits {
+            newest = try catalog().commit(Self.setting("k\(index)"), to: name)
+        }
+        log.state.withLock { $0 = backup }
+        let restarted = try catalog()
+        // One later file may be from a commit that has failed.
+        #expect(kind { try restarted.load(name) } == (lostCommits == 1 ? nil : .unavailable))
+        _ = try restarted.register(newest.metadataLocation, as: name, overwrites: true)
+        #expect(try restarted.load(name).metadata == newest.metadata)
+    }
+
     @Test func aLostTopicIsNotAnEmptyCatalog() throws {
         let catalog = try catalog()
         // A claim that was never stored has lost nothing.

@@ -58,6 +58,7 @@ struct MetadataAudit {
         if uninspected == nil {
             harmless = UTF8Set(unknown.keys.filter(harmless.contains))
             uninspected = unknown.valuesSortedByKey().filter { !harmless.contains($0.fileName) }
+                .sorted { NewestMetadata.version(of: $0) < NewestMetadata.version(of: $1) }
         }
         guard let location = uninspected?.popLast() else { return false }
         if let other = try read(location), other.uuid == metadata.uuid {
@@ -67,12 +68,25 @@ struct MetadataAudit {
             else {
                 throw DataError(
                     "The catalog does not know the commit in \(location), so it may have been "
-                        + "restored to an older state. Register that file as the table, or move "
-                        + "the metadata files of the lost commits out of the directory.")
+                        + "restored to an older state. " + remedy(for: other, at: location))
             }
         }
         harmless.insert(location.fileName)
         return true
+    }
+
+    /// Returns how to repair the table. Registering a file is safe only if it continues the current
+    /// one, because it discards the commits that it lacks.
+    private func remedy(for other: TableMetadata, at location: String) -> String {
+        guard other.metadataLog.contains(where: { $0.file.fileName == currentName }) else {
+            return "The table has had other commits since, so do not register that file. Copy the "
+                + "rows that only it has, for example with DuckDB's iceberg_scan, and then move "
+                + "the metadata files of the lost commits out of the directory."
+        }
+        return "Register that file with overwrite, unless you want to discard its commit by moving "
+            + "it out of the directory."
+            + (table.catalog.isBuiltIn
+                ? " " + NewestMetadata.advice(toRegister: location, as: table.identifier) : "")
     }
 
     /// Reads the oldest known ancestor to find earlier ones. Returns false if there is none.
