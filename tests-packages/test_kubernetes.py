@@ -205,6 +205,19 @@ def test_secured_cluster_rolls_under_load(release, cluster):
     assert release.restarts() == 0
 
 
+def test_secured_cluster_writes_tables(release):
+    single = {"brokers": {"replicas": 1}, "controllers": {"replicas": 1}}
+    release.deploy(SECURED | single | {"config": {"martlet.table.warehouse": "/var/lib/martlet/tables"}}, "--wait")
+    release.tool("topics", "--create", "--topic=orders", "--config=martlet.table.mode=append",
+                 "--config=martlet.table.format=raw", "--config=martlet.table.commit.interval.ms=100")
+    release.tool("verifiable-producer", "--topic=orders", "--max-messages=3")
+
+    # The command fails until the writer has reported.
+    status = "martlet tables --list --json --bootstrap-server=localhost:9094 --command-config=/tmp/node.properties; :"
+    release.wait_for(
+        lambda: re.search(r'"lagRecords": ?0', release.execute("martlet-broker-0", "sh", "-c", status)), "table")
+
+
 def check_add_ons(release, console_pod):
     get, admin = release.engine.get, ["--user", f"admin:{release.password()}"]
     authority = release.engine.folder / "ca.crt"

@@ -19,6 +19,7 @@ clusterId: ""
 # With three brokers or more, topics have three replicas and min.insync.replicas=2 by default.
 config: {}
 #  log.retention.hours: 24
+#  martlet.table.warehouse: s3://bucket/tables
 
 brokers:
   # Broker N is the pod NAME-broker-N. An upgrade that would remove one with replicas fails.

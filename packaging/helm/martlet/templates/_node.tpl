@@ -25,6 +25,13 @@
 {{- $_ = merge $fixed (dict
   "super.users" (concat (list "User:node" "User:admin") .Values.sasl.superUsers | join ";")
   "sasl.mechanism.inter.broker.protocol" "PLAIN" "sasl.mechanism.controller.protocol" "PLAIN") }}
+{{- /* The table writer authenticates as Connect does, unless `config` gives it credentials. */}}
+{{- if and (hasKey .Values.config "martlet.table.warehouse") (not (hasKey .Values.config "martlet.table.client.sasl.jaas.config")) }}
+{{- $_ = merge $defaults (dict
+  "martlet.table.client.sasl.mechanism" "SCRAM-SHA-512"
+  "martlet.table.client.sasl.jaas.config"
+  `org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="${env:ADMIN_PASSWORD}";`) }}
+{{- end }}
 {{- end }}
 {{- $_ := merge $fixed (dict
   "config.providers" "env,file,dir"
