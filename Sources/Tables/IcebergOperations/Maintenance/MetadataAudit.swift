@@ -78,15 +78,29 @@ struct MetadataAudit {
     /// Returns how to repair the table. Registering a file is safe only if it continues the current
     /// one, because it discards the commits that it lacks.
     private func remedy(for other: TableMetadata, at location: String) -> String {
-        guard other.metadataLog.contains(where: { $0.file.fileName == currentName }) else {
-            return "The table has had other commits since, so do not register that file. Copy the "
-                + "rows that only it has, for example with DuckDB's iceberg_scan, and then move "
-                + "the metadata files of the lost commits out of the directory."
+        guard isContinued(by: other) else {
+            return "The table may have received other rows since, so do not register that file. "
+                + "Copy the rows that only it has, for example with DuckDB's iceberg_scan, and "
+                + "then move the metadata files of the lost commits out of the directory."
         }
         return "Register that file with overwrite, unless you want to discard its commit by moving "
             + "it out of the directory."
             + (table.catalog.isBuiltIn
                 ? " " + NewestMetadata.advice(toRegister: location, as: table.identifier) : "")
+    }
+
+    /// Returns whether `other` has every change to the table's rows. Maintenance changes none.
+    private func isContinued(by other: TableMetadata) -> Bool {
+        if other.metadataLog.contains(where: { $0.file.fileName == currentName }) { return true }
+        let theirs = other.currentSnapshot.map { other.ancestors(of: $0.id) } ?? []
+        let known = Set(theirs.map(\.id) + theirs.compactMap(\.parentID))
+        guard let current = metadata.currentSnapshot else { return false }
+        for snapshot in metadata.ancestors(of: current.id) {
+            if known.contains(snapshot.id) { return true }
+            guard snapshot.summary["operation"] == "replace" else { return false }
+            if snapshot.parentID.map(known.contains) == true { return true }
+        }
+        return false
     }
 
     /// Reads the oldest known ancestor to find earlier ones. Returns false if there is none.
