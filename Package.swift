@@ -448,7 +448,7 @@ let swiftTargets: [Target] = [
     shell(
         "Tools/TableTools",
         [
-            "BlockingAdmin", "ClusterDiagnosis", "ConnectCore", "Iceberg", "IcebergOperations",
+            "BlockingAdmin", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore", "Iceberg", "IcebergOperations",
             "KafkaConfig", "KafkaRecords", "KafkaText", "Logging", "MartletClient",
             "MartletHTTPClient", "MartletRegistry", "MySQLConnector", "NodeCommands", "NodeStatus",
             "PostgresConnector", "RegistryService", "RowConversion", "SchemaLanguages",

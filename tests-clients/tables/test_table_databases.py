@@ -38,18 +38,23 @@ class Database:
         else:
             self.server = lake.enter_context(contextlib.closing(MySQLServer()))
         self.sql("CREATE SCHEMA shop")
+        config = {} if self.is_postgres else self.server.config("db")
+        self.user, self.password = config.get("database.user", "postgres"), config.get("database.password", PASSWORD)
+
+    def verify(self, topic, code=0):
+        file = self.lake.folder / "database.properties"
+        file.write_text(f"database.password={self.password}\n")
+        return self.lake.repair("verify", topic, "--database", "--connector-config", str(file), code=code)
 
     def sql(self, text):
         return self.server.sql("postgres", text) if self.is_postgres else self.server.sql(text)
 
     def capture(self):
-        config = {"database.user": "postgres", "database.password": PASSWORD}
-        config = config if self.is_postgres else self.server.config("db")
         scheme, name = ("postgresql", "postgres") if self.is_postgres else ("mariadb", "shop")
         self.lake.tool(
             "tables", "capture", "--name", "db", "--connect", f"http://127.0.0.1:{self.lake.api.port}",
-            "--database", f"{scheme}://{config['database.user']}@127.0.0.1:{self.server.port}/{name}",
-            "--config", f"database.password={config['database.password']}",
+            "--database", f"{scheme}://{self.user}@127.0.0.1:{self.server.port}/{name}",
+            "--config", f"database.password={self.password}",
             *["--config", "martlet.table.check.interval.ms=500"] * self.is_postgres,
             "--topic-config", "martlet.table.commit.interval.ms=300")
 
@@ -145,7 +150,8 @@ def test_random_tables_equal_their_database(lake, dialect):  # noqa: F811
     followed = [table for table in tables if not table.problem]
     for table in chance.sample(followed, min(len(followed), max(2, SEEDS // 10))):
         lake.repair("verify", f"db.{table.name}")
-        lake.repair("verify", f"db.{table.name}", "--database")
+        database.verify(f"db.{table.name}")
+    assert "--connector-config" in lake.repair("verify", f"db.{followed[0].name}", "--database", code=1)
     lake.repair("rebuild", f"db.{followed[0].name}")
     converge(lake, database, tables)
 
@@ -204,15 +210,15 @@ def test_another_connector_stops_the_table_or_is_named_as_a_caveat(lake):  # noq
             lake.await_state(f"db.shop.{name}", "stopped", reason)
             lake.follow_advice(f"db.shop.{name}", "rebuild")
         lake.catch_up(f"db.shop.{name}")
-        lake.repair("verify", f"db.shop.{name}", "--database")
+        database.verify(f"db.shop.{name}")
     assert [row["at"] for row in table_rows(lake, "shop.units")] == [36_000_000] * 2
     assert table_rows(lake, "shop.key_widened") == [{"id": 1, "a": "z"}]
     for name in UNSEEN:
         topic = f"db.shop.{name}"
         assert "Can differ from its database" in lake.tool("tables", "--describe", "--topic", topic)
-        assert "differs from its database" in lake.repair("verify", topic, "--database", code=1)
+        assert "differs from its database" in database.verify(topic, code=1)
         lake.repair("rebuild", topic)
-        lake.repair("verify", topic, "--database")
+        database.verify(topic)
         assert lake.statuses()[topic]["caveats"] == []
     assert table_rows(lake, "shop.nulls") == [{"id": 1, "a": None}]
     assert table_rows(lake, "shop.generated") == [{"id": 1, "n": 5, "twice": 10}]

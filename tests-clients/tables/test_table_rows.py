@@ -20,7 +20,7 @@ from martlet_server import wait_for
 
 pytestmark = pytest.mark.tables
 SEEDS, FIRST_SEED = int(os.environ.get("SEEDS", "6")), int(os.environ.get("SEED", "1"))
-OVERFLOW = "_kafka_overflow"
+OVERFLOW, LAST_KAFKA_ID = "_kafka_overflow", 8
 NAMES = ["a", "b", "c", "A", "a.b", "_deleted", "_kafka_offset", "", "é", "element", "price", "tags"]
 
 
@@ -67,7 +67,7 @@ def by_field(value, kind):
     notes = {one.name: json.loads((one.doc or "martlet:{}").partition("martlet:")[2]) for one in kind.fields}
     return {
         notes[one.name].get("fields", [one.name])[-1]: by_field(value[one.name], one.field_type)
-        for one in kind.fields if not one.name.startswith("_kafka_") or notes[one.name]}
+        for one in kind.fields if one.field_id > LAST_KAFKA_ID and one.name != OVERFLOW}
 
 
 def merged(base, patch):

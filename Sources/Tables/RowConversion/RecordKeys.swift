@@ -148,28 +148,37 @@ package struct RecordKeys {
     }
 
     /// Removes the fields that the record's value has too, whose columns are the value's.
-    mutating func removeFields(of value: Value, _ format: RecordFormat, _ values: borrowing Values)
+    mutating func removeFields(of value: Value, _ format: RecordFormat, _ values: Values)
     {
         guard let (key, own) = decoded else { return }
-        func isInValue(_ name: String) -> Bool {
-            format.shapes.field(named: name, of: format.shapes[format.row]) != nil
-                || values.hasMember(name, in: value)
+        func isInValue(_ name: Span<UInt8>) -> Bool {
+            var index = value.start
+            for _ in 0..<(value.kind == .object ? value.count / 2 : 0) {
+                if values.equals(values[index], name) { return true }
+                index = values[values[index].next].next
+            }
+            for field in format.shapes[format.row].fields {
+                let declared = format.shapes.names[field]
+                if declared.utf8.span.equals(name) { return true }
+            }
+            return false
         }
         if key.kind == .record {
-            for (field, slot) in zip(own.shapes[own.row].fields, key.range)
-            where isInValue(own.shapes.names[field]) {
-                filler.values[slot].kind = .null
+            for (field, slot) in zip(own.shapes[own.row].fields, key.range) {
+                let name = own.shapes.names[field]
+                if isInValue(name.utf8.span) { filler.values[slot].kind = .null }
             }
             return
         }
         var index = key.start
+        var hasOwnField = !own.shapes[own.row].fields.isEmpty
         for _ in 0..<key.count / 2 {
             let name = filler.values[index]
-            if filler.values.text(name).map(isInValue) ?? true {
-                filler.values[name.next].kind = .null
-            }
+            let isRemoved = isInValue(filler.values.bytes.span.extracting(name.range))
+            if isRemoved { filler.values[name.next].kind = .null } else { hasOwnField = true }
             index = filler.values[name.next].next
         }
+        if !hasOwnField { dropFields() }
     }
 }
 
@@ -200,17 +209,5 @@ struct KeyFields {
                 return "\(text),\(shapes.names[entry.field]):\(kind):\(shape.unit?.rawValue ?? ""):"
                     + "\(shape.scale)"
             }.stableHash
-    }
-}
-
-extension Values {
-    /// Returns whether a value is an object with a member of this name, which may be null.
-    fileprivate func hasMember(_ name: String, in object: Value) -> Bool {
-        var index = object.start
-        for _ in 0..<(object.kind == .object ? object.count / 2 : 0) {
-            if equals(self[index], name) { return true }
-            index = self[self[index].next].next
-        }
-        return false
     }
 }

@@ -176,8 +176,8 @@ package struct RowMapper {
     ) -> RowOutcome {
         do { try plans.prepare() } catch { return Self.altered(error.description) }
         // The key of a database row is in the row, unless its columns are masked or excluded.
+        if mode != .cdc, keys.decoded != nil { keys.removeFields(of: value, format, filler.values) }
         let key = mode == .cdc || !keys.hasColumns ? nil : keys.decoded
-        if key != nil { keys.removeFields(of: value, format, filler.values) }
         var table: TableColumns?
         do throws(DataError) {
             row.removeAll()

@@ -176,8 +176,8 @@ final class Ingestion {
             }
             deleted.advance(to: positions, in: extent)
             state.deletesFrom = deleted.offsets
-            if extent.lag(of: positions) == 0 { state.isFilling = false }
-            if !zip(state.resumedAt, positions).contains(where: { $0 == $1.offset }) {
+            if extent.lag(of: positions) == 0 {
+                state.isFilling = false
                 state.resumedAt = []
             }
             var offsets = context.offsets(positions, of: topicID)

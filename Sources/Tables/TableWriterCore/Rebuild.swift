@@ -23,6 +23,8 @@ final class Rebuild {
         phase: CaptureState.Phase, extent: TopicExtent, _ context: WriterContext
     ) throws {
         successor = try Successor(of: table, context)
+        // Two indexes of the same keys may not fit in the memory.
+        table.keys = nil
         self.goal = goal
         self.requestID = requestID
         let old = table.offsets?.state ?? TableState()
@@ -43,12 +45,14 @@ final class Rebuild {
         try owned.commit(owned.pending([], offsets: offsets))
     }
 
-    /// Whether the successor has all that it needs.
+    /// The reason why the successor does not follow its database table.
+    var problem: String? { successor.owned.offsets?.state.capture.problem }
+
+    /// Whether the successor has read all that it needs.
     var isComplete: Bool {
-        guard let offsets = successor.owned.offsets, offsets.state.capture.phase == .following
-        else {
-            return false
-        }
+        guard let offsets = successor.owned.offsets,
+            offsets.state.capture.phase == .following || problem != nil
+        else { return false }
         guard case .log(let extent) = goal else { return true }
         return extent.lag(of: offsets.positions) == 0
     }

@@ -178,8 +178,7 @@ package final class TopicTableWriter {
     /// - Returns: false if the shell must drop the records that it has fetched.
     package func passCompacted(_ partition: Int32) -> Bool {
         guard let ingestion = receiving, let session, ingestion.data.keys != nil,
-            !ingestion.state.isFilling, ingestion.state.resumedAt.isEmpty,
-            !session.hasPassedCompacted,
+            !ingestion.state.isFilling, !session.hasPassedCompacted,
             let absence = session.absenceMs
         else { return true }
         do {
@@ -292,15 +291,17 @@ package final class TopicTableWriter {
             let session = WriterSession(
                 ingestion, backlog: backlog, maintainAt: now, checkAt: now + Self.checkMs,
                 reloadAt: now + Self.reloadMs, commitAt: now + context.settings.commitIntervalMs)
-            session.absenceMs = ingestion.data.lastCommitMs.map { context.environment.now() - $0 }
+            if backlog != nil { noteAbsence(session) }
             enter(chores.isEmpty ? .writing(session) : .preparing(session, chores))
-            if chores.isEmpty && backlog == nil
-                || ingestion.isSuccessor && problem?.kind == .stop
-                    && ingestion.state.capture.phase == .awaiting
-            {
-                recover()
-            }
+            if chores.isEmpty, backlog == nil { recover() }
         }
+    }
+
+    /// Records for how long the table has not committed, although it may have had records to read.
+    private func noteAbsence(_ session: WriterSession) {
+        guard let last = session.ingestion.data.lastCommitMs else { return }
+        session.absenceMs = max(session.absenceMs ?? 0, context.environment.now() - last)
+        session.hasPassedCompacted = false
     }
 
     /// Continues the chores that precede the first record, and starts writing after the last.
@@ -372,7 +373,7 @@ package final class TopicTableWriter {
         let stale = ingestion.data.keys?.count(before: start) ?? 0
         ingestion.update {
             $0.capture.snapshot = nil
-            $0.capture.phase = .following
+            if $0.capture.phase == .awaiting { $0.capture.phase = .following }
         }
         if ingestion.isSuccessor { return ingestion.removeRows(before: start, at: start) }
         guard stale > 0 else { return }
@@ -405,6 +406,7 @@ package final class TopicTableWriter {
     private func commit(_ session: WriterSession) throws {
         let ingestion = session.ingestion
         let started = now
+        if problem != nil { noteAbsence(session) }
         guard let extent, let counts = try ingestion.commit(in: extent) else { return }
         if let text = ingestion.firstBadRecord, !session.hasReportedBadRecord {
             session.hasReportedBadRecord = true
@@ -414,10 +416,8 @@ package final class TopicTableWriter {
         report.records += counts.records
         report.badRecords = ingestion.errors?.owned?.rowCount ?? report.badRecords + counts.bad
         if !ingestion.isSuccessor { report.committed = ingestion.committed }
-        if session.backlog?.lag(of: ingestion.committed) == 0 {
-            session.backlog = nil
-            session.absenceMs = nil
-        }
+        if session.backlog?.lag(of: ingestion.committed) == 0 { session.backlog = nil }
+        if extent.lag(of: ingestion.committed) == 0 { session.absenceMs = nil }
         // A commit that takes longer than the interval must not be followed by one of each poll.
         // The pause is limited, because that commit may have waited out a long stall.
         let pause = min((now - started) / 2, Self.checkMs)

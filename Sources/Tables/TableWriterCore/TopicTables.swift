@@ -276,6 +276,10 @@ final class TopicTables {
     }
 
     private func publish(_ complete: Rebuild) throws {
+        if let problem = complete.problem {
+            refusal = complete.requestID.map { ($0, "The topic cannot give right rows: \(problem).") }
+            return reset()
+        }
         do { try complete.publish() } catch {
             if WriterFailure(error).kind != .wait { reset() }
             throw error

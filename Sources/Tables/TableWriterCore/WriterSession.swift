@@ -27,7 +27,7 @@ final class WriterSession {
     /// The end offsets at the opening, until they are committed. Reaching them commits at once,
     /// whatever the interval.
     var backlog: TopicExtent?
-    /// The ms between the table's last commit and the opening, until the backlog is committed.
+    /// The longest time in ms without a commit, until the table has caught up.
     var absenceMs: Int64?
     /// Whether offsets that compaction has removed were found harmless.
     var hasPassedCompacted = false

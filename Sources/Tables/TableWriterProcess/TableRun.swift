@@ -61,6 +61,7 @@ final class TableRun {
     private let context: TableContext
     private let log: WatchedLog
     private let schemas: TableSchemas
+    private var settings: TableSettings
     private var cursor: TopicCursor?
     /// The topic's ID and leader epochs in the previous view.
     private var shape: (id: KafkaUUID, epochs: [LeaderEpoch])?
@@ -73,6 +74,7 @@ final class TableRun {
     init(topic: String, _ settings: TableSettings, _ context: TableContext, _ queries: TopicQueries)
     {
         self.topic = topic
+        self.settings = settings
         self.context = context
         log = WatchedLog(topic: topic, queries)
         schemas = TableSchemas(topic: topic, context.schemas)
@@ -87,6 +89,16 @@ final class TableRun {
 
     /// The newest view of the topic.
     var view: TopicView? { log.view }
+
+    /// Applies the topic's current configs.
+    func reconfigure(_ new: TableSettings) {
+        guard new != settings else { return }
+        settings = new
+        // A request depends on the current log start, and on the schemas that are registered now.
+        log.isIdle = false
+        schemas.willFetch()
+        writer.reconfigure(new)
+    }
 
     /// Does the work that is due, and reads for up to `turnMs`. Returns the monotonic time in ms at
     /// which it has more work, even if the topic does not change.

@@ -99,7 +99,7 @@ package final class TableService: Sendable {
         var run = entry.run
         if let settings {
             let current = run ?? TableRun(topic: entry.topic, settings, context, queries)
-            current.writer.reconfigure(settings)
+            current.reconfigure(settings)
             run = current
             dueMs = current.turn(view, queries)
         } else {

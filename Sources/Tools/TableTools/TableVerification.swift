@@ -1,4 +1,5 @@
 import ConnectCore
+import ConnectWorkerCore
 import Foundation
 import Iceberg
 import IcebergOperations
@@ -23,8 +24,8 @@ struct TableVerification {
         .value(
             "--connector-config", label: "file",
             help:
-                "Properties that override the connector's for --database, such as a password that "
-                + "only the worker can resolve."),
+                "Properties that override the connector's for --database, such as "
+ + "database.password, which the worker does not reveal."),
         .value(
             "--table-config", label: "file",
             help:
@@ -119,14 +120,15 @@ struct TableVerification {
         let connector = try ConnectorLookup(options, cluster).connector(of: overview)
         let own = try options.value("--connector-config").map(ClientOptions.properties) ?? [:]
         // Resolving a worker's variables here would send this machine's secrets to its database.
-        let unresolved = connector.config.filter {
-            own[$0.key] == nil && $0.key.hasPrefix("database.") && $0.value.contains("${")
+        let unknown = connector.config.filter {
+            let isConnection = $0.key.hasPrefix("database.") || $0.key.hasPrefix("driver.")
+            return own[$0.key] == nil && isConnection
+                && ($0.value.contains("${") || $0.value == Secrets.placeholder)
         }
-        if let key = unresolved.keys.min() {
+        guard unknown.isEmpty else {
             throw Failure(
-                "The connector's \(key) is a variable that only its worker resolves.",
-                remedy:
-                    "Put its value into a properties file, and pass that with --connector-config.")
+                "The Connect worker does not reveal \(unknown.keys.sorted().joined(separator: ", ")).",
+                remedy: "Put the value into a properties file, and pass that with --connector-config.")
         }
         let config = connector.config.merging(own) { $1 }
         return try DatabaseComparison.run(table) { visit in
