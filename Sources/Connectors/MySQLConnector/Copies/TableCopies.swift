@@ -130,16 +130,9 @@ final class TableCopies {
     private func startCopy(_ id: TableID, _ view: SnapshotView, at cursor: BinlogCursor)
         async throws
     {
-        if schemas.definition(of: id) == nil {
-            _ = try await schemas.lookUp(id, at: cursor.committed)
-        }
-        guard let definition = schemas.definition(of: id) else {
-            let exists = try await schemas.count("TABLES", id, "TRUE") > 0
-            throw DataError(
-                exists
-                    ? "the definition of \(id) at \(cursor.source.location) is not known; grant "
-                        + "SELECT on the table, and see the worker's log"
-                    : CopyMarker.missingTable)
+        guard let definition = try await definition(of: id, at: cursor) else {
+            postponed.insert(id)
+            return
         }
         let name = topic(id)
         if let other = followed.first(where: { $0.value.format.topic == name })?.key {
@@ -151,11 +144,49 @@ final class TableCopies {
         guard table.table.format.keySchema != nil else {
             throw DataError(CopyMarker.missingKey(TableName(id)))
         }
+        guard try await lock(table.table, view, at: cursor) else {
+            postponed.insert(id)
+            return
+        }
         context.log.info("copying the table \(id) at \(view.offset)")
         table.table.format.warnOfUnmaskedColumns()
         let statement = capture.filters.snapshotStatement(for: TableName(id))
         let scan = try await TableScan(table.table, statement: statement, view.connection)
         copy = Copy(table: table, scan: scan)
+    }
+
+    /// Takes a table's metadata lock, and releases the previous table's. Returns false if its
+    /// columns have changed since the view, which does not isolate instant DDL.
+    private func lock(_ table: CapturedTable, _ view: SnapshotView, at cursor: BinlogCursor)
+        async throws -> Bool
+    {
+        try await view.connection.query("ROLLBACK TO SAVEPOINT copy")
+        try await view.connection.query("SELECT 1 FROM \(table.id.quoted) LIMIT 0")
+        let known = table.definition
+        let present = try? await schemas.presentDefinition(of: table.id)?.definition
+        let isEqual = present?.columns.elementsEqual(known.columns) {
+            $0.isNamed($1.name) && $0.kind == $1.kind
+        }
+        if isEqual == true { return true }
+        return try await !schemas.hasChanged(table.id, known, after: cursor.committed)
+    }
+
+    /// Returns a table's definition at the view; nil if only a later one is known.
+    ///
+    /// - Throws: `DataError` if the table does not exist, or its definition cannot be read.
+    private func definition(of id: TableID, at cursor: BinlogCursor) async throws
+        -> TableDefinition?
+    {
+        if schemas.definition(of: id) == nil {
+            _ = try await schemas.lookUp(id, at: cursor.committed)
+        }
+        if let known = schemas.definition(of: id) { return known }
+        do {
+            guard try await schemas.presentDefinition(of: id) == nil else { return nil }
+        } catch is DDLError {
+            throw DataError("the definition of \(id) cannot be parsed; see the worker's log")
+        }
+        throw DataError(CopyMarker.missingTable)
     }
 
     private func read(_ started: Copy, _ view: SnapshotView, at cursor: BinlogCursor) async throws {
@@ -170,8 +201,6 @@ final class TableCopies {
             copy = current
             return
         }
-        // This releases the table's metadata lock, for which DDL would wait.
-        try await view.connection.query("ROLLBACK TO SAVEPOINT copy")
         followed[table.id] = table
         ledger[table.format.topic] = [capture.copies.fingerprint(topic: table.format.topic)]
         emit(.copied, current.table, at: cursor)
