@@ -79,9 +79,18 @@ final class CopiedTable: Sendable {
                 && filters.includes(
                     column: column.name, of: placement.table, ancestors: placement.ancestors)
         }
-        let caveats = omitted.map {
+        var caveats = omitted.map {
             "the column \($1.name) has an unsupported type, and is omitted without "
                 + "include.unknown.datatypes=true"
+        }
+        for (index, column) in entry.columns.enumerated() {
+            let schema = relation.format.schema(ofColumnAt: index)
+            guard (schema?.valueSchema ?? schema)?.name == "io.debezium.time.MicroDuration" else {
+                continue
+            }
+            caveats.append(
+                "the months and days of \(column.name) become microseconds without "
+                    + "interval.handling.mode=string")
         }
         return caveats + (entry.hasRowFilter ? ["the publication's row filter omits changes"] : [])
     }

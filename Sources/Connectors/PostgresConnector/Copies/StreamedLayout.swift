@@ -6,7 +6,7 @@ import PostgresWire
 /// A row event of the replication stream.
 struct StreamedChange {
     let relation: UInt32
-    /// The previous row or its replica identity; nil for an insert, or if the identity is unchanged.
+    /// The previous row or its replica identity; nil for an insert, or an unchanged identity.
     let old: RowText?
     /// Nil for a delete.
     let new: RowText?

@@ -20,6 +20,8 @@ final class TableCopies {
     private static let lookupKeys = 64
     /// The number of streamed transactions at which the catalog is checked early.
     private static let maxUnconfirmed = 100_000
+    /// The longest wait for the lock of a copy, which stalls the stream and is retried anyway.
+    private static let copyLockTimeoutMs: Int64 = 1000
     /// The time for which the stream is read between two rounds of copies.
     private static let minPause = Duration.milliseconds(200)
 
@@ -138,10 +140,9 @@ final class TableCopies {
     /// Starts a transaction that sees every streamed change, with the table locked.
     ///
     /// - Returns: nil, outside of a transaction, if that is not possible at present.
-    private func open(_ placement: CatalogEntry.Placement) async throws
+    private func open(_ placement: CatalogEntry.Placement, timeoutMs timeout: Int64) async throws
         -> (entry: CatalogEntry, visible: VisibleTransactions)?
     {
-        let timeout = settings.capture.snapshotLockTimeoutMs
         let deadline = ContinuousClock.now + .milliseconds(Int32(clamping: timeout))
         let table = placement.table
         do {
@@ -169,7 +170,11 @@ final class TableCopies {
 
     private func startCopy(_ placement: CatalogEntry.Placement) async throws {
         let keepalive = StreamKeepalive(stream)
-        guard let (entry, visible) = try await open(placement) else { return }
+        guard let (entry, visible) = try await open(placement, timeoutMs: Self.copyLockTimeoutMs)
+        else {
+            nextCheck = .now + .milliseconds(settings.tableCheckMs)
+            return
+        }
         let capture = settings.capture
         guard let table = define(capture.names.topic(of: placement.table), [entry]) else {
             return try await control.endView()
@@ -309,7 +314,9 @@ final class TableCopies {
 
     private func lookUp(_ wanted: [[RowText.Value]], in known: CopiedTable) async throws {
         let topic = known.format.topic
-        guard let (entry, visible) = try await open(known.entry.placement) else {
+        let timeout = settings.capture.snapshotLockTimeoutMs
+        guard let (entry, visible) = try await open(known.entry.placement, timeoutMs: timeout)
+        else {
             return copySoon(topic)
         }
         try await update(topic, to: [entry], at: visible.end)
