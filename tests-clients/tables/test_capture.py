@@ -167,7 +167,7 @@ def test_the_guides_settings_keep_a_table_equal(lake):
     found = lake.duckdb.run(query.format("m.kafka.db_public_t"))
     assert found.replace("NULL", "") == postgres.sql("postgres", query.format("t"))
     postgres.sql("postgres", "TRUNCATE t")
-    lake.await_state("db.public.t", "stopped", "truncated")
+    wait_for(lambda: has_rows(lake, "db_public_t", "0\n"), "truncation", TIMEOUT, 0.5)
 
 
 @pytest.mark.mariadb

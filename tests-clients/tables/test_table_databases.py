@@ -159,7 +159,8 @@ def test_random_tables_equal_their_database(lake, dialect):  # noqa: F811
 # The columns, the first rows, a migration, and a part of the reason why the table stops; None if it must not.
 MIGRATIONS = {
     "truncated": (PLAIN, TWO, "TRUNCATE @; INSERT INTO @ VALUES (3, 'z')", None),
-    "key_widened": (PLAIN, TWO, "ALTER TABLE @ ALTER id TYPE bigint; UPDATE @ SET a = 'z'; DELETE FROM @ WHERE id = 2", None),
+    "key_widened": (PLAIN, TWO, "ALTER TABLE @ ALTER id TYPE bigint; UPDATE @ SET a = 'z'; DELETE FROM @ WHERE id = 2",
+                    None),
     "units": ("id int PRIMARY KEY, at time(0)", "(1, '10:00'), (2, '10:00')",
               "ALTER TABLE @ ALTER at TYPE time; UPDATE @ SET at = at WHERE id = 1", None),
     "key_renamed": (PLAIN, TWO, "ALTER TABLE @ RENAME id TO n; DELETE FROM @ WHERE n = 2", "fields of the key"),
@@ -178,8 +179,10 @@ MIGRATIONS = {
 # Changes that no event of such a connector shows.
 UNSEEN = {
     "nulls": ("id int PRIMARY KEY, a text DEFAULT 'new'", "(1, NULL)", "UPDATE @ SET a = NULL"),
-    "generated": ("id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (2 * n) STORED", "(1, 1)", "UPDATE @ SET n = 5"),
-    "shifted": ("id int PRIMARY KEY DEFERRABLE, a text", TWO, "ALTER TABLE @ REPLICA IDENTITY FULL; UPDATE @ SET id = id + 1"),
+    "generated": ("id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (2 * n) STORED", "(1, 1)",
+                  "UPDATE @ SET n = 5"),
+    "shifted": ("id int PRIMARY KEY DEFERRABLE, a text", TWO,
+                "ALTER TABLE @ REPLICA IDENTITY FULL; UPDATE @ SET id = id + 1"),
     "created_again": (PLAIN, TWO, f"DROP TABLE @; CREATE TABLE @ ({PLAIN}); INSERT INTO @ VALUES (1, 'new')"),
     "column_again": (PLAIN, TWO, "ALTER TABLE @ DROP a; ALTER TABLE @ ADD a text; INSERT INTO @ VALUES (3)")}
 
@@ -192,7 +195,8 @@ def migrate(lake, database, cases):  # noqa: F811
                  and {"id": mark} in table_rows(lake, "shop.mark"), "mark", TIMEOUT, 0.3)
 
     database.sql("CREATE TABLE shop.mark (id serial PRIMARY KEY);" + "".join(
-        f"CREATE TABLE shop.{name} ({one[0]}); INSERT INTO shop.{name} VALUES {one[1]};" for name, one in cases.items()))
+        f"CREATE TABLE shop.{name} ({one[0]}); INSERT INTO shop.{name} VALUES {one[1]};"
+        for name, one in cases.items()))
     database.connect(**{"skipped.operations": "none"})
     settle()
     return settle
@@ -230,7 +234,8 @@ def test_a_second_snapshot_that_lacks_rows_stops_the_table(lake):  # noqa: F811
     settle = migrate(lake, database, dict.fromkeys(["same", "kept", "rebuilt"], (PLAIN, TWO)))
     lake.api.call("PUT", "/connectors/inventory/stop", None, 204)
     database.lose_log()
-    database.sql("DELETE FROM shop.kept WHERE id = 2; DELETE FROM shop.rebuilt WHERE id = 2; UPDATE shop.same SET a = 'z'")
+    database.sql("DELETE FROM shop.kept WHERE id = 2; DELETE FROM shop.rebuilt WHERE id = 2")
+    database.sql("UPDATE shop.same SET a = 'z'")
     lake.api.call("PUT", "/connectors/inventory/resume", None, 202)
     settle()
     for name in "kept", "rebuilt":

@@ -32,7 +32,7 @@ def test_a_topic_becomes_a_table_from_its_first_record(new_lake):
     port = free_port()
     lake = new_lake({"martlet.admin.listener": f"127.0.0.1:{port}"}).start()
     lake.create("orders", mode=None)
-    lake.write("orders", [*numbers(2), {"n": 1.5}, b"\0\0\0\0\7unknown schema", None])
+    lake.write("orders", [*numbers(2), b'{"n": 1.5', b"\0\0\0\0\7unknown schema", None])
     transact(lake, "orders", numbers(100, 103)).abort_transaction(TIMEOUT)
     pending = transact(lake, "orders", numbers(2, 4))
     assert "No topic is a table" in lake.tool("tables", "--list")
@@ -43,8 +43,8 @@ def test_a_topic_becomes_a_table_from_its_first_record(new_lake):
     assert child(lake.node)
     assert lake.duckdb.run("SELECT n FROM m.kafka.orders ORDER BY n") == "0\n1\n"
     errors = lake.duckdb.query("SELECT * FROM m.kafka_errors.orders ORDER BY _kafka_offset").to_pylist()
-    assert [row["value"] for row in errors] == [b'{"n": 1.5}', b"\0\0\0\0\7unknown schema"]
-    assert "1.5" in errors[0]["error"] and "7" in errors[1]["error"]
+    assert [row["value"] for row in errors] == [b'{"n": 1.5', b"\0\0\0\0\7unknown schema"]
+    assert "JSON" in errors[0]["error"] and "7" in errors[1]["error"]
 
     pending.commit_transaction(TIMEOUT)
     wait_for(lambda: lake.duckdb.run("SELECT n FROM m.kafka.orders ORDER BY n") == "0\n1\n2\n3\n", "rows", TIMEOUT, 0.3)
@@ -107,21 +107,21 @@ def test_a_bad_record_stops_a_table_that_requires_it(lake):
     lake.configure("orders", errors="stop")
     lake.node.stop()
     lake.start()
-    lake.write("orders", [{"n": 5}, {"n": "six"}, {"n": 7}])
+    lake.write("orders", [{"n": 5}, b"six", {"n": 7}])
     error = lake.await_state("orders", "stopped", "martlet.table.errors")["lastError"]
-    assert "Offset 6" in error and '"n"' in error and "six" not in error + lake.tails()
+    assert "Offset 6" in error and "JSON" in error and "six" not in error + lake.tails()
     assert lake.column("orders", "n") == [*range(6)] and not lake.catalog.table_exists("kafka_errors.orders")
     lake.configure("orders", errors="table")
     lake.catch_up("orders")
     assert lake.column("orders", "n") == [*range(6), 7]
-    assert lake.column("kafka_errors.orders", "value") == [b'{"n": "six"}']
+    assert lake.column("kafka_errors.orders", "value") == [b"six"]
 
 
 @pytest.mark.slow
 def test_an_empty_table_decides_the_types_of_json(lake):
     lake.write("orders", [{"n": 1.5, "likes": {f"user{n}": n for n in range(1001)}}, {"n": 2.5}])
     lake.catch_up("orders")
-    assert all("martlet.table.name" in error for error in lake.column("kafka_errors.orders", "error"))
+    assert lake.values("orders")[5]["_kafka_overflow"] == {"likes": {"user999": 999, "user1000": 1000}}
     lake.duckdb.run("CREATE TABLE m.kafka.typed (n DECIMAL(9, 2), likes MAP(VARCHAR, BIGINT))")
     lake.configure("orders", name="kafka.typed")
     query = "SELECT sum(n), max(likes['user1000']) FROM m.kafka.typed"

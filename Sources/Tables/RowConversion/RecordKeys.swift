@@ -148,8 +148,7 @@ package struct RecordKeys {
     }
 
     /// Removes the fields that the record's value has too, whose columns are the value's.
-    mutating func removeFields(of value: Value, _ format: RecordFormat, _ values: Values)
-    {
+    mutating func removeFields(of value: Value, _ format: RecordFormat, _ values: Values) {
         guard let (key, own) = decoded else { return }
         func isInValue(_ name: Span<UInt8>) -> Bool {
             var index = value.start

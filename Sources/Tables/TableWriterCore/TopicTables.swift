@@ -277,7 +277,9 @@ final class TopicTables {
 
     private func publish(_ complete: Rebuild) throws {
         if let problem = complete.problem {
-            refusal = complete.requestID.map { ($0, "The topic cannot give right rows: \(problem).") }
+            refusal = complete.requestID.map {
+                ($0, "The topic cannot give right rows: \(problem).")
+            }
             return reset()
         }
         do { try complete.publish() } catch {

@@ -25,7 +25,7 @@ struct TableVerification {
             "--connector-config", label: "file",
             help:
                 "Properties that override the connector's for --database, such as "
- + "database.password, which the worker does not reveal."),
+                + "database.password, which the worker does not reveal."),
         .value(
             "--table-config", label: "file",
             help:
@@ -128,7 +128,8 @@ struct TableVerification {
         guard unknown.isEmpty else {
             throw Failure(
                 "The Connect worker does not reveal \(unknown.keys.sorted().joined(separator: ", ")).",
-                remedy: "Put the value into a properties file, and pass that with --connector-config.")
+                remedy:
+                    "Put the value into a properties file, and pass that with --connector-config.")
         }
         let config = connector.config.merging(own) { $1 }
         return try DatabaseComparison.run(table) { visit in

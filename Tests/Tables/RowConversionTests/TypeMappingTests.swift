@@ -36,8 +36,8 @@ import Testing
             ),
             (#"{"type":"map","values":"int"}"#, "04 026102 026104 00", "<string,int>", "[{'a' 2}]"),
             (
-                #"{"type":"map","values":\#(empty)}"#, "02 0261 00", "<string,string>",
-                "[{'a' null}]"
+                #"{"type":"map","values":\#(empty)}"#, "02 0261 00", "<string,boolean>",
+                "[{'a' true}]"
             ),
             (#"["null",\#(point)]"#, "02 02", "{x:int}", "{1}"),
             (#"["null","long",\#(point)]"#, "04 02", "{long:long P:{x:int}}", "{null {1}}"),
@@ -277,7 +277,7 @@ import Testing
                 #"{"b":true,"i":-1,"d":1.0,"s":"\u00e9\n","o":{"a.b":[[],[1,2.5]]},"#
                     + #""n":null,"e":[{}]}"#
             ),
-            "b=true i=-1 d=1.0 s='é\n' o={[[] [1.0 2.5]]}")
+            "b=true i=-1 d=1.0 s='é\n' o={[[] [1.0 2.5]]} " + #"+{"e":[{}]}"#)
         check(table.types, "b:boolean i:long d:double s:string o:{a.b:[[double]]}")
     }
 

@@ -200,7 +200,7 @@ import Testing
         atNextCommit(lake) { .lostRequest }
         try Shell(lake).run(2)
         #expect(try lake.rows().isEmpty && lake.rows(Lake.errorName) == ["0@1"])
-        lake.log[0][0].record?.value = Array(#"{"n":1.5}"#.utf8)
+        lake.log[0][0].record?.value = Array(#"{"n":"#.utf8)
         lake.log[0][0].isBad = true
         try Shell(lake).expectComplete()
     }

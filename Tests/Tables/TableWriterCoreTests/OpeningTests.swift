@@ -55,7 +55,7 @@ import Testing
         _ = try lake.catalog.create(
             CreateTableRequest(name: "t", schema: IcebergSchema(fields: [field])), in: ["kafka"])
         try started().expectComplete()
-        #expect(try lake.table().metadata.spec.fields.map(\.name) == ["_kafka_timestamp_day"])
+        #expect(try lake.table().metadata.spec.fields.isEmpty)
     }
 
     @Test func theBacklogIsCommittedAtOnceAndLaterRecordsAtTheInterval() throws {
@@ -159,7 +159,7 @@ import Testing
     func anotherModeOrFormatNeedsAnotherTable(configs: [String: String]) throws {
         let shell = try started()
         shell.writer.reconfigure(try lake.settings(configs))
-        shell.expectStopped("Set it back to", "martlet.table.name")
+        shell.expectStopped("Set it back to", "martlet tables rebuild --topic t")
         shell.writer.reconfigure(try lake.settings(configs.merging(["name": "kafka.u"]) { $1 }))
         shell.run()
         #expect(try lake.rows(TableIdentifier(namespace: ["kafka"], name: "u")).count == 3)
