@@ -1,9 +1,15 @@
 import ChangeCapture
 import ConnectCore
+import ConnectWorkerCore
+import KafkaConfig
 import Logging
 import MySQLCore
 
 extension MySQLConnectors {
+    private static let classKey = TypedKey(
+        "connector.class", .string, default: MySQLClass.name,
+        "The connector's class or its alias, which selects defaults and schema names.")
+
     /// Reads the current rows of a captured table with one SELECT, as the records of a copy. It
     /// takes no lock, and does not use the schema history.
     ///
@@ -11,16 +17,18 @@ extension MySQLConnectors {
     ///   - config: a connector's config, with its variables resolved.
     ///   - visit: receives the record of each row.
     /// - Returns: false if no captured table has the topic.
-    /// - Throws: `MySQLError`, or `DataError` for a definition or a value that records cannot
-    ///   represent.
+    /// - Throws: `ConfigError`, `MySQLError`, or `DataError` for a definition or a value that
+    ///   records cannot represent.
     package static func readTable(
         config: [String: String], topic: String, log: Logger,
         visit: (ConnectRecord) throws -> Void
     ) async throws -> Bool {
-        let isMariaDB = config["connector.class"]?.lowercased().contains("mariadb") == true
-        let settings = MySQLConfig(
-            CopySettings.includingAll(config), host: config["database.hostname"] ?? "",
-            isMariaDB ? MariaDBClass.dialect : MySQLClass.dialect)
+        let all = CopySettings.includingAll(config)
+        let name = try PluginConfig(config, [classKey.untyped])[classKey]
+        let settings =
+            name.lowercased().contains("mariadb")
+            ? try MySQLSettings<MariaDBClass>(config: all).config
+            : try MySQLSettings<MySQLClass>(config: all).config
         let connection = try await MySQLConnection.open(settings.address)
         let id = try await SchemaSnapshot.tables(settings, connection).first {
             settings.copies($0) && settings.capture.names.topic(of: TableName($0)) == topic
