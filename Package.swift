@@ -438,12 +438,12 @@ let swiftTargets: [Target] = [
         "Tools/MartletCommands",
         [
             "AdminTools", "CProcessCalls", "ClientCore", "ElasticsearchConnector", "FileTools",
-            "HTTPConnector", "JMSConnector", "KafkaConfig", "KafkaRecords", "KafkaText",
+            "HTTPConnector", "JMSConnector", "KafkaConfig", "KafkaText",
             "ListeningSockets", "Logging", "MQTTConnector", "MartletClient", "MartletConnect",
-            "MartletDoctor", "MartletGateway", "MartletRegistry", "MySQLConnector", "NodeCommands",
-            "NodeStatus", "PostgresConnector", "RecordTools", "RegistryService", "RowConversion",
-            "S3Connector", "SchemaLanguages", "ServerTLS", "Supervision", "TableCatalog",
-            "TableTools", "TableWriterCore", "TableWriterProcess", "ToolSupport",
+            "MartletDoctor", "MartletGateway", "MySQLConnector", "NodeCommands",
+            "NodeStatus", "PostgresConnector", "RecordTools", "S3Connector", "ServerTLS",
+            "Supervision", "TableCatalog",
+            "TableTools", "TableWriterProcess", "ToolSupport",
         ]),
     shell(
         "Tools/TableTools",

@@ -415,8 +415,8 @@ groups:
         annotations:
           summary: "Table {{ $labels.table }} is no longer written"
           description: >-
-            Effect: queries miss the topic's new records. Remedy: correct the cause that martlet tables
-            --describe shows; the table then resumes by itself.
+            Effect: queries miss the topic's new records. Remedy: correct the cause, or run the command, that
+            martlet tables --describe shows.
           condition: table-stopped
           manual: docs/reference/tables.md#stopped-tables
       - alert: KafkaTableFailing
@@ -437,8 +437,8 @@ groups:
           summary: "Table {{ $labels.table }} lacks {{ $value }} records, which are in its error table"
           description: >-
             Effect: queries miss these records; with upsert and cdc, their keys keep the previous rows. Remedy:
-            query the error table for the causes, and correct the producer or the table's columns. Drop the
-            error table once you no longer need its records.
+            query the error table for the causes, correct them, and run martlet tables replay. Drop the error
+            table once you no longer need its other records.
           condition: table-bad-records
           manual: docs/guides/tables.md#bad-records
       - alert: KafkaTableLagging

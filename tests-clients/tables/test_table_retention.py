@@ -149,7 +149,7 @@ def test_every_leader_waits_and_a_full_follower_does_not(new_lake):
 
     stop_table(lake, "events", BY_TIME)
     await_start(lake, "events", 3)
-    follower = next(node for node in lake.nodes if node is not lake.cluster.leader("events"))
+    follower = next(node for node in lake.nodes if node.number != lake.cluster.leader("events"))
     assert len(matching(follower.folder / "data/events-0", "*.log")) >= 6
     set_on_broker(lake, follower.number, FULL)
     wait_for(lambda: len(matching(follower.folder / "data/events-0", "*.log")) == 1, "deletion", TIMEOUT, 0.1)

@@ -1,5 +1,5 @@
-/// The position of a row in a database table's snapshot, from Debezium's `source.snapshot`. The only
-/// row of a table is `first` or `last`.
+/// The position of a row in a database table's snapshot, from Debezium's `source.snapshot`. The
+/// only row of a table is `first` or `last`.
 package enum SnapshotPart: Sendable { case first, middle, last }
 
 /// Reads Debezium's envelopes.

@@ -9,8 +9,8 @@ import RowConversion
 /// The table trails the database, so a row differs only if it differs in two rounds, and neither
 /// side has changed it in between. A row that keeps changing is `unchecked`.
 package struct DatabaseComparison {
-    /// Passes each row of the database to a function, as a change event in JSON with its schema, and
-    /// with the names of its key's fields.
+    /// Passes each row of the database to a function, as a change event in JSON with its schema,
+    /// and with the names of its key's fields.
     package typealias Reader = (_ visit: ([UInt8], [String]) throws -> Void) throws -> Void
 
     /// The hashes of a row; nil where it is absent.

@@ -33,7 +33,8 @@ package struct TopicComparison {
     private var source: SourceRows
     private var result = Comparison()
     private var entries: [RowID: Entry] = [:]
-    /// The keys with records after the table's offsets, for which compaction may remove earlier ones.
+    /// The keys with records after the table's offsets, for which compaction may remove earlier
+    /// ones.
     private var changing: Set<RowID> = []
     /// For a connector's copy, the offset of the last marker that lacks each of the table's fields.
     private var dropped = UTF8Dictionary<Int64>()
@@ -42,7 +43,8 @@ package struct TopicComparison {
 
     /// Returns the differences.
     ///
-    /// - Throws: `DataError` if the table is not the topic's, and any error of the store or the log.
+    /// - Throws: `DataError` if the table is not the topic's, and any error of the store or the
+    ///   log.
     package static func run(
         _ table: OpenTable, topic: String, settings: TableSettings, log: any TopicLog,
         schemas: any SchemaLookup

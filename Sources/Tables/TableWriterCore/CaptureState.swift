@@ -4,8 +4,8 @@ import RowConversion
 /// The relation between a `cdc` table and its database table (ADR 88).
 ///
 /// A connector with `martlet.table.copies` marks its records, and sends a new copy whenever changes
-/// alone would not keep the table right. So a table that cannot follow such records skips them until
-/// the next copy. With any other connector, it stops at the record.
+/// alone would not keep the table right. So a table that cannot follow such records skips them
+/// until the next copy. With any other connector, it stops at the record.
 package struct CaptureState: Equatable, Sendable {
     /// What the table does with change events.
     enum Phase: Equatable {

@@ -83,8 +83,8 @@ final class LossCount: Chore {
     }
 }
 
-/// Turns columns of integers into columns of doubles. Iceberg has no such promotion, so the rows are
-/// copied to a successor whose columns have the same names and new IDs.
+/// Turns columns of integers into columns of doubles. Iceberg has no such promotion, so the rows
+/// are copied to a successor whose columns have the same names and new IDs.
 final class Widening: Chore {
     /// The size of the files above which a table is not rewritten unless it is being rebuilt.
     static let maxBytes = 256 << 20

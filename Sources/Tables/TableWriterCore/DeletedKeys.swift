@@ -1,8 +1,8 @@
 /// The keys that were deleted lately in a topic with several partitions.
 ///
-/// A key moves to another partition when the topic gains partitions, and partitions are read side by
-/// side. So a key's delete can be read before its older value, which must not become a row then. A
-/// delete is kept until the table has all records that existed when it was read.
+/// A key moves to another partition when the topic gains partitions, and partitions are read side
+/// by side. So a key's delete can be read before its older value, which must not become a row then.
+/// A delete is kept until the table has all records that existed when it was read.
 final class DeletedKeys {
     private struct Generation {
         var keys: KeyIndex

@@ -86,7 +86,8 @@ final class OwnedTable {
 
     /// Takes the table's offsets as the base of the next commit. An empty table needs no owner.
     ///
-    /// - Parameter fromAnyCluster: whether an operator has asked to continue another cluster's table.
+    /// - Parameter fromAnyCluster: whether an operator has asked to continue another cluster's
+    ///   table.
     /// - Throws: `WriterFailure` if the table is not this topic's.
     func claim(fromAnyCluster: Bool = false) throws(WriterFailure) {
         func foreign(_ reason: String) -> WriterFailure {
@@ -108,8 +109,8 @@ final class OwnedTable {
                 .stop,
                 "The table \(table.identifier) belongs to the cluster \(offsets.clusterID). If this "
                     + "cluster replaces that one, as after a restore, run "
-                    + "\(Remedy.resume(context.topic)) to continue the table. Otherwise set another "
-                    + "martlet.table.name.")
+                    + "\(Remedy.resume(context.topic)) to continue the table. Otherwise set "
+                    + "another martlet.table.name.")
         }
     }
 

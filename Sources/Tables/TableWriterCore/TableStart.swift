@@ -65,8 +65,8 @@ struct TableStart {
             failure = WriterFailure(
                 .stop,
                 "\(reason) To replace the rows, run \(Remedy.rebuild(context.topic)). To keep them "
-                    + "and continue, run \(Remedy.resume(context.topic)), or set the table property "
-                    + "\(OwnedTable.acceptKey)=\(origin.id).")
+                    + "and continue, run \(Remedy.resume(context.topic)), or set the table "
+                    + "property \(OwnedTable.acceptKey)=\(origin.id).")
         }
     }
 

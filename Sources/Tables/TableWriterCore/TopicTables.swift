@@ -4,8 +4,8 @@ import KafkaConfig
 import KafkaWire
 import RowConversion
 
-/// A topic's table, its error table and its successor, which outlive the writer's sessions with their
-/// caches and their maintenance. It decides what follows an opening (ADR 88).
+/// A topic's table, its error table and its successor, which outlive the writer's sessions with
+/// their caches and their maintenance. It decides what follows an opening (ADR 88).
 ///
 /// A `Turn` that ended the last session is carried out by the next opening. It is kept only in
 /// memory, since after a restart the same record causes it again.

@@ -67,8 +67,8 @@ package final class GuardedSchemas: Sendable {
 package final class TableSchemas: SchemaLookup {
     private let topic: String
     private let source: GuardedSchemas
-    /// The IDs in the current Fetch response that have no usable schema, with the reason: first those
-    /// of values, then those of keys.
+    /// The IDs in the current Fetch response that have no usable schema, with the reason: first
+    /// those of values, then those of keys.
     private var invalid: [[SchemaID: String]] = [[:], [:]]
     private var firstLookupMs: Int64?
 

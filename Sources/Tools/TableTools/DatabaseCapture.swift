@@ -136,7 +136,10 @@ private struct DatabaseAddress {
     /// Parses a URL. The error does not repeat it, because it may contain a password.
     init(_ url: String) throws(Failure) {
         let pattern =
-            #/([a-z]+)://([^:@/]+)(?::([^@/]*))?@(\[[0-9a-fA-F:]+\]|[^:@/]+)(?::([0-9]+))?/([^/?]+)/#
+            #/
+            ([a-z]+) :// ([^:@/]+) (?: : ([^@/]*) )? @
+            ( \[[0-9a-fA-F:]+\] | [^:@/]+ ) (?: : ([0-9]+) )? / ([^/?]+)
+            /#
         guard let match = url.wholeMatch(of: pattern), let connector = Self.classes[String(match.1)]
         else {
             throw Failure.usage(

@@ -3,8 +3,8 @@ import MartletClient
 import NodeStatus
 import ToolSupport
 
-/// `martlet tables rebuild`, `replay` and `resume`. The table's writer does the work, so the command
-/// may be interrupted at any time.
+/// `martlet tables rebuild`, `replay` and `resume`. The table's writer does the work, so the
+/// command may be interrupted at any time.
 struct TableRepair {
     static let rebuildOptions: [OptionSpec] = [
         .value(

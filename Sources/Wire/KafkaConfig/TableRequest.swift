@@ -7,7 +7,8 @@ package struct TableRequest: Sendable, Equatable, CustomStringConvertible {
     package enum Action: Sendable, Equatable {
         /// Replace the rows with those of the topic, from its log start.
         case rebuild(allowsDataLoss: Bool)
-        /// Replace the rows with the next snapshot of a database table, which follows these offsets.
+        /// Replace the rows with the next snapshot of a database table, which follows these
+        /// offsets.
         case awaitSnapshot([Int64])
         /// Write the records of the error table that now become rows.
         case replay

@@ -121,8 +121,10 @@ import Testing
     ) -> String {
         let columns = fields.map { #"{"field":"\#($0)","type":"int32"}"# }.joined(separator: ",")
         return
-            #"{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[\#(columns)]}]},"#
-            + #""payload":{"op":"\#(op)","after":\#(after),"source":{"table":"t","snapshot":"\#(snapshot)"}}}"#
+            #"{"schema":{"type":"struct","fields":[{"field":"after","#
+            + #""type":"struct","fields":[\#(columns)]}]},"#
+            + #""payload":{"op":"\#(op)","after":\#(after),"#
+            + #""source":{"table":"t","snapshot":"\#(snapshot)"}}}"#
     }
 
     private func mark(_ lake: Lake, _ name: String, fields: [String] = ["id"]) {

@@ -84,7 +84,7 @@ extension ClusterSnapshot {
             guard let partitions = endangered[table.topic]?.sorted() else { return nil }
             let waitMs = topics[table.topic]?.tableWaitMs ?? Self.defaultTableWaitMs
             // A table that is being written has the whole wait to catch up.
-            let behindMs = table.status?.behindSinceMs.map { now.time - $0 } ?? 0
+            let behindMs = table.status?.behindSinceMs.map { now.time - $0 } ?? .max
             guard table.state != .running || behindMs >= waitMs / 2 else { return nil }
             return Finding(
                 subject: "table \(table.table)",

@@ -1,7 +1,8 @@
 import Iceberg
 import MartletParquet
 
-/// Reads the live rows of a table's current snapshot, oldest file first. It can pause after any row.
+/// Reads the live rows of a table's current snapshot, oldest file first. It can pause after any
+/// row.
 package struct TableScan {
     /// The last row, which the next one overwrites.
     package private(set) var row = ParquetRow()

@@ -4,8 +4,8 @@ import KafkaText
 /// The successor of a table, which is filled beside it and then replaces it in one commit (ADR 88).
 ///
 /// It is a catalog in memory with that one table. The successor has the table's UUID, location and
-/// schemas, but starts without rows. Its files are orphans until a `PendingSnapshot` publishes them,
-/// so readers never see a part of it, and a crash only loses its progress.
+/// schemas, but starts without rows. Its files are orphans until a `PendingSnapshot` publishes
+/// them, so readers never see a part of it, and a crash only loses its progress.
 package final class StagedTable: IcebergCatalog {
     /// The table's metadata when the successor was created.
     let base: TableMetadata
@@ -65,7 +65,8 @@ package final class StagedTable: IcebergCatalog {
             files: original.files)
     }
 
-    /// Deletes the successor's data files, as far as that is possible. No commit may have named them.
+    /// Deletes the successor's data files, as far as that is possible. No commit may have named
+    /// them.
     package func discard() {
         let successor = OpenTable(
             loaded, named: original.identifier, in: self, environment: original.environment)
@@ -83,9 +84,11 @@ package final class StagedTable: IcebergCatalog {
 }
 
 extension PendingSnapshot {
-    /// Returns the commit that gives `table` the schema, the partitioning and the rows of a successor.
+    /// Returns the commit that gives `table` the schema, the partitioning and the rows of a
+    /// successor.
     ///
-    /// - Throws: `StaleChange` if the table's definition has changed since the successor was created.
+    /// - Throws: `StaleChange` if the table's definition has changed since the successor was
+    ///   created.
     static func publish(_ staged: StagedTable, as id: Int64, in table: OpenTable) throws
         -> TableCommit
     {

@@ -74,8 +74,8 @@ final class DraftColumn {
 
 /// Turns draft columns into fields with IDs and with names that every engine can read.
 ///
-/// Spark and DuckDB look columns up by their dotted path, ignoring case, and reject a table in which
-/// two paths are equal. A name that is taken or reserved gets trailing underscores.
+/// Spark and DuckDB look columns up by their dotted path, ignoring case, and reject a table in
+/// which two paths are equal. A name that is taken or reserved gets trailing underscores.
 struct ColumnNaming {
     /// The metadata columns of Iceberg's specification, and those of Spark's changelog tables.
     private static let reserved = [
