@@ -70,10 +70,14 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
     }
 
     /// Appends a record with these fields, or a tombstone.
-    func produce(_ fields: [String: Int]?, key: String = "k", to partition: Int = 0) {
+    ///
+    /// - Parameter widening: a further member, whose name starts with `w` and which rows omit.
+    func produce(
+        _ fields: [String: Int]?, key: String = "k", to partition: Int = 0, widening: String? = nil
+    ) {
         var text = fields.map {
             "{" + $0.sorted { $0.key < $1.key }.map { "\"\($0)\":\($1)" }.joined(separator: ",")
-                + "}"
+                + (widening.map { "," + $0 } ?? "") + "}"
         }
         if mode == "cdc", text != nil || log[partition].count.isMultiple(of: 2) {
             text = #"{"after":\#(text ?? "null"),"op":"\#(text == nil ? "d" : "u")"}"#
@@ -142,7 +146,7 @@ final class Lake: TopicLog, SchemaLookup, TableMemory {
             fields[field.name] = Int(value)
         }
         return "\(fields[KafkaColumns.partition] ?? -1)@\(fields[KafkaColumns.offset] ?? -1)"
-            + describe(fields.filter { !$0.key.hasPrefix("_kafka") })
+            + describe(fields.filter { !$0.key.hasPrefix("_kafka") && !$0.key.hasPrefix("w") })
     }
 
     /// Checks that both tables equal the whole log.

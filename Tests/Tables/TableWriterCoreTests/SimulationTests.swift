@@ -44,6 +44,8 @@ private final class Simulation {
     /// The probability of each kind of fault, in thousandths.
     private var faults: Int
     private var partitionBy: String
+    /// The last `martlet.table.request`.
+    private var request = "1:replay"
     private var actions = 0
     /// The offsets and the files of each snapshot that has been read back.
     private var checked: [Int64: (offsets: [Int64], files: [String])] = [:]
@@ -67,7 +69,7 @@ private final class Simulation {
         faults = 0
         let survivor = processes[0]
         for process in processes.dropFirst() { process.shell = nil }
-        for round in 0..<10 {
+        for round in 0..<30 {
             try poll(survivor, count: .max)
             if round == 2 { catalog.deliverDelayed() }
             catalog.now += 10_000
@@ -75,6 +77,7 @@ private final class Simulation {
         if let violation { throw violation }
         let status = try #require(survivor.shell?.status)
         #expect(status.state == .running && status.lag == 0, "\(status)")
+        #expect(status.request.map { request.hasPrefix("\($0.id):") && !$0.isRefused } == true)
         try lake.expectComplete()
         survivor.shell?.writer.close(committing: true)
         #expect(catalog.files.openWriters == 0 && lake.used.values.allSatisfy { $0 == 0 })
@@ -96,6 +99,9 @@ private final class Simulation {
         if strikes(2) { processes[draw(3)].clockError = Int64(draw(3) - 1) * 400 * 86_400_000 }
         if strikes(), lake.log.count < 4 { lake.log.append([]) }
         if strikes(4) { lake.epoch += 1 }
+        if draw(20) == 0 {
+            request = "\(actions + 1):" + ["rebuild", "rebuild", "replay"][draw(3)]
+        }
         if strikes() { partitionBy = ["", "g", "bucket(n,2),f2"][draw(3)] }
     }
 
@@ -108,6 +114,9 @@ private final class Simulation {
         case 0: lake.mark(partition)
         case 1: lake.produce(bad: "{broken", key: key, to: partition)
         case 2: lake.produce(nil, key: key, to: partition)
+        case 3:
+            let number = #""w\#(draw(3))":\#(["1", "2", "0.5"][draw(3)])"#
+            lake.produce(fields, key: key, to: partition, widening: number)
         default: lake.produce(fields, key: key, to: partition)
         }
     }
@@ -130,7 +139,8 @@ private final class Simulation {
             current = outer
             process.isRunning = false
         }
-        process.shell?.writer.reconfigure(try lake.settings(["partition.by": partitionBy]))
+        let configs = ["partition.by": partitionBy, "request": request]
+        process.shell?.writer.reconfigure(try lake.settings(configs))
         process.shell?.poll(count)
     }
 
