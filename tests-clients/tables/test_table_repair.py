@@ -150,3 +150,45 @@ def test_bad_records_are_loud_and_can_be_replayed(lake, mode):
         assert lake.column("t", "n") == ([0, 1, 2, 3, 4, 5] if mode == "append" else [1, 2, 4])
         assert lake.column("kafka_errors.t", "value") == [b"secret"]
     assert verdict(lake, "t", 1)[0] == {"bad": 1}
+
+
+def test_a_rebuild_keeps_what_the_topic_cannot_give_again(lake):
+    schema = '{"type": "record", "name": "R", "fields": [{"name": "n", "type": "long"}]}'
+    for topic in "bad", "filled", "earlier", "moved":
+        lake.create(topic, "upsert" if topic == "moved" else "append", 2, partition_by="")
+    lake.write("bad", [lake.register("bad-value", schema) + b"\2"])
+    for topic in "filled", "earlier", "moved":
+        lake.write(topic, numbers(2), key="n")
+    lake.catch_up("moved")
+    lake.produce([{"topic": "moved", "partition": 1, "key": "0", "value": None}])
+    lake.catch_up("bad", "filled", "earlier", "moved")
+
+    for query in "", "?permanent=true":
+        assert lake.request("DELETE", f"/subjects/bad-value{query}")[0] == 200
+    with lake.table("filled").update_schema() as change:
+        change.rename_column("n", "amount")
+    lake.admin.delete_topics(["earlier"])["earlier"].result(TIMEOUT)
+    wait_for(lambda: "earlier" not in lake.statuses(), "deletion", TIMEOUT, 0.1)
+    lake.create("earlier", partition_by="")
+    lake.write("earlier", [{"n": 7}])
+    lake.await_state("earlier", "stopped", "created again")
+    lake.follow_advice("earlier", "resume")
+    lake.catch_up("earlier")
+    assert lake.statuses()["earlier"]["lastError"] is None
+    lake.admin.delete_records([TopicPartition("moved", 1, 1)]).popitem()[1].result(TIMEOUT)
+    for topic in "earlier", "moved":
+        assert verdict(lake, topic, 3)[0] == {}
+    losses = {"bad": "are now bad", "filled": "column amount", "earlier": "an earlier log", "moved": "have moved"}
+    for topic, loss in losses.items():
+        before = lake.rows(topic)
+        assert loss in lake.repair("rebuild", topic, code=1)
+        assert [row["_kafka_offset"] for row in lake.rows(topic)] == [row["_kafka_offset"] for row in before]
+
+
+def test_a_replay_sees_a_delete_in_another_partition(lake):
+    lake.create("t", "upsert", 2)
+    lake.produce([{"topic": "t", "partition": 0, "key": "k", "value": b"\0\0\0\0\1\2", "timestamp": 1000},
+                  {"topic": "t", "partition": 1, "key": "k", "value": None, "timestamp": 2000}])
+    lake.catch_up("t")
+    lake.register("t-value", '{"type": "record", "name": "R", "fields": [{"name": "n", "type": "long"}]}')
+    assert "superseded: 1" in lake.repair("replay", "t") and lake.rows("t") == []

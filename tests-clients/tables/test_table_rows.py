@@ -220,6 +220,11 @@ def test_keys_and_schema_ids_in_headers_are_decoded(new_lake, is_external):
     lake.catch_up("t")
     assert lake.values("t") == [
         {"customer": "c1", "total": 4}, {"customer": "c3", "region": "eu", "total": 5}, {"total": 6}]
+    # Neither a new default nor a missing header changes a key.
+    write(wider | {"fields": [wider["fields"][0] | {"default": "us"}, *key["fields"]]}, "c1", None)
+    lake.produce([{"topic": "t", "key": encoded(key, {"customer": "c3"}), "value": None}])
+    lake.catch_up("t")
+    assert lake.values("t") == [{"total": 6}]
 
 
 def test_a_deleted_key_does_not_return_from_another_partition(lake):

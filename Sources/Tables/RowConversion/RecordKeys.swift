@@ -9,6 +9,8 @@ package struct RecordKeys {
     /// The result of `read`.
     package enum Outcome: Equatable {
         case read
+        /// The key has the ID of a schema that the registry lacks, so its identity is unknown.
+        case unknown(String)
         /// The schema registry is unavailable.
         case wait(String)
     }
@@ -21,25 +23,32 @@ package struct RecordKeys {
     private(set) var hasColumns = true
     /// The bytes by which the last key is compared; empty if those are its own.
     package private(set) var identity: [UInt8] = []
+    /// The rules that the table needs for the last key; nil if it has them.
+    package private(set) var neededRules: KeyRules?
+    private let rules: KeyRules
     private var formats = RecordFormats(.key)
     /// Whether a field that has its default is the same as an absent one. A database's defaults
     /// change without changing any key.
     private let omitsDefaults: Bool
 
     /// - Parameter isChange: whether the keys are those of a database table.
-    package init(isChange: Bool) { omitsDefaults = !isChange }
+    package init(isChange: Bool, rules: KeyRules) {
+        omitsDefaults = !isChange
+        self.rules = rules
+    }
 
     /// Returns whether a key could have fields, which is cheaper to find out than `read`.
-    @inline(__always) package static func mayHaveFields(
-        _ key: some Collection<UInt8>, hasHeader: Bool
-    ) -> Bool {
-        hasHeader || key.first == .brace || key.first == 0 && key.count > 5
+    @inline(__always) package func mayHaveFields(_ key: some Collection<UInt8>, hasHeader: Bool)
+        -> Bool
+    {
+        hasHeader || rules.header != nil || key.first == .brace || key.first == 0 && key.count > 5
     }
 
     /// Forgets the last key.
     @inline(__always) mutating func clear() {
         guard decoded != nil else { return }
         decoded = nil
+        neededRules = nil
         identity.removeAll(keepingCapacity: true)
         filler.forgetOverflow()
         hasColumns = true
@@ -58,9 +67,19 @@ package struct RecordKeys {
         -> Outcome
     {
         clear()
-        guard Self.mayHaveFields(key, hasHeader: header != nil),
-            header != nil || SchemaID(prefixOf: key) != .number(0)
-        else { return .read }
+        guard mayHaveFields(key, hasHeader: header != nil) else { return .read }
+        // The ID 0 starts every small long.
+        if header != nil || SchemaID(prefixOf: key) != .number(0) {
+            let outcome = decode(key, header, schemas)
+            guard decoded == nil, outcome == .read else { return outcome }
+        }
+        // A tool that writes a tombstone may copy only the key's bytes.
+        return header == nil && rules.header != nil ? decode(key, rules.header, schemas) : .read
+    }
+
+    private mutating func decode(_ key: [UInt8], _ header: [UInt8]?, _ schemas: some SchemaLookup)
+        -> Outcome
+    {
         do {
             guard
                 case (var value, let format)? = try formats.decode(
@@ -72,11 +91,33 @@ package struct RecordKeys {
             }
             guard value.kind == .record || value.kind == .object else { return .read }
             decoded = (value, format)
-            if format.row != Shapes.any { identify(value, format) }
+            guard format.row != Shapes.any else { return .read }
+            identify(value, format)
+            if header != nil || key.first == 0 { learn(from: format, header) }
         } catch {
             if case .unavailable(let reason) = error { return .wait(reason) }
+            if case .unknown(let error) = error, rules.hasSchemas { return .unknown("\(error)") }
         }
         return .read
+    }
+
+    /// Sets `neededRules` for a key with a registered schema.
+    private mutating func learn(from format: RecordFormat, _ header: [UInt8]?) {
+        let isNewHeader = header != nil && rules.header == nil
+        guard isNewHeader || format.keyFields?.isLearned != true else { return }
+        var needed = rules
+        needed.hasSchemas = true
+        if isNewHeader {
+            needed.header = header.map { Array($0.prefix(KeyRules.maxDefaultLength)) }
+        }
+        for (field, _, name) in format.keyFields?.sorted ?? [] where omitsDefaults {
+            guard let text = format.shapes.defaults[field], text != "null",
+                text.utf8.count <= KeyRules.maxDefaultLength,
+                needed.defaults.count < KeyRules.maxDefaults
+            else { continue }
+            needed.defaults[name] = needed.defaults[name] ?? text
+        }
+        if needed == rules { format.keyFields?.isLearned = true } else { neededRules = needed }
     }
 
     private mutating func identify(_ key: Value, _ format: RecordFormat) {
@@ -85,9 +126,11 @@ package struct RecordKeys {
         let shapes = format.shapes
         let shape = shapes[format.row]
         identity += fields.prefix
-        for (field, label) in fields.sorted {
+        for (field, label, name) in fields.sorted {
             let value = filler.values.member(shapes.names[field], of: key, shape, in: shapes)
-            guard value.kind != .null, !isDefault(value, of: field, shapes) else { continue }
+            guard value.kind != .null, !isDefault(value, of: field, named: name, shapes) else {
+                continue
+            }
             identity += label
             guard append(value, shapes[shapes.fields[field].shape], shapes) else {
                 return identity.removeAll()
@@ -99,10 +142,12 @@ package struct RecordKeys {
         }
     }
 
-    private mutating func isDefault(_ value: Value, of field: Int, _ shapes: Shapes) -> Bool {
+    private mutating func isDefault(
+        _ value: Value, of field: Int, named name: String, _ shapes: Shapes
+    ) -> Bool {
         guard omitsDefaults else { return false }
         if shapes.fields[field].absent != .null { return value.bits == 0 && value.count == 0 }
-        guard let text = shapes.defaults[field],
+        guard !rules.defaults.isEmpty, let text = rules.defaults[name],
             let json = try? filler.values.jsonText(
                 value, shapes[shapes.fields[field].shape], in: shapes)
         else { return false }
@@ -185,8 +230,11 @@ package struct RecordKeys {
 struct KeyFields {
     /// The start of each identity, with the name of the key's type.
     let prefix: [UInt8]
-    /// The indexes in `Shapes.fields`, each with the bytes that stand for its name.
-    let sorted: [(field: Int, label: [UInt8])]
+    /// The indexes in `Shapes.fields`, each with the bytes that stand for its name, and with its
+    /// name in `KeyRules.defaults`.
+    let sorted: [(field: Int, label: [UInt8], name: String)]
+    /// Whether the rules have all that they can learn from this format.
+    var isLearned = false
     /// See `RecordKeys.form`.
     let form: UInt64
 
@@ -199,7 +247,7 @@ struct KeyFields {
             let label =
                 shapes.identity(of: field, in: format.row) ?? shapes.aliases[field]?.first
                 ?? shapes.names[field]
-            return (field, Array(label.utf8) + [0])
+            return (field, Array(label.utf8) + [0], "\(name).\(label)")
         }.sorted { $0.label.lexicographicallyPrecedes($1.label) }
         form =
             sorted.reduce(name) { text, entry in

@@ -29,11 +29,14 @@ package struct RowMapper {
     ///   - isRaw: whether values are stored as bytes, without decoding.
     ///   - hidesValues: whether the reasons for bad records are shown to users who may not read the
     ///     topic.
-    package init(mode: TableSettings.Mode, isRaw: Bool = false, hidesValues: Bool = false) {
+    package init(
+        mode: TableSettings.Mode, isRaw: Bool = false, keyRules: KeyRules = KeyRules(),
+        hidesValues: Bool = false
+    ) {
         self.mode = mode
         self.isRaw = isRaw
         formats = RecordFormats(mode == .cdc ? .change : .value)
-        keys = RecordKeys(isChange: mode == .cdc)
+        keys = RecordKeys(isChange: mode == .cdc, rules: keyRules)
         self.hidesValues = hidesValues
         use(TableColumns(schema: KafkaColumns.schema))
     }
@@ -78,11 +81,13 @@ package struct RowMapper {
         _ record: Record, partition: Int32, schemas: some SchemaLookup, into row: inout ParquetRow
     ) -> RowOutcome {
         keys.clear()
-        if let key = record.key, !isRaw,
-            case .wait(let reason) = keys.read(
-                key, header: record.headers.lastValue(named: SchemaID.keyHeader), schemas: schemas)
-        {
-            return .wait(reason)
+        if let key = record.key, !isRaw {
+            let header = record.headers.lastValue(named: SchemaID.keyHeader)
+            switch keys.read(key, header: header, schemas: schemas) {
+            case .wait(let reason): return .wait(reason)
+            case .unknown(let reason) where mode != .append: return .bad("its key has \(reason)")
+            case .read, .unknown: break
+            }
         }
         let outcome = mapValue(record, partition, schemas, &row)
         return switch outcome {
@@ -119,7 +124,7 @@ package struct RowMapper {
             (value, format) = decoded
         } catch {
             switch error {
-            case .bad(let error): return .bad(error.description)
+            case .bad(let error), .unknown(let error): return .bad(error.description)
             case .unavailable(let reason): return .wait(reason)
             }
         }

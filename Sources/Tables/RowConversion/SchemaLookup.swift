@@ -38,6 +38,8 @@ package enum SchemaLookupResult: Sendable {
     case found(ParsedSchema)
     /// The registry has no such ID, or the schema cannot be parsed, so the record is bad.
     case invalid(String)
+    /// The schema is not registered for the topic's keys.
+    case unrelated
     /// The registry did not respond, or denied the request.
     case unavailable(String)
 }
@@ -47,7 +49,7 @@ package protocol SchemaLookup {
     /// Returns the schema with this ID. It may block. `RowMapper` caches only `found`.
     ///
     /// - Parameter isKey: whether the ID is that of a key. A binary key can look like one with an
-    ///   ID, so a schema that is not registered for the topic's keys must be `invalid`.
+    ///   ID, so a schema that is not registered for the topic's keys must be `unrelated`.
     func schema(_ id: SchemaID, isKey: Bool) -> SchemaLookupResult
 }
 

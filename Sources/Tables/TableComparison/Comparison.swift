@@ -72,10 +72,13 @@ struct SourceRows {
     private var contents: RowContents
     private let schemas: any SchemaLookup
 
-    init(_ table: OpenTable, mode: TableSettings.Mode, isRaw: Bool, schemas: any SchemaLookup)
+    init(
+        _ table: OpenTable, mode: TableSettings.Mode, isRaw: Bool, keyRules: KeyRules = KeyRules(),
+        schemas: any SchemaLookup
+    )
         throws
     {
-        mapper = RowMapper(mode: mode, isRaw: isRaw)
+        mapper = RowMapper(mode: mode, isRaw: isRaw, keyRules: keyRules)
         columns = TableColumns(schema: table.metadata.schema, lastID: table.metadata.lastColumnID)
         mapper.use(columns)
         contents = try RowContents(columns.schema)

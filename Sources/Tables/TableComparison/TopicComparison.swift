@@ -79,7 +79,9 @@ package struct TopicComparison {
         self.log = log
         self.schemas = schemas
         isCompacted = try log.tombstoneRetentionMs() != nil
-        source = try SourceRows(table, mode: settings.mode, isRaw: settings.isRaw, schemas: schemas)
+        source = try SourceRows(
+            table, mode: settings.mode, isRaw: settings.isRaw, keyRules: offsets.state.keyRules,
+            schemas: schemas)
     }
 
     private var isKeyed: Bool { settings.mode != .append }
@@ -138,7 +140,13 @@ package struct TopicComparison {
             $0.effect == .bad || $0.effect == .row && !$0.isInTable
         }
         var result = result
-        for entry in absent.sorted(by: { ($0.partition, $0.offset) < ($1.partition, $1.offset) }) {
+        // The delete of such a key may have been in a part of another partition that is gone.
+        let mayBeDeleted =
+            offsets.state.hasMovedKeys && extent.partitions.contains { $0.lowerBound > 0 }
+        if mayBeDeleted { result.unchecked += absent.count { $0.effect == .row } }
+        for entry in absent.filter({ !mayBeDeleted || $0.effect == .bad }).sorted(by: {
+            ($0.partition, $0.offset) < ($1.partition, $1.offset)
+        }) {
             try result.add(entry.effect == .bad ? .bad : .missing) {
                 (
                     Self.name(entry.partition, entry.offset),
@@ -209,7 +217,7 @@ package struct TopicComparison {
     private mutating func compareRows(_ isSelected: (RowID) -> Bool) throws {
         let contents = try RowContents(table.metadata.schema)
         let columns = RecordColumns(contents.layout)
-        var keys = RecordKeys(isChange: settings.mode == .cdc)
+        var keys = RecordKeys(isChange: settings.mode == .cdc, rules: offsets.state.keyRules)
         var scan = try TableScan(table, as: contents.layout)
         while try scan.next() {
             let (record, partition) = columns.record(of: scan.row)
@@ -232,6 +240,12 @@ package struct TopicComparison {
         throws
     {
         let name = Self.name(partition, record.offset.rawValue)
+        // Such a row has the offset of another record, or one that the topic has not reached.
+        if offsets.state.hasEarlierRows,
+            entries[id].map({ !isKeyed && $0.timestamp != record.timestamp }) ?? true
+        {
+            return result.unchecked += 1
+        }
         guard let entry = entries[id] else {
             guard isRemoved(record, partition, id) else { return result.add(.extra) { (name, []) } }
             entries[id] = Entry(

@@ -13,6 +13,8 @@ enum Turn: Equatable {
     case abandon(problem: String?)
     /// The next record needs doubles in the columns with these IDs.
     case widen([Int])
+    /// The next record has changed the rules for keys, so the key index must be built again.
+    case reindex
 }
 
 /// What a `cdc` table does with one record.

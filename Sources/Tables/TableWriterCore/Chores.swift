@@ -56,33 +56,6 @@ final class DeleteScan: Chore {
     func step() throws -> Bool { try !scan.next { try ingestion.recall($0, partition: $1) } }
 }
 
-/// Counts the rows that a rebuild from the log would lose.
-final class LossCount: Chore {
-    private(set) var count = 0
-    private var scan: TableScan
-    private let columns: KafkaColumnScan
-    private let starts: [LogPosition]
-
-    /// - Parameter starts: the log starts; empty if the rows are from another topic.
-    init(_ table: OpenTable, starts: [LogPosition]) throws {
-        columns = try KafkaColumnScan(table, identifier: KafkaColumns.offset, type: .long)
-        scan = try TableScan(table, as: columns.layout)
-        self.starts = starts
-    }
-
-    func step() throws -> Bool {
-        for _ in 0..<Self.rowsPerStep {
-            guard try scan.next() else { return true }
-            let partition = Int(columns.source(of: scan.row).partition)
-            let offset = scan.row.cell(of: columns.identifier)?.integer ?? -1
-            if !starts.indices.contains(partition) || offset < starts[partition].offset {
-                count += 1
-            }
-        }
-        return false
-    }
-}
-
 /// Turns columns of integers into columns of doubles. Iceberg has no such promotion, so the rows
 /// are copied to a successor whose columns have the same names and new IDs.
 final class Widening: Chore {

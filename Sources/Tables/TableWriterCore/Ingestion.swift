@@ -31,8 +31,8 @@ final class Ingestion {
     /// `nil` if a bad record stops the table.
     let errors: ErrorTable?
     let topicID: KafkaUUID
-    /// Whether readers cannot see the table yet.
-    let isSuccessor: Bool
+    /// The rebuild whose successor `data` is.
+    private let rebuild: Rebuild?
     /// The positions at which the batch starts.
     private(set) var committed: [LogPosition]
     /// The positions at which the batch ends, and the table's state there.
@@ -64,13 +64,13 @@ final class Ingestion {
 
     init(
         _ data: OwnedTable, errors: ErrorTable?, topicID: KafkaUUID, start: [LogPosition],
-        state: TableState, isSuccessor: Bool, _ context: WriterContext
+        state: TableState, rebuild: Rebuild?, _ context: WriterContext
     ) {
         self.data = data
         self.errors = errors
         self.topicID = topicID
         self.state = state
-        self.isSuccessor = isSuccessor
+        self.rebuild = rebuild
         self.context = context
         committed = start
         positions = start
@@ -80,6 +80,8 @@ final class Ingestion {
         deleted = DeletedKeys(from: earlier.isEmpty ? start : earlier, memory: context.memory)
     }
 
+    /// Whether readers cannot see the table yet.
+    var isSuccessor: Bool { rebuild != nil }
     /// Whether the batch's files are finished, and its commit may have been sent.
     var isSealed: Bool { sealed != nil }
     /// Whether a record has ended the batch.
@@ -283,6 +285,7 @@ final class Ingestion {
     private func writeError(_ entry: Staged, _ reason: String, _ outcome: RowOutcome) throws {
         try errors?.append(entry.record, partition: entry.partition, reason: reason)
         counts.bad += 1
+        rebuild?.badRecords.add(entry.record, partition: entry.partition)
         guard firstBadRecord == nil else { return }
         var shown = reason
         if case .bad(let hidden) = withoutValues(outcome, entry) { shown = hidden }
@@ -301,31 +304,40 @@ final class Ingestion {
 
     private func writeRow(_ entry: Staged, isDelete: Bool) throws {
         if let keys = data.keys {
-            var change: LiveKeys.Change?
-            do {
-                change = try keys.change(
-                    by: entry.record, identity: rows.mapper.keys.identity,
-                    partition: entry.partition)
-                if positions.count > 1, let found = change {
-                    if isDelete { try deleted.add(found.new, of: found.hash) }
-                    if found.old == nil, deleted.hides(found.new, of: found.hash) { change = nil }
-                }
-            } catch {
-                halt = error
-                return
-            }
-            guard let change else { return }
+            guard let change = change(by: entry, isDelete: isDelete, keys) else { return }
             try keys.apply(change, location: isDelete ? nil : rows.append())
-            if !state.hasKeyHeaders, !rows.mapper.keys.identity.isEmpty {
-                state.hasKeyHeaders =
-                    entry.record.headers.lastValue(named: SchemaID.keyHeader) != nil
-            }
         } else {
             try rows.append()
         }
         guard !isDelete, let field = rows.mapper.overflowingField else { return }
         state.overflowRows += 1
         state.overflowField = String(field.prefix(100))
+    }
+
+    /// Returns the change of a record's key; nil if a later record has preceded it, or if it ends
+    /// the batch.
+    private func change(by entry: Staged, isDelete: Bool, _ keys: LiveKeys) -> LiveKeys.Change? {
+        if let rules = rows.mapper.keys.neededRules {
+            update { $0.keyRules = rules }
+            turn = .reindex
+            return nil
+        }
+        do {
+            let change = try keys.change(
+                by: entry.record, identity: rows.mapper.keys.identity, partition: entry.partition)
+            guard positions.count > 1 else { return change }
+            guard let change, change.old != nil || !deleted.hides(change.new, of: change.hash)
+            else {
+                state.hasMovedKeys = true
+                return nil
+            }
+            if change.old?.hasPartition(of: change.new) == false { state.hasMovedKeys = true }
+            if isDelete { try deleted.add(change.new, of: change.hash) }
+            return change
+        } catch {
+            halt = error
+            return nil
+        }
     }
 
     /// Deletes the rows of the records before a timestamp, or all rows, for a record at `time`.

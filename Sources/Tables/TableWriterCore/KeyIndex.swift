@@ -28,10 +28,13 @@ struct KeyIndex {
         /// The timestamp of the row's record.
         var timestamp: Int64 { (Int64(high) << 16 | Int64(low >> 16)) - 1 }
 
+        /// Returns whether both rows' records are from one partition.
+        func hasPartition(of other: Row) -> Bool { low & 0xFFFF == other.low & 0xFFFF }
+
         /// Returns whether this row's record replaces `old`, whose record was read earlier. Offsets
         /// order the records of one partition; between partitions there are only timestamps.
         func replaces(_ old: Row) -> Bool {
-            low & 0xFFFF == old.low & 0xFFFF || (high, low >> 16) >= (old.high, old.low >> 16)
+            hasPartition(of: old) || (high, low >> 16) >= (old.high, old.low >> 16)
         }
     }
 

@@ -36,6 +36,7 @@ final class LiveKeys: Chore {
 
     private let table: OpenTable
     private let columns: KafkaColumnScan
+    private let topic: String
     private let schemas: any SchemaLookup
     /// Nil if keys are only bytes.
     private var decoder: RecordKeys?
@@ -50,16 +51,17 @@ final class LiveKeys: Chore {
     private var reading: (rows: LiveRows, file: UInt32)?
 
     /// Starts to build the index of the table's current snapshot; `step` continues.
-    ///
-    /// - Parameter readsHeaders: whether a key may have its schema's ID in a header.
-    init(_ table: OpenTable, readsHeaders: Bool, _ context: WriterContext) throws {
+    init(_ table: OpenTable, rules: KeyRules, _ context: WriterContext) throws {
         self.table = table
         snapshotID = table.metadata.currentSnapshot?.id
         unread = try table.liveFiles().reversed()
         columns = try KafkaColumnScan(
-            table, identifier: KafkaColumns.key, type: .binary, withHeaders: readsHeaders)
+            table, identifier: KafkaColumns.key, type: .binary, withHeaders: rules.header != nil)
+        topic = context.topic
         schemas = context.schemas
-        if !context.settings.isRaw { decoder = RecordKeys(isChange: context.settings.mode == .cdc) }
+        if !context.settings.isRaw {
+            decoder = RecordKeys(isChange: context.settings.mode == .cdc, rules: rules)
+        }
         index = KeyIndex(seed: context.environment.random(), memory: context.memory)
     }
 
@@ -98,9 +100,17 @@ final class LiveKeys: Chore {
     /// Returns the bytes by which a key is compared; nil if those are its own.
     func identity(of key: some Collection<UInt8>, _ headers: [RecordHeader]) throws -> [UInt8]? {
         let header = headers.lastValue(named: SchemaID.keyHeader)
-        guard RecordKeys.mayHaveFields(key, hasHeader: header != nil) else { return nil }
-        if case .wait(let reason)? = decoder?.read(Array(key), header: header, schemas: schemas) {
+        guard decoder?.mayHaveFields(key, hasHeader: header != nil) == true else { return nil }
+        switch decoder?.read(Array(key), header: header, schemas: schemas) {
+        case .wait(let reason)?:
             throw WriterFailure(.reopen, "Cannot decode the keys of the table: \(reason)")
+        case .unknown(let reason)? where !isLoaded:
+            throw WriterFailure(
+                .stop,
+                "The table has a key with \(reason). Without its schema, changes of that key would "
+                    + "miss its row. Import the schema with that ID, or run \(Remedy.rebuild(topic))."
+            )
+        default: break
         }
         return decoder?.identity.isEmpty == false ? decoder?.identity : nil
     }

@@ -16,6 +16,9 @@ final class Rebuild {
     let goal: Goal
     /// The request that has caused the rebuild; nil if a connector has sent a copy by itself.
     let requestID: Int64?
+    var badRecords = BadRecords()
+    /// Whether a `RebuildAudit` must pass before the successor is published.
+    var needsAudit = false
 
     /// Creates a successor without rows, whose offsets are `start`.
     init(
@@ -31,6 +34,7 @@ final class Rebuild {
         var offsets = context.offsets(start, of: extent.topicID)
         offsets.state.firstOwnID = table.table.metadata.firstColumnAfterCreation
         offsets.state.isFilling = true
+        offsets.state.keyRules = old.keyRules
         offsets.state.requestID = old.requestID
         offsets.state.requestResult = old.requestResult
         offsets.state.rebuiltID = requestID ?? old.rebuiltID

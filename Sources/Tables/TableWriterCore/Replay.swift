@@ -151,10 +151,16 @@ final class Replay: Chore {
     /// The offsets that show whether the keys without a row were deleted after their candidates.
     private var unknownRanges: [Range<Int64>] {
         var starts = ingestion.committed.map(\.offset)
+        var isForeign = starts.map { _ in false }
         for candidate in candidates
         where isKeyed && candidate.verdict == .absent && isInLog(candidate) {
             let index = Int(candidate.partition)
             starts[index] = min(starts[index], candidate.record.offset.rawValue)
+            for other in starts.indices where other != index { isForeign[other] = true }
+        }
+        // The key may have moved to another partition, whose offsets show no order.
+        for index in starts.indices where isForeign[index] {
+            starts[index] = min(starts[index], extent.starts[index].offset)
         }
         return zip(starts, ingestion.committed).map { $0..<$1.offset }
     }
@@ -165,13 +171,14 @@ final class Replay: Chore {
 
     private func compare(logged record: Record, partition: Int32) throws {
         for index in indexes[try identity(record, partition)] ?? []
-        where candidates[index].partition == partition && candidates[index].verdict != .obsolete {
+        where candidates[index].verdict != .obsolete {
             let own = candidates[index].record
-            if record.offset == own.offset, record.timestamp == own.timestamp {
+            let isSamePartition = candidates[index].partition == partition
+            let isLater =
+                isSamePartition ? record.offset > own.offset : record.timestamp > own.timestamp
+            if isSamePartition, record.offset == own.offset, record.timestamp == own.timestamp {
                 candidates[index].verdict = .due
-            } else if record.offset > own.offset,
-                try ingestion.canWrite(record, partition: partition)
-            {
+            } else if isLater, try ingestion.canWrite(record, partition: partition) {
                 candidates[index].verdict = .obsolete
             }
         }

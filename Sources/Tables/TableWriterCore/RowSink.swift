@@ -37,7 +37,8 @@ final class RowSink {
         base = owned.table.metadata
         let settings = context.settings
         mapper = RowMapper(
-            mode: settings.mode, isRaw: settings.isRaw, hidesValues: settings.stopsAtErrors)
+            mode: settings.mode, isRaw: settings.isRaw, keyRules: state.keyRules,
+            hidesValues: settings.stopsAtErrors)
         memoryLimit = context.fileMemory
     }
 

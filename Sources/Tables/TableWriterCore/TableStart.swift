@@ -49,6 +49,9 @@ struct TableStart {
             log: log)
         positions = gap?.resume ?? stored
         if let gap { gaps.append(gap.description) }
+        if gap?.hasDiverged == true || offsets.topicID != extent.topicID {
+            state.hasEarlierRows = true
+        }
         failure = Self.check(offsets, context.offsets([], of: extent.topicID), name, context.topic)
         guard failure == nil else { return }
         if let reason = state.stopReason { gaps.append(reason) }

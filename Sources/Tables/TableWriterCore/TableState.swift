@@ -1,4 +1,5 @@
 import KafkaText
+import RowConversion
 
 /// What a writer must remember about its table besides the offsets, with which it is committed.
 ///
@@ -12,8 +13,12 @@ package struct TableState: Equatable, Sendable {
     /// field.
     var overflowRows: Int64 = 0
     var overflowField: String?
-    /// Whether a key had its schema's ID in a header, so that the key index needs the headers.
-    var hasKeyHeaders = false
+    package var keyRules = KeyRules()
+    /// Whether a key has had records in two partitions.
+    package var hasMovedKeys = false
+    /// Whether the table has kept rows of an earlier topic, or of records that the log has
+    /// replaced.
+    package var hasEarlierRows = false
     /// Whether the table has never reached the end of its topic.
     var isFilling = false
     /// The timestamp of the last record that replaced all rows, and so all earlier bad records.
@@ -40,7 +45,9 @@ package struct TableState: Equatable, Sendable {
         keptIDs = numbers("keptIds").map { Int($0) }
         overflowRows = max(0, json["overflowRows"]?.int64 ?? 0)
         overflowField = json["overflowField"]?.string
-        hasKeyHeaders = json["keyHeaders"] == .boolean(true)
+        keyRules = KeyRules(json: json["keys"] ?? .null)
+        hasMovedKeys = json["movedKeys"] == .boolean(true)
+        hasEarlierRows = json["earlierRows"] == .boolean(true)
         isFilling = json["filling"] == .boolean(true)
         replacedMs = json["replacedMs"]?.int64
         deletesFrom = numbers("deletesFrom")
@@ -57,7 +64,9 @@ package struct TableState: Equatable, Sendable {
         .members([
             "firstOwnId": firstOwnID.map { .integer($0) },
             "keptIds": .list(keptIDs.map { Int64($0) }), "overflowRows": .positive(overflowRows),
-            "overflowField": overflowField.map { .string($0) }, "keyHeaders": .flag(hasKeyHeaders),
+            "overflowField": overflowField.map { .string($0) },
+            "keys": keyRules == KeyRules() ? nil : keyRules.json,
+            "movedKeys": .flag(hasMovedKeys), "earlierRows": .flag(hasEarlierRows),
             "filling": .flag(isFilling), "replacedMs": replacedMs.map { .integer($0) },
             "deletesFrom": .list(deletesFrom), "stopReason": stopReason.map { .string($0) },
             "resumedAt": .list(resumedAt), "requestId": .positive(requestID),

@@ -29,7 +29,7 @@ final class TopicTables {
     var notices: [String] = []
 
     private var turn: (turn: Turn, positions: [LogPosition])?
-    /// The request for which `LossCount` has found no loss.
+    /// The request for which the first `RebuildAudit` has found no loss.
     private var checkedID: Int64?
     /// The columns that `Widening` has kept since the last commit.
     private var keptIDs: [Int] = []
@@ -64,10 +64,12 @@ final class TopicTables {
             guard widening.kept.isEmpty else { return }
             notices.append(
                 "Rewrote the table, because columns of integers have received fractions.")
-        } else if let loss = chore as? LossCount, let id = context.settings.request?.id {
+        } else if let audit = chore as? RebuildAudit, let id = context.settings.request?.id {
             checkedID = id
-            guard loss.count > 0 else { return }
-            refuse(id, lost: "\(loss.count) of its rows, whose records the topic no longer has")
+            if audit.isFinal { rebuild?.needsAudit = false }
+            guard let loss = audit.loss else { return }
+            refuse(id, lost: loss)
+            reset()
         }
     }
 
@@ -129,7 +131,12 @@ final class TopicTables {
         if rebuild == nil, let chore = try startRebuild(table, extent, log, context) {
             return .chore(chore)
         }
-        if let rebuild, rebuild.isComplete { try publish(rebuild) }
+        if let rebuild, rebuild.isComplete {
+            if rebuild.needsAudit, case .log(let first) = rebuild.goal {
+                return .chore(try audit(table, first, context))
+            }
+            try publish(rebuild)
+        }
         return try openBatch(rebuild?.successor.owned ?? table, extent, log, context)
     }
 
@@ -202,6 +209,7 @@ final class TopicTables {
             return try Widening(ids, of: target ?? table, hasLimit: rebuild == nil, context)
         case .copy: try restart(table, at: positions, .starting, extent, context)
         case .publish: break
+        case .reindex: target?.keys = nil
         case .abandon(let problem): try abandon(table, at: positions, problem, extent, context)
         }
         turn = nil
@@ -251,17 +259,16 @@ final class TopicTables {
         case .replay, .resume: return nil
         case .rebuild(let allowsDataLoss):
             if !allowsDataLoss, checkedID != request.id {
-                guard try table.offsets?.mode != "append" || log.tombstoneRetentionMs() == nil
-                else {
-                    refuse(request.id, lost: "the rows of the records that compaction has removed")
-                    return nil
+                guard let loss = try unknownLoss(of: table, extent, log) else {
+                    return try audit(table, extent, context)
                 }
-                let isSameTopic = table.offsets?.topicID == extent.topicID
-                return try LossCount(table.table, starts: isSameTopic ? extent.starts : [])
+                refuse(request.id, lost: loss)
+                return nil
             }
             rebuild = try Rebuild(
                 of: table, goal: .log(extent), requestID: request.id, start: extent.starts,
                 phase: .following, extent: extent, context)
+            rebuild?.needsAudit = !allowsDataLoss
         case .awaitSnapshot(let offsets):
             let start = zip(extent.partitions, offsets).map {
                 LogPosition(offset: min(max($1, $0.lowerBound), $0.upperBound))
@@ -273,6 +280,29 @@ final class TopicTables {
         keptIDs = []
         notices.append("Rebuilding the table.")
         return nil
+    }
+
+    /// Returns what a rebuild may lose without an audit being able to tell.
+    private func unknownLoss(of table: OwnedTable, _ extent: TopicExtent, _ log: any TopicLog)
+        throws
+        -> String?
+    {
+        guard let offsets = table.offsets else { return nil }
+        if offsets.state.hasEarlierRows { return "the rows that it has kept from an earlier log" }
+        if offsets.state.hasMovedKeys, extent.starts.contains(where: { $0.offset > 0 }) {
+            return "the deletes and changes of keys that have moved to another partition, if the "
+                + "topic no longer has them"
+        }
+        guard offsets.mode == "append", try log.tombstoneRetentionMs() != nil else { return nil }
+        return "the rows of the records that compaction has removed"
+    }
+
+    private func audit(_ table: OwnedTable, _ extent: TopicExtent, _ context: WriterContext) throws
+        -> RebuildAudit
+    {
+        try RebuildAudit(
+            table.table, starts: table.offsets?.topicID == extent.topicID ? extent.starts : [],
+            rebuild: rebuild, isKeyed: context.settings.mode != .append)
     }
 
     private func publish(_ complete: Rebuild) throws {
@@ -312,7 +342,7 @@ final class TopicTables {
         let ingestion = Ingestion(
             table, errors: try openErrors(extent.topicID, start.positions, context),
             topicID: extent.topicID, start: start.positions, state: state,
-            isSuccessor: rebuild != nil, context)
+            rebuild: rebuild, context)
         var chores: [any Chore] = table.keys.map { $0.isLoaded ? [] : [$0] } ?? []
         if !state.deletesFrom.isEmpty, extent.lag(of: start.positions) > 0 {
             chores.append(DeleteScan(ingestion, extent: extent, log: log))
@@ -343,7 +373,7 @@ final class TopicTables {
         }
         try table.verify()
         guard isKeyed, table.keys == nil else { return }
-        table.keys = try LiveKeys(table.table, readsHeaders: start.state.hasKeyHeaders, context)
+        table.keys = try LiveKeys(table.table, rules: start.state.keyRules, context)
     }
 
     private func openErrors(_ id: KafkaUUID, _ start: [LogPosition], _ context: WriterContext)

@@ -36,6 +36,12 @@ struct TableProgress {
         status.overflowField = writer.overflowField
         status.connector = writer.connector
         status.caveats = writer.caveats
+        if let request = writer.request, !request.isRefused, request.id != status.request?.id {
+            // The error may name the repair that has just been made.
+            status.lastError = nil
+            status.lastErrorMs = nil
+            error = nil
+        }
         status.request = writer.request.map {
             .init(id: $0.id, isRefused: $0.isRefused, result: $0.result)
         }

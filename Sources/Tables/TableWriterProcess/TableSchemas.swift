@@ -16,9 +16,6 @@ package struct SchemaUse: Sendable {
     /// The subject under Confluent's default strategy.
     package var subject: String { topic + (isKey ? "-key" : "-value") }
 
-    /// The result for a schema that `accepts` rejects.
-    package var otherSchema: SchemaLookupResult { .invalid("the schema is not one of \(subject)") }
-
     /// Returns whether a schema with these subjects may be used. A key, such as a long, can start
     /// like one with an ID by chance, so its schema must be that of this topic's keys, of the topic
     /// that this one mirrors, or of a record's name.
@@ -67,9 +64,9 @@ package final class GuardedSchemas: Sendable {
 package final class TableSchemas: SchemaLookup {
     private let topic: String
     private let source: GuardedSchemas
-    /// The IDs in the current Fetch response that have no usable schema, with the reason: first
+    /// The IDs in the current Fetch response that have no usable schema, with the result: first
     /// those of values, then those of keys.
-    private var invalid: [[SchemaID: String]] = [[:], [:]]
+    private var invalid: [[SchemaID: SchemaLookupResult]] = [[:], [:]]
     private var firstLookupMs: Int64?
 
     package init(topic: String, _ source: GuardedSchemas) {
@@ -85,12 +82,13 @@ package final class TableSchemas: SchemaLookup {
 
     package func schema(_ id: SchemaID, isKey: Bool) -> SchemaLookupResult {
         let part = isKey ? 1 : 0
-        if let reason = invalid[part][id] { return .invalid(reason) }
+        if let known = invalid[part][id] { return known }
         let sinceMs = firstLookupMs ?? Clocks.monotonic
         firstLookupMs = sinceMs
         let result = source.schema(id, of: SchemaUse(topic: topic, isKey: isKey), sinceMs: sinceMs)
-        if case .invalid(let reason) = result, invalid[part].count < 1000 {
-            invalid[part][id] = reason
+        switch result {
+        case .invalid, .unrelated: if invalid[part].count < 1000 { invalid[part][id] = result }
+        case .found, .unavailable: break
         }
         return result
     }
@@ -179,7 +177,7 @@ package struct ExternalSchemas: SchemaSource {
             }
             let isAccepted = try use.accepts(
                 id, subjects: Array(blocking { try await requests.versions(id: found.id) }.keys))
-            guard isAccepted else { return use.otherSchema }
+            guard isAccepted else { return .unrelated }
             guard !found.text.isEmpty else { throw Failure("the registry returned no schema") }
             return Self.parse(found, type.name.withLock { $0 })
         } catch is UnknownID { return .invalid("the schema registry has no schema with ID \(id)") }

@@ -52,7 +52,7 @@ package final class ClusterSchemas: SchemaSource {
                 case .guid: try state.handle(guid: id.description)
                 }
             guard use.accepts(id, subjects: state.subjects(of: handle)) else {
-                return use.otherSchema
+                return .unrelated
             }
             return .found(try state.parse(handle, budget: SchemaBudget()))
         } catch {

@@ -174,6 +174,8 @@ private struct DatabaseAddress {
         // Each client of the binlog needs its own ID, and servers usually have small ones.
         config["database.server.id"] = "\(1_000_000 + name.stableHash % 1_000_000_000)"
         config["include.schema.changes"] = "false"
+        // MariaDB knows the binlog position of a transaction's view without blocking writes.
+        if connector.hasPrefix("mariadb") { config["snapshot.locking.mode"] = "none" }
         config["schema.history.internal.kafka.topic"] = "\(name)-schema-history"
         config["schema.history.internal.kafka.bootstrap.servers"] = try options.required(
             "--bootstrap-server")

@@ -98,7 +98,11 @@ import Testing
         ]
         .map { try table.register(.protobuf, "message " + $0) }
         let rows = try (messages + [messages[0]]).map { try table.add($0, hex: "000801") }
-        #expect(rows == ["a=1", "b=1", "c=1", isOwn ? "b=1" : "a=1"])
+        #expect(rows == ["a=1", isOwn ? "b=1" : "a=1", "c=1", isOwn ? "b=1" : "a=1"])
+        let reused = try table.register(
+            .protobuf, "message M { optional int32 z=1; optional int32 a=2; }")
+        check(try table.add(reused, hex: "0008011002"), isOwn ? "z=1 a=2" : "a=1 a_=2")
+        check(try table.add(messages[0], hex: "000801"), isOwn ? "z=1" : "a=1")
     }
 
     @Test func aBranchWithoutFieldsLeavesATrace() throws {
@@ -150,12 +154,22 @@ import Testing
         }
         let id = #"{"name":"id","type":"int"}"#
         let zone = #"{"name":"zone","type":"int","default":3}"#
+        _ = try add(Self.record(zone, id), "0602")
+        let rules = try #require(table.mapper.keys.neededRules)
+        table.mapper = RowMapper(mode: .upsert, keyRules: rules)
+        let changed = Self.record(zone.replacing("3", with: "4"), id)
+        #expect(try add(changed, "0602").1 == add(Self.record(id), "02").1)
+        #expect(try add(changed, "0802").1 != add(Self.record(id), "02").1)
+        table.use(KafkaColumns.schema)
+        check(table.add([], key: [0, 0, 0, 9, 9, 2]), "bad: its key has schema ID 2313")
         let (row, identity) = try add(Self.record(id), "02")
         #expect(row == "v=1 id=1" && !identity.isEmpty)
         #expect(try add(Self.record(#"{"name":"id","type":"long"}"#), "02").1 == identity)
         #expect(try add(Self.record(zone, id), "0602").1 == identity)
         #expect(try add(Self.record(zone, id), "0802").1 != identity)
         #expect(try add(Self.record(id, name: "Other"), "02").1 != identity)
+        #expect(
+            try add(Self.record(id, name: #"New","aliases":["R"],"doc":""#), "02").1 == identity)
         #expect(try add(Self.record(id), "02", #"{"id":null}"#).0 == "")
         #expect(try add(Self.record(id), "0202") == ("v=1", []))
         #expect(try add(#""string""#, "0261").0 == "v=1 key='a'")

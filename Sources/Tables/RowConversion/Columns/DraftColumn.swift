@@ -17,6 +17,8 @@ final class DraftColumn {
     private(set) var children: [DraftColumn] = []
     /// The children by the names of their fields.
     private var indexes: UTF8Dictionary<Int> = [:]
+    /// The existing children by their `ColumnNote.protobuf`.
+    private var numbers: [String: Int] = [:]
 
     /// Creates the struct of a table's columns.
     ///
@@ -42,6 +44,7 @@ final class DraftColumn {
         children = field.type.children.map { DraftColumn($0, path: Self.join(path, $0.name)) }
         for (index, child) in children.enumerated() {
             for name in child.fieldNames { indexes[name] = index }
+            if let identity = child.note.protobuf { numbers[identity] = index }
         }
     }
 
@@ -62,6 +65,12 @@ final class DraftColumn {
         children.append(DraftColumn(name: name, path: Self.join(path, name)))
         return children[children.count - 1]
     }
+
+    /// Returns the existing child that a Protobuf field fills, whatever its name.
+    func child(numbered identity: String) -> DraftColumn? { numbers[identity].map { children[$0] } }
+
+    /// Lets a new child have a name that an existing one's field had.
+    func release(_ name: String) { indexes[name] = nil }
 
     /// Gives a child's field a new name. Its earlier names continue to fill it.
     func rename(_ child: DraftColumn, to name: String) {

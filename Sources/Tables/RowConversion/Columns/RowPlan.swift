@@ -91,10 +91,14 @@ struct RowPlan {
     ) {
         let first = columns.count
         columns[parent].children = first..<first + children.count
-        for (field, node) in children {
+        let notes = children.map { ColumnNote(of: $0.0) }
+        let numbered = fieldNames(of: notes, in: columns[parent].shape)
+        let taken = UTF8Set(numbered.compactMap { $0 })
+        for (index, (field, node)) in children.enumerated() {
             var column = Column(kind: .structure, slot: node.slot, shape: Shapes.any)
-            let note = ColumnNote(of: field)
-            bind(&column, names: note.fieldNames(of: field), in: parent)
+            let note = notes[index]
+            let known = note.fieldNames(of: field).filter { !taken.contains($0) }
+            bind(&column, names: numbered[index].map { [$0] } ?? known, in: parent)
             column.set(
                 field.type, note, shapes[column.shape],
                 isRecursive: ancestors.contains(column.shape))
@@ -117,13 +121,25 @@ struct RowPlan {
         }
     }
 
+    /// Returns for each column the name that a Protobuf message has for the column's number.
+    private func fieldNames(of notes: [ColumnNote], in shape: Int) -> [String?] {
+        var found: [String: String] = [:]
+        for field in shapes[shape].fields {
+            if let identity = shapes.identity(of: field, in: shape) {
+                found[identity] = shapes.names[field]
+            }
+        }
+        return notes.map { $0.protobuf.flatMap { found[$0] } }
+    }
+
     /// Matches the next column with the field that fills it.
     ///
-    /// - Parameter known: the names that the field has had, oldest first.
+    /// - Parameter known: the names that the field has had, oldest first; none if no field fills
+    ///   it.
     private mutating func bind(_ column: inout Column, names known: [String], in parent: Int) {
         let outer = shapes[columns[parent].shape]
         let name =
-            known.last { shapes.field(named: $0, of: outer) != nil } ?? known[known.count - 1]
+            known.last { shapes.field(named: $0, of: outer) != nil } ?? known.last ?? ""
         if columns[parent].kind == .structure {
             column.shape = shapes.member(named: name, of: outer)
             column.position =

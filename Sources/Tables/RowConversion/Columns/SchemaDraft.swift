@@ -73,16 +73,24 @@ struct SchemaDraft {
         let shape = shapes[index]
         let identity = shape.kind == .record ? shapes.identity(of: field, in: index) : nil
         let aliases = shapes.aliases[field] ?? []
-        if !parent.hasChild(name), identity != nil || !aliases.isEmpty {
+        if let identity, let same = parent.child(numbered: identity) {
+            let isOwn = same.existing.map { table.isOwn($0.id) } ?? false
+            if isOwn, !same.fieldNames.containsBytes(of: name) { parent.rename(same, to: name) }
+            return same
+        }
+        if !parent.hasChild(name), !aliases.isEmpty {
             let former = parent.children.first { child in
-                guard let id = child.existing?.id, table.isOwn(id) else { return false }
-                let isSame =
-                    identity != nil && child.note.protobuf == identity
-                    || child.fieldNames.contains(where: aliases.containsBytes(of:))
-                return isSame
+                child.existing.map { table.isOwn($0.id) } == true
+                    && child.fieldNames.contains(where: aliases.containsBytes(of:))
                     && !child.fieldNames.contains { shapes.field(named: $0, of: shape) != nil }
             }
             if let former { parent.rename(former, to: name) }
+        }
+        // The column with this name may belong to a field that now has another.
+        if identity != nil, parent.hasChild(name), let other = parent.child(name).note.protobuf,
+            shape.fields.contains(where: { shapes.identity(of: $0, in: index) == other })
+        {
+            parent.release(name)
         }
         let child = parent.child(name)
         if child.existing == nil { child.note.protobuf = identity }

@@ -58,6 +58,8 @@ struct RecordFormats {
     /// Why a value was not decoded.
     enum Failure: Error {
         case bad(DataError)
+        /// The registry has no usable schema with the ID.
+        case unknown(DataError)
         case unavailable(String)
     }
 
@@ -114,7 +116,8 @@ struct RecordFormats {
     {
         if let known = registered[id] { return known }
         switch schemas.schema(id, isKey: role == .key) {
-        case .invalid(let reason): throw .bad(DataError("schema ID \(id): \(reason)"))
+        case .invalid(let reason): throw .unknown(DataError("schema ID \(id): \(reason)"))
+        case .unrelated: throw .bad(DataError("schema ID \(id) is not one of the topic's"))
         case .unavailable(let reason): throw .unavailable(reason)
         case .found(let schema):
             let entry = Registered(schema)

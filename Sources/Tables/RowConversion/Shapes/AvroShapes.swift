@@ -75,7 +75,7 @@ struct AvroShapes {
                 if !one.aliases.isEmpty { shapes.aliases[position] = one.aliases }
                 shapes.defaults[position] = one.defaultValue?.description
             }
-            shapes.recordNames[index] = name
+            shapes.recordNames[index] = definition.aliases.first?.full ?? name
             if fields.isEmpty, shapes[index].meaning == .plain { shapes[index].meaning = .presence }
         case .enumeration(let symbols, _):
             shapes[index] = Shape(.enumeration, .symbol)

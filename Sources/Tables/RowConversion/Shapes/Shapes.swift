@@ -143,7 +143,7 @@ struct Shapes {
     var isJSON = false
     /// Whether the fields' numbers identify them, as in Protobuf.
     var isNumbered = false
-    /// The full names of records, by the index of their shapes.
+    /// The full names of records, by the index of their shapes. A renamed one has its former name.
     var recordNames: [Int: String] = [:]
     /// The Avro aliases, and the Avro defaults as JSON, by the index in `fields`.
     var aliases: [Int: [String]] = [:]
