@@ -653,7 +653,8 @@ let testTargets: [Target] = [
         "Tools/MartletCommands",
         [
             "BrokerCore", "ClusterDiagnosis", "ConnectCore", "ConnectWorkerCore",
-            "HealthConditions", "KafkaProtocol", "MartletServer", "MartletStreams", "TestSupport",
+            "HealthConditions", "KafkaProtocol", "KafkaRecords", "MartletServer", "MartletStreams",
+            "TestSupport",
             "ToolTestSupport",
         ], data: ["Golden"]),
     tests("Tools/protocolgen"),

@@ -244,3 +244,70 @@ def test_a_second_snapshot_that_lacks_rows_stops_the_table(lake):  # noqa: F811
     lake.follow_advice("db.shop.rebuilt", "rebuild")
     assert [len(table_rows(lake, f"shop.{name}")) for name in ("same", "kept", "rebuilt")] == [2, 2, 1]
     assert all(one["state"] == "running" for one in lake.statuses().values())
+
+
+def until_rows(lake, name, expected):  # noqa: F811
+    wait_for(lambda: lake.statuses().get(f"db.{name}", {}).get("state") == "running"
+             and table_rows(lake, name) == expected, f"rows of {name}", TIMEOUT, 0.3)
+
+
+@pytest.mark.postgres
+def test_a_captured_database_keeps_working_and_names_a_missing_connector(lake):  # noqa: F811
+    database = Database(lake)
+    database.sql(f"""
+        CREATE TABLE shop.keyless (id int); INSERT INTO shop.keyless VALUES (1);
+        CREATE TABLE shop.nullable (id int UNIQUE); ALTER TABLE shop.nullable REPLICA IDENTITY FULL;
+        INSERT INTO shop.nullable VALUES (NULL), (NULL);
+        CREATE TABLE shop.parts ({PLAIN}) PARTITION BY RANGE (id);
+        CREATE TABLE shop.low PARTITION OF shop.parts FOR VALUES FROM (0) TO (10);
+        INSERT INTO shop.parts VALUES (1, 'x')""")
+    database.capture()
+    for name in "keyless", "nullable":
+        lake.await_state(f"db.shop.{name}", "stopped", "has no key")
+        assert lake.statuses()[f"db.shop.{name}"]["caveats"] == []
+    database.sql("UPDATE shop.keyless SET id = 2; ALTER TABLE shop.keyless ADD PRIMARY KEY (id)")
+    until_rows(lake, "shop.keyless", [{"id": 2}])
+    database.sql("CREATE TABLE shop.high PARTITION OF shop.parts FOR VALUES FROM (10) TO (20);"
+                 "INSERT INTO shop.parts VALUES (11, repeat('y', 3000000))")
+    until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}, {"id": 11, "a": "y" * 3_000_000}])
+    assert not {"db.shop.low", "db.shop.high"} & set(lake.statuses())
+    database.sql("BEGIN; ALTER PUBLICATION db SET (publish = 'insert'); DELETE FROM shop.parts WHERE id = 11;"
+                 "ALTER PUBLICATION db SET (publish = 'insert, update, delete, truncate'); COMMIT")
+    until_rows(lake, "shop.parts", [{"id": 1, "a": "x"}])
+
+    lake.api.call("DELETE", "/connectors/db", None, 204)
+    assert "No running worker has" in lake.repair("--describe", "db.shop.parts", code=1)
+    database.sql("UPDATE shop.parts SET a = 'z'")
+    database.capture()
+    until_rows(lake, "shop.parts", [{"id": 1, "a": "z"}])
+    database.sql("DROP TABLE shop.parts")
+    lake.await_state("db.shop.parts", "stopped", "dropped")
+    assert "cannot give right rows" in lake.repair("rebuild", "db.shop.parts", "--from", "topic", code=1)
+
+
+@pytest.mark.postgres
+def test_a_rebuild_refuses_a_copy_that_could_lose_rows(lake):  # noqa: F811
+    database, topic = Database(lake), "db.shop.t"
+    migrate(lake, database, {"t": (PLAIN, TWO)})
+    lake.api.call("PATCH", "/connectors/inventory/config", {"errors.tolerance": "all"}, 200)
+    assert "errors.tolerance=all" in lake.repair("rebuild", topic, code=1)
+    lake.api.call("PATCH", "/connectors/inventory/config", {
+        "errors.tolerance": "none", "transforms": "r", "transforms.r.regex": ".*", "transforms.r.replacement": topic,
+        "transforms.r.type": "org.apache.kafka.connect.transforms.RegexRouter"}, 200)
+    assert "has transforms" in lake.repair("rebuild", topic, code=1)
+    assert "has transforms" in database.verify(topic, code=1)
+    assert "one topic for each table" in lake.repair("rebuild", topic, "--force", code=1)
+    lake.tool("configs", "--alter", "--topic", topic, "--add-config", "cleanup.policy=compact")
+    assert "is compacted" in lake.repair("rebuild", topic, "--force", code=1)
+    until_rows(lake, "shop.t", [{"id": 1, "a": "x"}, {"id": 2, "a": "y"}])
+
+
+@pytest.mark.mariadb
+def test_mariadb_values_outside_of_their_declared_range(lake):  # noqa: F811
+    database = Database(lake, "mariadb")
+    database.sql(f"CREATE TABLE shop.t (id int PRIMARY KEY, n bigint unsigned); INSERT shop.t VALUES (1, {2**64 - 1})")
+    database.capture()
+    until_rows(lake, "shop.t", [{"id": 1, "n": 2**64 - 1}])
+    database.sql("ALTER TABLE shop.t ADD f boolean, ADD g boolean DEFAULT true; UPDATE shop.t SET f = 5")
+    until_rows(lake, "shop.t", [{"id": 1, "n": 2**64 - 1, "f": 5, "g": 1}])
+    database.verify("db.shop.t")

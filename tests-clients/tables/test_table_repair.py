@@ -23,8 +23,8 @@ def verdict(lake, topic, code):
     return {kind: count for kind, count in result["differences"].items() if count}, result
 
 
-def purge(lake, topic, offset):
-    for future in lake.admin.delete_records([TopicPartition(topic, 0, offset)]).values():
+def purge(lake, topic, offset, partition=0):
+    for future in lake.admin.delete_records([TopicPartition(topic, partition, offset)]).values():
         future.result(TIMEOUT)
 
 
@@ -175,7 +175,7 @@ def test_a_rebuild_keeps_what_the_topic_cannot_give_again(lake):
     lake.follow_advice("earlier", "resume")
     lake.catch_up("earlier")
     assert lake.statuses()["earlier"]["lastError"] is None
-    lake.admin.delete_records([TopicPartition("moved", 1, 1)]).popitem()[1].result(TIMEOUT)
+    purge(lake, "moved", 1, partition=1)
     for topic in "earlier", "moved":
         assert verdict(lake, topic, 3)[0] == {}
     losses = {"bad": "are now bad", "filled": "column amount", "earlier": "an earlier log", "moved": "have moved"}

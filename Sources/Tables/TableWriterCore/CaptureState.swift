@@ -56,7 +56,9 @@ package struct CaptureState: Equatable, Sendable {
             + "a dropped table, columns that were added with a default, renamed or dropped, "
             + "generated columns, changes of a deferrable key and large arrays, and a null can "
             + "become its column's default; \(Remedy.rebuild(topic)) corrects that"
-        return (copiedMs == nil ? [unmarked] : caveats) + (isUntyped ? [untyped] : [])
+        // A connector that reports a problem before its first copy has markers too.
+        let isMarked = copiedMs != nil || connector != nil && problem != nil
+        return (isMarked ? caveats : [unmarked]) + (isUntyped ? [untyped] : [])
     }
 
     /// Parses `json`. Missing and invalid members get their defaults.

@@ -263,7 +263,9 @@ final class Ingestion {
     private func apply(_ entry: Staged, _ outcome: RowOutcome) throws {
         switch outcome {
         case .row: try writeRow(entry, isDelete: false)
-        case .delete: try writeRow(entry, isDelete: true)
+        case .delete:
+            try writeRow(entry, isDelete: true)
+            rebuild?.badRecords.noteDelete(entry.record, partition: entry.partition)
         case .skip, .truncate, .marker: break
         case .widen(let ids): turn = .widen(ids)
         case .evolve(let schema):

@@ -108,7 +108,8 @@ final class LiveKeys: Chore {
             throw WriterFailure(
                 .stop,
                 "The table has a key with \(reason). Without its schema, changes of that key would "
-                    + "miss its row. Import the schema with that ID, or run \(Remedy.rebuild(topic))."
+                    + "miss its row. Import the schema with that ID, or run "
+                    + "\(Remedy.rebuild(topic))."
             )
         default: break
         }

@@ -16,7 +16,7 @@ final class Rebuild {
     let goal: Goal
     /// The request that has caused the rebuild; nil if a connector has sent a copy by itself.
     let requestID: Int64?
-    var badRecords = BadRecords()
+    var badRecords: BadRecords
     /// Whether a `RebuildAudit` must pass before the successor is published.
     var needsAudit = false
 
@@ -29,6 +29,7 @@ final class Rebuild {
         // Two indexes of the same keys may not fit in the memory.
         table.keys = nil
         self.goal = goal
+        badRecords = BadRecords(after: table.offsets?.positions ?? [])
         self.requestID = requestID
         let old = table.offsets?.state ?? TableState()
         var offsets = context.offsets(start, of: extent.topicID)

@@ -5,13 +5,28 @@ import KafkaWire
 import MartletParquet
 import RowConversion
 
+/// A record's partition and offset.
+private typealias Position = SIMD2<Int64>
+
 /// The records that a successor could not turn into rows.
 struct BadRecords {
     /// The number of records above which they are no longer told apart.
     static let maxCount = 1_000_000
 
-    private(set) var positions: Set<SIMD2<Int64>> = []
-    private(set) var keys: Set<[UInt8]> = []
+    fileprivate var positions: Set<Position> = []
+    fileprivate var keys: Set<[UInt8]> = []
+    /// The table's positions, and the keys that the records after them delete.
+    private let known: [LogPosition]
+    fileprivate var deleted: Set<[UInt8]> = []
+
+    init(after known: [LogPosition] = []) { self.known = known }
+
+    mutating func noteDelete(_ record: Record, partition: Int32) {
+        let start = known.dropFirst(Int(partition)).first?.offset ?? 0
+        guard record.offset.rawValue >= start, deleted.count < Self.maxCount, let key = record.key
+        else { return }
+        deleted.insert(key)
+    }
 
     mutating func add(_ record: Record, partition: Int32) {
         guard positions.count <= Self.maxCount else { return }
@@ -26,90 +41,110 @@ struct BadRecords {
 /// with the complete successor, for the records that have become bad, and for the columns that the
 /// records do not fill.
 final class RebuildAudit: Chore {
+    /// A scan of all rows.
+    private enum Pass {
+        /// Notes the successor's columns that have values, and its keys.
+        case successor
+        case table
+        /// Looks for the `suspects` in the successor. A row that a later record has replaced or
+        /// deleted loses nothing.
+        case survivors
+    }
+
+    private static let maxSuspects = 1_000_000
+
     /// Whether the successor is complete.
     let isFinal: Bool
 
     private let starts: [LogPosition]
     private let bad: BadRecords
-
-    /// The successor's rows, which are read first.
-    private var successor: (scan: TableScan, columns: RecordColumns)?
-    private var rows: (scan: TableScan, columns: RecordColumns)
-    /// The keys of bad records for which the successor has no row.
+    private var passes: [(pass: Pass, scan: TableScan, columns: RecordColumns)]
+    /// The keys of bad records for which the successor has no row. Compaction may have removed the
+    /// record of the table's row.
     private var keysWithoutRows: Set<[UInt8]>
-    /// The top-level columns that have a value, in the successor and in the table.
-    private var filled = (new: Set<String>(), old: Set<String>())
+    /// The top-level columns that have a value in the successor.
+    private var filled: Set<String> = []
+    /// The table's rows that have a value in another column, with its name.
+    private var suspects: [Position: String] = [:]
+    private var emptied: String?
     private var counts = (expired: 0, bad: 0)
 
     /// - Parameter starts: the log starts; empty if the rows are from another topic.
     init(_ table: OpenTable, starts: [LogPosition], rebuild: Rebuild?, isKeyed: Bool) throws {
-        func scan(_ table: OpenTable) throws -> (TableScan, RecordColumns) {
+        func scan(_ pass: Pass, of table: OpenTable, hasValues: Bool) throws
+            -> (Pass, TableScan, RecordColumns)
+        {
             let schema = table.metadata.schema
             let columns =
-                rebuild == nil
-                ? try RecordColumns(schema, withValue: false)
-                : RecordColumns(try schema.parquetLayout())
-            return (try TableScan(table, as: columns.layout), columns)
+                hasValues
+                ? RecordColumns(try schema.parquetLayout())
+                : try RecordColumns(schema, withValue: false)
+            return (pass, try TableScan(table, as: columns.layout), columns)
         }
-
         self.starts = starts
-
         isFinal = rebuild != nil
         bad = rebuild?.badRecords ?? BadRecords()
-        keysWithoutRows = isKeyed ? bad.keys : []
-        rows = try scan(table)
-        successor = try rebuild.map { try scan($0.successor.owned.table) }
+        keysWithoutRows = isKeyed ? bad.keys.subtracting(bad.deleted) : []
+        passes = [try scan(.table, of: table, hasValues: isFinal)]
+        guard let successor = rebuild?.successor.owned.table else { return }
+        passes.insert(try scan(.successor, of: successor, hasValues: true), at: 0)
+        passes.append(try scan(.survivors, of: successor, hasValues: false))
     }
 
     /// What the table would lose, once the audit is done; nil for nothing.
     var loss: String? {
-        let emptied = filled.old.subtracting(filled.new).filter { !KafkaColumns.contains($0) }
         if counts.expired > 0 {
             return "\(counts.expired) of its rows, whose records the topic no longer has"
         }
         if counts.bad > 0 { return "\(counts.bad) of its rows, whose records or keys are now bad" }
         if bad.positions.count > BadRecords.maxCount { return "rows whose records are now bad" }
-        return emptied.min().map { "the values of the column \($0), which no record has" }
+        return emptied.map { "the values of the column \($0), which no record has" }
     }
 
     func step() throws -> Bool {
         for _ in 0..<Self.rowsPerStep / 4 {
-            if try successor?.scan.next() == true, let (scan, columns) = successor {
-                Self.note(scan.row, columns.layout, in: &filled.new)
-                if !keysWithoutRows.isEmpty {
-                    keysWithoutRows.remove(columns.record(of: scan.row).record.key ?? [])
-                }
-                continue
+            guard let pass = passes.first?.pass, pass != .survivors || !suspects.isEmpty else {
+                return true
             }
-            successor = nil
-            guard try rows.scan.next() else { return true }
-            judge(rows.scan.row)
+            if try passes[0].scan.next() {
+                take(passes[0].scan.row, passes[0].columns, in: pass)
+            } else {
+                passes.removeFirst()
+            }
         }
         return false
     }
 
-    private func judge(_ row: ParquetRow) {
-        let (record, partition) = rows.columns.record(of: row)
-        let offset = record.offset.rawValue
-        if !starts.indices.contains(Int(partition)) || offset < starts[Int(partition)].offset {
-            counts.expired += 1
-        } else if bad.positions.contains([Int64(partition), offset])
-            || record.key.map(keysWithoutRows.contains) == true
-        {
-            counts.bad += 1
+    private func take(_ row: ParquetRow, _ columns: RecordColumns, in pass: Pass) {
+        let (record, partition) = columns.record(of: row)
+        let position: Position = [Int64(partition), record.offset.rawValue]
+        switch pass {
+        case .successor:
+            filled.formUnion(unfilledColumns(withValuesIn: row, columns.layout))
+            if let key = record.key { keysWithoutRows.remove(key) }
+        case .table:
+            let index = Int(partition)
+            if !starts.indices.contains(index) || position.y < starts[index].offset {
+                counts.expired += 1
+            } else if bad.positions.contains(position)
+                || record.key.map(keysWithoutRows.contains) == true
+            {
+                counts.bad += 1
+            }
+            guard isFinal, suspects.count < Self.maxSuspects else { return }
+            suspects[position] = unfilledColumns(withValuesIn: row, columns.layout).first
+        case .survivors: emptied = emptied ?? suspects[position]
         }
-        if isFinal { Self.note(row, rows.columns.layout, in: &filled.old) }
     }
 
-    private static func note(
-        _ row: ParquetRow, _ layout: ParquetLayout, in filled: inout Set<String>
-    ) {
-        guard filled.count < layout.fields.count else { return }
+    /// Returns the columns of the record's fields that have a value in a row, but are not `filled`.
+    private func unfilledColumns(withValuesIn row: ParquetRow, _ layout: ParquetLayout) -> [String]
+    {
         var hasValue = [Bool](repeating: false, count: layout.columnCount)
         for cell in row.cells where cell.definition > 0 { hasValue[cell.column] = true }
-        for field in layout.fields
-        where hasValue[field.slot.columns.lowerBound] || !field.slot.isOptional {
-            filled.insert(field.name)
-        }
+        return layout.fields.filter {
+            hasValue[$0.slot.columns.lowerBound] && !filled.contains($0.name)
+                && !KafkaColumns.contains($0.name)
+        }.map(\.name)
     }
 }

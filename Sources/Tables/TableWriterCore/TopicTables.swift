@@ -110,7 +110,8 @@ final class TopicTables {
         status.state = .stopped
         status.error =
             "The table does not follow its database: \(problem). Once that is corrected, "
-            + "\(Remedy.rebuild(context.topic)) copies the database table again."
+            + "\(Remedy.rebuild(context.topic)) copies the database table again. To keep the "
+            + "table as it is, set martlet.table.mode=none."
     }
 
     // MARK: Opening

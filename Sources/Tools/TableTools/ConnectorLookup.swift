@@ -6,6 +6,8 @@ import ToolSupport
 /// The REST API of a Connect worker.
 struct ConnectService {
     let url: String
+    /// Long by default, because the worker validates a config by connecting to the database.
+    var timeoutSeconds: Int64 = 120
 
     /// Returns the body of a successful response.
     ///
@@ -19,8 +21,7 @@ struct ConnectService {
             method, endpoint, headers: [("Content-Type", "application/json")],
             body: body?.bytes ?? [])
         call.maxResponseBytes = 32 << 20
-        // The worker validates a config by connecting to the database.
-        call.timeout = .seconds(120)
+        call.timeout = .seconds(timeoutSeconds)
         let reply: HTTPReply
         do { reply = try blocking { [call] in try await call.send() } } catch {
             throw Failure(
@@ -51,6 +52,9 @@ struct RemoteConnector {
             || config[Self.tokenKey(topic)] != nil
     }
 
+    /// Whether transforms change its events, so that they need not be the rows of one table.
+    var hasTransforms: Bool { config["transforms"]?.javaTrimmed.isEmpty == false }
+
     /// Makes the connector copy a topic's table again.
     func requestCopy(of topic: String, token: Int64) throws {
         try service.send(
@@ -73,6 +77,12 @@ struct ConnectorLookup {
 
     private let urls: [String]
     private let name: String?
+
+    /// Asks the cluster's workers.
+    init(_ cluster: AdminSession) throws {
+        name = nil
+        urls = try cluster.call { try await $0.connectWorkerURLs() }
+    }
 
     init(_ options: ParsedOptions, _ cluster: AdminSession) throws {
         name = options.value("--connector")
@@ -105,6 +115,28 @@ struct ConnectorLookup {
                 "No PostgreSQL or MySQL connector of Martlet was found that writes \(table.topic).",
                 remedy: "Select it with --connect and --connector. To rebuild from another source, "
                     + "use --from snapshot or --from topic.")
+    }
+
+    /// Returns why a connector sends no changes; nil if it runs, or if a worker does not respond.
+    func standstill(of connector: String) -> String? {
+        var isKnown = !urls.isEmpty
+        for url in urls {
+            let service = ConnectService(url: url, timeoutSeconds: 5)
+            guard let all = try? service.send("GET", "/connectors?expand=status") else {
+                isKnown = false
+                continue
+            }
+            guard let status = all[connector]?["status"] else { continue }
+            let runs = [status["connector"] ?? .null] + (status["tasks"]?.array ?? [])
+            return runs.lazy.compactMap { run in
+                guard let state = run["state"]?.string,
+                    ["FAILED", "PAUSED", "STOPPED"].contains(state)
+                else { return nil }
+                let error = run["trace"]?.string?.split(separator: "\n").first
+                return "The connector \(connector) is \(state)" + (error.map { ": \($0)" } ?? ".")
+            }.first
+        }
+        return isKnown ? "No running worker has the connector \(connector)." : nil
     }
 
     private func connectors(at service: ConnectService) throws -> [RemoteConnector] {

@@ -34,8 +34,11 @@ enum DatabaseCapture {
     /// The configs without which the tables could differ from the database.
     private static let required = [
         "martlet.table.copies": "true", "topic.creation.default.martlet.table.mode": "cdc",
-        "value.converter.schemas.enable": "true",
+        "value.converter.schemas.enable": "true", "errors.tolerance": "none",
+        "topic.creation.default.cleanup.policy": "delete",
     ]
+    /// The largest change event, which has a row's old and new values.
+    private static let maxRecordBytes = 16 << 20
 
     static func run(_ options: ParsedOptions, _ cluster: AdminSession, _ console: Console) throws
         -> Int32
@@ -53,7 +56,11 @@ enum DatabaseCapture {
         }
         let prefix = (config["topic.prefix"] ?? name) + "."
         let topics = try cluster.call { try await $0.describeTopics(nil) }.keys
-        if let topic = topics.filter({ $0.hasPrefix(prefix) }).min() {
+        // A new connector may continue the tables of a deleted one.
+        let own = try cluster.call { try await $0.tables() }.filter { $0.status?.connector == name }
+        if let topic = Set(topics.filter { $0.hasPrefix(prefix) }).subtracting(own.map(\.topic))
+            .min()
+        {
             throw Failure("The topic \(topic) exists already.", remedy: "Choose another --name.")
         }
         try checkTopicConfigs(config, topic: prefix + "table", cluster)
@@ -89,7 +96,8 @@ enum DatabaseCapture {
             "extended.headers.enabled": "false", "tombstones.on.delete": "false",
             "topic.creation.default.partitions": "1",
             "topic.creation.default.replication.factor": "-1",
-            "topic.creation.default.cleanup.policy": "delete",
+            "topic.creation.default.max.message.bytes": "\(maxRecordBytes)",
+            "producer.override.max.request.size": "\(maxRecordBytes)",
         ]) { $1 }
         config["table.include.list"] = options.value("--tables")
         let address = try DatabaseAddress(options.required("--database"))
@@ -167,10 +175,15 @@ private struct DatabaseAddress {
             config["slot.name"] = name
             config["publication.name"] = name
             // A publication of all tables makes PostgreSQL reject updates of those without a key.
-            if options.has("--tables") { config["publication.autocreate.mode"] = "filtered" }
+            config["publication.autocreate.mode"] = "filtered"
+            config["martlet.publication.check.interval.ms"] = "2000"
+            config["publish.via.partition.root"] = "true"
+            config["include.unknown.datatypes"] = "true"
+            config["interval.handling.mode"] = "string"
             return config
         }
         config["database.include.list"] = database
+        config["bigint.unsigned.handling.mode"] = "precise"
         // Each client of the binlog needs its own ID, and servers usually have small ones.
         config["database.server.id"] = "\(1_000_000 + name.stableHash % 1_000_000_000)"
         config["include.schema.changes"] = "false"

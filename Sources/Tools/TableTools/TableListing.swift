@@ -24,8 +24,14 @@ enum TableListing {
             console.error(
                 "Tables that can differ from their databases: \(uncertain). See --describe.")
         }
+        let connectors = Set(tables.compactMap { $0.status?.connector }).sorted()
+        // A user who may not describe the workers' group still gets the tables.
+        let lookup = connectors.isEmpty ? nil : try? ConnectorLookup(cluster)
+        let standstills = connectors.compactMap { lookup?.standstill(of: $0) }
+        for line in standstills { console.error("Tables get no changes. \(line)") }
         let healthy: [TableStatus.State] = [.starting, .running, .rebuilding]
-        return isList || tables.allSatisfy { healthy.contains($0.state) } ? 0 : 1
+        return isList || standstills.isEmpty && tables.allSatisfy { healthy.contains($0.state) }
+            ? 0 : 1
     }
 
     private static func list(_ tables: [TableOverview]) -> String {

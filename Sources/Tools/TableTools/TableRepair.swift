@@ -15,9 +15,12 @@ struct TableRepair {
         .flag(
             "--allow-data-loss",
             help: "Read the topic although it no longer has the records of some rows."),
-        .flag("--force", help: "Change the connector although other consumers read the topic."),
+        .flag(
+            "--force",
+            help: "Change the connector although other consumers read the topic, or "
+                + "its copy may lack rows."),
     ]
-    private static let pollMs = 200
+    private static let pollMs = 200, connectorCheckMs = 5000
 
     let table: TableOverview
     let options: ParsedOptions
@@ -36,19 +39,54 @@ struct TableRepair {
                     "Waiting for the connector's next snapshot of the table. Start it now.")
             }
         case "connector" where isCapture:
-            let connector = try ConnectorLookup(options, cluster).connector(of: table)
-            if !connector.copies(table.topic), !options.has("--force") {
-                try checkNoConsumers(connector)
-            }
-            try request(.awaitSnapshot(ends())) {
-                try connector.requestCopy(of: table.topic, token: $0)
-            }
+            try rebuildFromConnector()
         case let other:
             throw Failure.usage(
                 "--from expects topic or, for a cdc table, connector or snapshot; got '\(other)'.")
         }
         console.print("The table \(table.table) has been rebuilt.")
         return try reportBadRecords()
+    }
+
+    private func rebuildFromConnector() throws {
+        let lookup = try ConnectorLookup(options, cluster)
+        let connector = try lookup.connector(of: table)
+        try checkNotCompacted()
+        if !options.has("--force") {
+            try checkComplete(connector)
+            if !connector.copies(table.topic) { try checkNoConsumers(connector) }
+        }
+        // The new config restarts a task that has failed.
+        var check = Deadline(milliseconds: Self.connectorCheckMs)
+        try request(.awaitSnapshot(ends())) {
+            try connector.requestCopy(of: table.topic, token: $0)
+        } watch: {
+            guard check.hasPassed else { return }
+            check = Deadline(milliseconds: Self.connectorCheckMs)
+            guard let reason = lookup.standstill(of: connector.name) else { return }
+            throw Failure(reason, remedy: "The rebuild continues once the connector runs.")
+        }
+    }
+
+    /// A broker would reject the markers of a copy, and the connector would fail for all tables.
+    private func checkNotCompacted() throws {
+        let key = "cleanup.policy"
+        guard try cluster.configs(of: table.topic)[key]?.contains("compact") == true else { return }
+        throw Failure(
+            "The topic \(table.topic) is compacted, so it cannot hold a connector's copy.",
+            remedy: "Set \(key)=delete on it, or use --from snapshot or --from topic.")
+    }
+
+    /// A copy replaces all rows, so it must have them all.
+    private func checkComplete(_ connector: RemoteConnector) throws {
+        let isTolerant = connector.config["errors.tolerance"]?.javaTrimmed.lowercased() == "all"
+        guard isTolerant || connector.hasTransforms else { return }
+        throw Failure(
+            "The connector \(connector.name) has \(isTolerant ? "errors.tolerance=all" : "transforms"), "
+                + "so its copy may lack rows of the table.",
+            remedy:
+                "Remove that config, use --from snapshot or --from topic, or accept it with --force."
+        )
     }
 
     /// Writes the bad records that now become rows.
@@ -109,9 +147,13 @@ struct TableRepair {
 
     /// Has the writer carry out an action, and returns its result.
     ///
-    /// - Parameter start: runs once the request is stored, and receives its ID.
+    /// - Parameters:
+    ///   - start: runs once the request is stored, and receives its ID.
+    ///   - watch: runs repeatedly meanwhile, and throws if waiting is pointless.
     @discardableResult
-    private func request(_ action: TableRequest.Action, start: (Int64) throws -> Void) throws
+    private func request(
+        _ action: TableRequest.Action, start: (Int64) throws -> Void, watch: () throws -> Void = {}
+    ) throws
         -> String
     {
         let id = max(Clocks.wall, (table.status?.request?.id ?? 0) + 1)
@@ -120,7 +162,11 @@ struct TableRepair {
             try configure(.delete)
             throw error
         }
-        let ended = try wait { $0.status?.request?.id ?? 0 >= id }.status?.request
+        let ended = try wait {
+            if $0.status?.request?.id ?? 0 >= id { return true }
+            try watch()
+            return false
+        }.status?.request
         guard let ended, ended.id == id else {
             throw Failure("A later request has replaced this one.")
         }
@@ -136,11 +182,11 @@ struct TableRepair {
         _ = try cluster.call { try await $0.alterConfigs(changes) }.unwrapped { "Topic \($0.name)" }
     }
 
-    private func wait(until isDone: (TableOverview) -> Bool) throws -> TableOverview {
+    private func wait(until isDone: (TableOverview) throws -> Bool) throws -> TableOverview {
         let deadline = Deadline(milliseconds: try options.integer("--timeout-ms") ?? .max)
         while true {
             let current = try cluster.table(of: table.topic)
-            if isDone(current) { return current }
+            if try isDone(current) { return current }
             guard !deadline.hasPassed else {
                 throw Failure(
                     "The writer has not finished yet; the table is \(current.state.rawValue).",

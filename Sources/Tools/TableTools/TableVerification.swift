@@ -48,10 +48,7 @@ struct TableVerification {
         overview = table
         self.options = options
         self.cluster = cluster
-        let resource = ConfigResource.topic(table.topic)
-        let entries = try cluster.call { try await $0.describeConfigs([resource]) }
-            .unwrapped { "Topic \($0.name)" }[resource]
-        let configs: [String: String] = (entries ?? []).reduce(into: [:]) { $0[$1.name] = $1.value }
+        let configs = try cluster.configs(of: table.topic)
         guard let settings = try TableSettings(topic: table.topic, configs: configs) else {
             throw Failure("Topic '\(table.topic)' is no longer a table.")
         }
@@ -118,6 +115,12 @@ struct TableVerification {
             throw Failure.usage("--database needs a table whose martlet.table.mode is cdc.")
         }
         let connector = try ConnectorLookup(options, cluster).connector(of: overview)
+        guard !connector.hasTransforms else {
+            throw Failure(
+                "The connector \(connector.name) has transforms, so the table need not equal one "
+                    + "table of the database.",
+                remedy: "Omit --database to compare it with its topic.")
+        }
         let own = try options.value("--connector-config").map(ClientOptions.properties) ?? [:]
         // Resolving a worker's variables here would send this machine's secrets to its database.
         let unknown = connector.config.filter {
@@ -192,7 +195,20 @@ struct VerificationReport {
     /// Whether the table will get the topic's further records by itself.
     private var isWritten: Bool { ![.stopped, .failing, .silent].contains(table.state) }
 
-    var exitCode: Int32 { result.differences > 0 || !isWritten ? 1 : result.unchecked > 0 ? 3 : 0 }
+    /// The caveats about values that the connector converts with a loss. The database's rows are
+    /// read with the same conversion, so the comparison cannot find that loss.
+    private var blindSpots: [String] {
+        let keys = [
+            "handling.mode", "time.precision.mode", "include.unknown.datatypes", "schemas.enable",
+        ]
+        let caveats = isDatabase ? table.status?.caveats ?? [] : []
+        return caveats.filter { caveat in keys.contains { caveat.contains($0) } }
+    }
+
+    var exitCode: Int32 {
+        if result.differences > 0 || !isWritten { return 1 }
+        return result.unchecked > 0 || !blindSpots.isEmpty ? 3 : 0
+    }
 
     var text: String {
         let source = isDatabase ? "its database" : "topic \(table.topic)"
@@ -215,7 +231,7 @@ struct VerificationReport {
     }
 
     private var notes: [String] {
-        var notes: [String] = []
+        var notes = blindSpots.map { "Can differ in any row: \($0)." }
         if result.unchecked > 0 {
             let reason = isDatabase ? "they kept changing" : "the topic no longer has their records"
             notes.append("Rows that were not compared, because \(reason): \(result.unchecked).")

@@ -1,4 +1,5 @@
 import KafkaConfig
+import MartletClient
 import ToolSupport
 
 extension ToolGroup {
@@ -18,7 +19,7 @@ enum TablesTool: Tool {
             .flag(
                 "--describe",
                 help: "Show each table's last error and offsets. Exits with 1 if a table is "
-                    + "stopped, failing or silent."),
+                    + "stopped, failing or silent, or its connector does not run."),
             .value("--topic", label: "topic", help: "The topic of the table."),
             .flag("--json", help: "Print the result of --list, --describe or verify as JSON."),
         ]
@@ -78,6 +79,14 @@ enum TablesTool: Tool {
 extension AdminSession {
     /// The way to make a topic a table.
     static let tableRemedy = "Set the topic config martlet.table.mode to append, upsert or cdc."
+
+    /// Returns a topic's configs.
+    func configs(of topic: String) throws -> [String: String] {
+        let resource = ConfigResource.topic(topic)
+        let entries = try call { try await $0.describeConfigs([resource]) }
+            .unwrapped { "Topic \($0.name)" }[resource]
+        return (entries ?? []).reduce(into: [:]) { $0[$1.name] = $1.value }
+    }
 
     /// Returns a topic's table.
     ///

@@ -15,6 +15,10 @@ import Testing
         DoctorChecksTests.Plant("table-silent") { $0.tables = [table(.stopped, of: "kafka.old")] },
         DoctorChecksTests.Plant("table-bad-records") { $0.tables = [table(.running, bad: 1)] },
         DoctorChecksTests.Plant("table-lag") { $0.tables = [table(.running, lagMs: 900_000)] },
+        DoctorChecksTests.Plant("table-connector") {
+            $0.tables = [table(.running, connector: "shop")]
+            $0.connect.runs = [.init(url: "", connector: "other", state: "RUNNING")]
+        },
         DoctorChecksTests.Plant("table-retention") {
             // In a group of consumers, this would also be a growing lag.
             let orders = TopicPartition(topic: "orders", partition: 0)
@@ -28,13 +32,14 @@ import Testing
 
     static func table(
         _ state: TableStatus.State, ageMs: Int64 = 0, of name: String = "kafka.orders",
-        bad: Int64 = 0, lagMs: Int64? = nil
+        bad: Int64 = 0, lagMs: Int64? = nil, connector: String? = nil
     ) -> TableOverview {
         let now = DoctorChecksTests.healthy.now.time
         var status = TableStatus(table: name, node: 1)
         status.state = state
         status.reportedMs = now - ageMs
         status.badRecords = bad
+        status.connector = connector
         status.behindSinceMs = lagMs.map { status.reportedMs - $0 }
         return .init(topic: "orders", table: "kafka.orders", mode: "cdc", status: status, now: now)
     }

@@ -69,7 +69,8 @@ private final class Simulation {
         faults = 0
         let survivor = processes[0]
         for process in processes.dropFirst() { process.shell = nil }
-        for round in 0..<30 {
+        // A rebuild with its audits, and each widening, take several steps.
+        for round in 0..<80 {
             try poll(survivor, count: .max)
             if round == 2 { catalog.deliverDelayed() }
             catalog.now += 10_000
@@ -77,7 +78,9 @@ private final class Simulation {
         if let violation { throw violation }
         let status = try #require(survivor.shell?.status)
         #expect(status.state == .running && status.lag == 0, "\(status)")
-        #expect(status.request.map { request.hasPrefix("\($0.id):") && !$0.isRefused } == true)
+        #expect(
+            status.request.map { request.hasPrefix("\($0.id):") && !$0.isRefused } == true,
+            "\(status) after \(request)")
         try lake.expectComplete()
         survivor.shell?.writer.close(committing: true)
         #expect(catalog.files.openWriters == 0 && lake.used.values.allSatisfy { $0 == 0 })

@@ -63,6 +63,22 @@ extension ClusterSnapshot {
         }
     }
 
+    /// Returns a finding for each connector that tables name, and that sends no changes.
+    func tablesWithoutConnectors() -> [Finding] {
+        // Unless a worker has responded, a gap says that the connectors are unknown.
+        guard !connect.runs.isEmpty || !connect.metrics.isEmpty else { return [] }
+        let names = Dictionary(grouping: tables) { $0.status?.connector ?? "" }
+        return names.sorted { $0.key < $1.key }.compactMap { name, tables in
+            let states = connect.runs.filter { $0.connector == name }.map(\.state)
+            let idle = states.first { ["FAILED", "PAUSED", "STOPPED"].contains($0) }
+            guard !name.isEmpty, states.isEmpty || idle != nil else { return nil }
+            return Finding(
+                subject: "connector \(name)",
+                cause: (idle.map { "it is \($0)" } ?? "no worker that has responded has it")
+                    + ", and it is the source of \(Formatting.list(tables.map(\.table)))")
+        }
+    }
+
     private func describing(_ table: TableOverview) -> String {
         "martlet tables --describe --topic \(table.topic) \(connection)"
     }

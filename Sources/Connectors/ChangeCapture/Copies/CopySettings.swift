@@ -38,7 +38,8 @@ package struct CopySettings: Sendable {
         ("inconsistent.schema.handling.mode", ["warn", "skip", "ignore"], "skips changes"),
     ]
 
-    private let includesAll: Bool
+    /// Whether every captured table is copied.
+    package let includesAll: Bool
     private var tokens: [String: String] = [:]
     private let content: [String]
     /// The caveats that apply to all tables.
@@ -65,6 +66,14 @@ package struct CopySettings: Sendable {
                 name: key,
                 "table copies require streaming, which snapshot.mode=\(mode.name) disables")
         }
+        if let key = includesAll ? Self.allTablesKey.name : tokenKeys.first,
+            let transform = names.first(where: { Self.isUnfitTransform($0, properties) })
+        {
+            values.reject(
+                name: key,
+                "table copies need one topic for each table, and unchanged envelopes, which "
+                    + "\(transform) prevents")
+        }
         for (key, lossy, effect) in Self.lossySettings {
             guard let value = properties[key]?.javaTrimmed.lowercased(), lossy.contains(value)
             else { continue }
@@ -72,6 +81,18 @@ package struct CopySettings: Sendable {
         }
         if properties["transforms"]?.javaTrimmed.isEmpty == false {
             caveats.append("the connector's transforms can change or drop records")
+        }
+    }
+
+    /// Returns whether a key is the type of a transform that routes or unwraps events. A copy would
+    /// then replace the rows of other tables, or lack its markers.
+    private static func isUnfitTransform(_ key: String, _ properties: [String: String]) -> Bool {
+        let aliases = (properties["transforms"] ?? "").split(separator: ",")
+        guard aliases.contains(where: { "transforms.\(String($0).javaTrimmed).type" == key }),
+            let type = properties[key]
+        else { return false }
+        return ["Router", "Routing", "ExtractTopic", "ExtractNewRecordState"].contains {
+            type.contains($0)
         }
     }
 

@@ -35,10 +35,13 @@ struct ColumnConverter: Sendable {
     init(
         _ column: ColumnDefinition, of table: TableID, _ config: MySQLConfig, charset: Charset
     ) throws(DataError) {
-        guard let kind = column.kind else {
+        guard var kind = column.kind else {
             throw DataError("\(table).\(column.name) has the unknown type \(column.typeName)")
         }
-        let adjustsYears = config.adjustsYears && !config.capture.isCopied(TableName(table))
+        let isCopied = config.capture.isCopied(TableName(table))
+        let adjustsYears = config.adjustsYears && !isCopied
+        // BOOLEAN is a TINYINT, which holds other values than 0 and 1.
+        if isCopied, kind == .boolean { kind = .integer(size: 1) }
         (conversion, schema, zero) =
             config.convertsToBoolean(column, of: table)
             ? Self.plain(.positive, .boolean, .boolean(false))

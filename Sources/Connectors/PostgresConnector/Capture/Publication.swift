@@ -92,11 +92,12 @@ struct Publication {
         case .noTables: tables = ""
         case .filtered:
             let captured = try await settings.coverage(control).additions(after: [])
-            guard !captured.isEmpty else {
+            // Copied tables are added once they exist and have a key.
+            guard !captured.isEmpty || settings.capture.copies.includesAll else {
                 throw RunFailure(
                     "no table matches table.include.list and the other include and exclude lists")
             }
-            tables = " FOR TABLE \(Self.list(captured))"
+            tables = captured.isEmpty ? "" : " FOR TABLE \(Self.list(captured))"
         }
         let options = settings.publishesViaRoot ? " WITH (publish_via_partition_root = true)" : ""
         return "CREATE PUBLICATION \(name.asName)\(tables)\(options)"
@@ -118,7 +119,10 @@ struct Publication {
         for table in coverage.unlogged {
             log.warning("\(table) is not captured because it is unlogged")
         }
-        let unpublished = coverage.unpublished
+        let unpublished = coverage.unpublished.filter {
+            settings.publications != .filtered || properties.isForAllTables
+                || !coverage.isCopied($0)
+        }
         guard !unpublished.isEmpty else { return }
         if requiresAllTables {
             // In mode no_tables the user adds the tables after the connector has started.
@@ -283,6 +287,10 @@ struct Publication {
         do { try await control.query(statements) } catch let error as PostgresError
             where !error.isRetriable
         {
+            // A migration has dropped or renamed a table meanwhile, so the next check tries again.
+            if error.code == "42P01", settings.capture.copies.includesAll {
+                return log.info("cannot update the publication at present: \(error)")
+            }
             throw RunFailure(
                 "cannot update the publication \(name): \(error). As its owner, run \(statements)")
         }
@@ -317,7 +325,9 @@ extension PostgresSourceSettings {
                 c.relpersistence = 'p',
                 (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables
                     WHERE pubname = \(publication.asText)),
-                r.oid, c.oid
+                r.oid, c.oid, c.relreplident = 'f' OR EXISTS (SELECT FROM pg_index x
+                    WHERE x.indrelid = c.oid AND x.indimmediate AND CASE c.relreplident
+                        WHEN 'd' THEN x.indisprimary WHEN 'i' THEN x.indisreplident END)
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             LEFT JOIN pg_publication_rel r ON r.prrelid = c.oid AND r.prpubid =
                 (SELECT oid FROM pg_publication WHERE pubname = \(publication.asText))
@@ -332,7 +342,8 @@ extension PostgresSourceSettings {
                 name: TableName(row), parent: row[2] == .null ? nil : TableName(row, at: 2),
                 isPartitioned: row.isTrue(4), isLogged: row.isTrue(5),
                 isPublished: isAssumed ? row.isTrue(5) : row.isTrue(6),
-                isListed: row[7] != .null, id: row[8].string, entryID: row[7].string)
+                isListed: row[7] != .null, id: row[8].string, entryID: row[7].string,
+                hasIdentity: row.isTrue(9))
         }
         return PublicationCoverage(tables, self)
     }

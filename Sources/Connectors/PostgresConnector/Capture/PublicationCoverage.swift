@@ -18,6 +18,8 @@ struct PublicationCoverage {
         var id: String?
         /// The oid of its row in `pg_publication_rel`, which changes if it is added again.
         var entryID: String?
+        /// Whether it has a replica identity, without which a published table rejects UPDATE.
+        var hasIdentity = true
     }
 
     private let settings: PostgresSourceSettings
@@ -43,7 +45,33 @@ struct PublicationCoverage {
 
     /// PostGIS installs `spatial_ref_sys` in a user schema; Debezium treats it as a system table.
     private func isPublishable(_ table: Table) -> Bool {
-        table.isLogged && table.name.name != "spatial_ref_sys"
+        table.isLogged && table.name.name != "spatial_ref_sys" && !isWithheld(table)
+    }
+
+    /// Returns whether a copied table is not yet in the publication that the connector maintains.
+    private func isUnlisted(_ table: Table) -> Bool {
+        settings.publications == .filtered && table.isLogged && settings.includes(table.name)
+            && settings.capture.isCopied(table.name)
+            && !lineage(table).contains { $0.isPublished || $0.isListed }
+    }
+
+    /// Returns whether a copied table stays out of the publication, so that the application can
+    /// still change it. Its changes could not be followed anyway.
+    private func isWithheld(_ table: Table) -> Bool {
+        lineage(table).contains { !$0.hasIdentity && isUnlisted($0) }
+    }
+
+    /// Returns whether the next check of the publication will add a copied table.
+    private func isPending(_ table: Table) -> Bool {
+        settings.publicationCheckMs > 0 && isUnlisted(table) && isPublishable(table)
+    }
+
+    /// Returns whether a partition's rows and changes belong to a copied table above it.
+    private func isPartOfCopy(_ table: Table) -> Bool {
+        settings.publishesViaRoot
+            && lineage(table).dropFirst().contains {
+                settings.includes($0.name) && settings.capture.isCopied($0.name)
+            }
     }
 
     private var leaves: [Table] { tables.filter { !$0.isPartitioned && isPublishable($0) } }
@@ -108,6 +136,7 @@ struct PublicationCoverage {
                 ? lineage(table).contains(where: \.isPublished)
                 : listed.contains { !removed.contains($0.name) }
             return !isCovered && isPublishable(table) && settings.includes(table.name)
+                && !isPartOfCopy(table)
         }.map(\.name)
     }
 
@@ -121,15 +150,21 @@ struct PublicationCoverage {
     var copiedTables: [CatalogEntry.Placement] {
         var diverted: Set<TableName> = []
         for leaf in tables where !leaf.isPartitioned && leaf.parent != nil {
+            guard !lineage(leaf).contains(where: isPending) else { continue }
             let names = lineage(leaf).map(\.name)
             let sender = lineage(leaf).last(where: \.isPublished)
             let receiver = leaf.isLogged ? sender.flatMap(destination) : nil
             diverted.formUnion(names.filter { $0 != receiver })
         }
-        return captured.filter(settings.capture.isCopied).compactMap { tablesByName[$0] }.map {
+        let sent = Set(captured.filter(settings.capture.isCopied))
+        return tables.filter {
+            (sent.contains($0.name) || isPending($0) || isUnlisted($0) && isWithheld($0))
+                && !isPartOfCopy($0)
+        }.map {
             CatalogEntry.Placement(
                 table: $0.name, ancestors: lineage($0).dropFirst().map(\.name),
-                listings: lineage($0).compactMap(\.entryID), isDiverted: diverted.contains($0.name))
+                listings: lineage($0).compactMap(\.entryID), isDiverted: diverted.contains($0.name),
+                isPending: isPending($0))
         }
     }
 

@@ -12,6 +12,8 @@ struct CatalogEntry: Equatable, Sendable {
         var listings: [String] = []
         /// Whether some of its changes are not produced under its name.
         var isDiverted = false
+        /// Whether its copy must wait until the connector has added it to the publication.
+        var isPending = false
     }
 
     /// The primary key or, in its absence, the unique index that records use.
@@ -21,6 +23,8 @@ struct CatalogEntry: Equatable, Sendable {
         let isDeferrable: Bool
         /// The `attnum` of each column.
         let numbers: [Int]
+        /// Whether a column may be null, so that several rows can have the same key.
+        var isNullable = false
     }
 
     /// A row of `pg_attribute`.
@@ -51,7 +55,7 @@ struct CatalogEntry: Equatable, Sendable {
 
     let placement: Placement
     let id: UInt32
-    /// Changes when the table is renamed.
+    /// Changes when the table is renamed, or the options of the publication are set.
     let version: String
     let isPartitioned: Bool
     let hasRowFilter: Bool
@@ -97,7 +101,7 @@ final class CatalogReader {
             let key = row[5].string.map {
                 CatalogEntry.Key(
                     id: $0, isPrimary: row.isTrue(6), isDeferrable: !row.isTrue(7),
-                    numbers: row.list(8).compactMap { Int($0) })
+                    numbers: row.list(8).compactMap { Int($0) }, isNullable: row.isTrue(9))
             }
             entries[row.number(1)] = CatalogEntry(
                 placement: placements[index], id: row.number(1), version: row[2].string ?? "",
@@ -109,7 +113,8 @@ final class CatalogReader {
     /// `to_jsonb` reads `prqual` only on the servers that have it.
     private func tablesQuery(_ names: String) -> String {
         """
-        SELECT w.place, c.oid, t.xmin, c.relkind = 'p',
+        SELECT w.place, c.oid, concat(t.xmin, ':', (SELECT p.xmin FROM pg_publication p
+                WHERE p.pubname = \(settings.publication.asText))), c.relkind = 'p',
             EXISTS (SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
                 WHERE r.prrelid = c.oid AND p.pubname = \(settings.publication.asText)
                     AND to_jsonb(r) ->> 'prqual' IS NOT NULL), k.*
@@ -120,7 +125,9 @@ final class CatalogReader {
         LEFT JOIN LATERAL (
             SELECT coalesce((SELECT min(o.oid::bigint) FROM pg_constraint o WHERE o.conrelid = c.oid
                     AND o.conindid = x.oid AND o.contype IN ('p', 'u')), x.oid::bigint),
-                i.indisprimary, i.indimmediate, (i.indkey::int2[])[0:i.indnkeyatts - 1]
+                i.indisprimary, i.indimmediate, (i.indkey::int2[])[0:i.indnkeyatts - 1],
+                EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = c.oid AND NOT a.attnotnull
+                    AND a.attnum = ANY ((i.indkey::int2[])[0:i.indnkeyatts - 1]))
             FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid
             WHERE i.indrelid = c.oid AND i.indisunique AND i.indisvalid
                 AND i.indexprs IS NULL AND i.indpred IS NULL

@@ -40,7 +40,9 @@ final class CopiedTable: Sendable {
         self.entry = entry
         self.relation = relation
         key = names.compactMap(known.index)
-        problem = Self.problem(entry, key: names, relation.format)
+        problem =
+            names == indexed && entry.key?.isNullable == true
+            ? CopyMarker.missingKey(table) : Self.problem(entry, key: names, relation.format)
         let isPrimary = entry.key?.isPrimary == true && indexed.allSatisfy(names.containsBytes)
         caveats =
             capture.caveats(of: table, hasPrimaryKey: isPrimary || names.isEmpty)

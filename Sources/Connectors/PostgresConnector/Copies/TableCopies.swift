@@ -98,7 +98,7 @@ final class TableCopies {
         for topic in Set(known).union(tables.keys).sorted() {
             let found = tables[topic] ?? []
             try await update(topic, to: found, at: visible.end)
-            if case .due = states[topic] { queue += found }
+            if case .due = states[topic] { queue += found.filter { !$0.placement.isPending } }
         }
     }
 

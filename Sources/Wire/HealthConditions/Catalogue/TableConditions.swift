@@ -76,6 +76,13 @@ extension Condition {
                             + "late")
                 ])),
         Condition(
+            "table-connector", .warning, "a cdc table whose connector does not run",
+            effect: "the table has no lag, but misses the changes of its database",
+            remedy:
+                "restart, resume or create the connector, or set the topic's "
+                + "martlet.table.mode to none",
+            manual: "guides/tables.md#copy-a-database", .advice),
+        Condition(
             "table-retention", .critical,
             "a table whose next records will soon be deleted by retention",
             effect: "the table will stop, because it cannot be complete",
